@@ -21,6 +21,8 @@ FEW = 12
 def closest(name: str, known: Iterable[str]) -> str:
     """``, did you mean …?`` when something is near enough, else nothing, such as for the number of another issue."""
     folded = {word.casefold(): word for word in known}
+    if name.isdecimal() and (issues := [word for word in folded.values() if word.endswith(f"-{name}")]):
+        return f", did you mean {issues[0]}?"
     numbered = {NUMBER.sub("0", word) for word in folded if NUMBER.search(word)}
     if NUMBER.sub("0", name.casefold()) in numbered:
         return ""

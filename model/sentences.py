@@ -36,3 +36,9 @@ def transactions(txns: Collection[Txn], were: str = "") -> str:
     several = len(txns) > 1
     that = f", which {'were' if several else 'was'} {were}" if were else ""
     return f"transaction{'s' if several else ''} {zxids(txns)}{that}"
+
+
+def disks_of(holders: Iterable[int]) -> str:
+    """The disks that have a transaction, where they are too few."""
+    servers = together(map(named, sorted(holders)))
+    return f"the disk of {servers} only" if servers else "no disk"

@@ -39,12 +39,6 @@ class _Names:
                 self.exact[host, port] = sid if self.exact.get((host, port), sid) == sid else None
             self.hosts[host] = sid if self.hosts.get(host, sid) == sid else None
 
-    def sid(self, endpoint: Endpoint) -> int | None:
-        return self.exact[endpoint] if endpoint in self.exact else self.hosts.get(endpoint[0])
-
-    def __contains__(self, endpoint: Endpoint) -> bool:
-        return endpoint in self.exact or endpoint[0] in self.hosts
-
 
 class Addresses:
     """The known addresses. ``given`` has addresses with ports, or hosts alone."""
@@ -58,10 +52,10 @@ class Addresses:
 
     def sid(self, endpoint: Endpoint) -> int | None:
         """The server at an address, also if the port is not one it listens on."""
-        for names in (self._given, self._configured, self._seen):
-            if endpoint in names:
-                return names.sid(endpoint)
-        return None
+        known = (self._given, self._configured, self._seen)
+        by_port = [names.exact[endpoint] for names in known if endpoint in names.exact]
+        by_host = [names.hosts[endpoint[0]] for names in known if endpoint[0] in names.hosts]
+        return next(iter(by_port + by_host), None)
 
     def learn_configuration(self, text: str) -> None:
         """Take the addresses from lines ``server.N=host:port:port``; names of hosts are of no use here."""

@@ -125,6 +125,10 @@ class ElectionBegan(Base):
     zxid: Hex
 
 
+class Steered(Base):
+    """A debugger set the round of the next election (``replay --on apache``): its votes follow from no earlier ones."""
+
+
 class Notified(Base):
     """A server received a notification; from itself too: that is the record of its own votes."""
 
@@ -541,7 +545,7 @@ Event = (
     | Started | Refused | Loaded | Looking | ElectionBegan | Notified | NotificationSent | VoteTimeout | RoleTaken
     | PhaseEntered | Connected | LearnerCame | SyncInputs | SyncSent | SyncReceived | NewleaderReceived | EpochSet
     | NewleaderAcked | Activated | UptodateReceived | FirstProposal | Unreached | Left | LearnerLost | SnapshotTaken
-    | LogFileOpened | LoggedAgain | Alarm
+    | LogFileOpened | LoggedAgain | Alarm | Steered
     | Proposed | Logged | Counted | Committed | Applied
     | Image | Snapshot | LogFile | Record | Torn | Damaged | Epochs
     | Handshake | Sent | Ballot | Closed | Operation | Claim | Lock | SessionState | Step

@@ -35,6 +35,8 @@ CONFIGURATION = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+)?$"
 SERVER_LINE = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
 PROSE = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
 """Names of files that may quote a log; they are read only if there is nothing else."""
+LOGGING = re.compile(r"(?:log4j2?|logback)\.(?:properties|xml)$")
+"""Names of files that say how a server logs: they are no evidence, and nobody misses them."""
 PLACE = "put it into a folder with the server's myid, or named s1, s2, …"
 EPOCH_FILES = frozenset({ACCEPTED, CURRENT, UPDATING})
 CONSOLE = b"zabcheck: "
@@ -169,7 +171,7 @@ def _sort(found: Found, source: Source, disks: list[Source], logs: list[ServerLo
         found.captures.append(source)
     elif CONFIGURATION.search(base) and SERVER_LINE.search(head):
         found.configurations.append(source)
-    elif head.startswith(CONSOLE):
+    elif head.startswith(CONSOLE) or LOGGING.match(base) or (not head and base.endswith(".out")):
         return
     elif re.match(rb"\s*\[\s*\{", head) and b"\n" not in head.strip() and TEXTS.search(head):
         why = "a JSON array on one line; write a line for each object, such as with jq -c '.[]'"

@@ -38,6 +38,8 @@ class Finding:
     """the events show it by themselves, and none of them can be left out"""
     zxid: Hex | None = None
     """the transaction that it is about, if it is about one"""
+    cause: Base | None = None
+    """the one of its events at which it went wrong, if later ones only show that"""
 
 
 def looks_like(finding: Finding) -> str:

@@ -137,6 +137,7 @@ REQUEST = (
 
 FIRST = "Reading configuration from: "
 STARTING = "Starting quorum peer"
+STEERED = "zabcheck's debugger sets the round of the next election to "
 
 START = (
     row("QuorumPeerConfig", FIRST, "configured"),
@@ -160,6 +161,7 @@ START = (
 )  # fmt: skip
 
 ELECTION = (
+    row("FastLeaderElection", STEERED, e.Steered),
     row("FastLeaderElection", "New election. My id = ", e.ElectionBegan, rf" ?-?\d+, proposed zxid={h('zxid')}$",
         zxid=zxid),
     row("FastLeaderElection", "Notification: my state:", e.Notified,

@@ -185,7 +185,8 @@ def _told(course: Course, cause: Finding, time: float) -> tuple[list[Turn], int]
     server gets or loses the transaction. Where there is none, the cause is a turn of its own.
     """
     turns = course.turns
-    own = [turn for turn in turns if any(event in cause.events for event in turn.events)]
+    decisive = (cause.cause,) if cause.cause else cause.events
+    own = [turn for turn in turns if any(event in decisive for event in turn.events)]
     of_server = [turn for turn in turns if turn.touches and name(cause.server) in turn.who]
     turning = next(reversed(own or [turn for turn in of_server if (turn.time or 0) <= time]), None)
     if turning is None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+from datetime import datetime
 from itertools import combinations
 from typing import TYPE_CHECKING
 
@@ -18,6 +19,7 @@ from zabcheck.implementation.local.apache import ApacheEnsemble
 from zabcheck.implementation.local.layout import HOST, EnsembleLayout, free_ports
 from zabcheck.implementation.stage.staged_client import NAME
 from zabcheck.model.zookeeper.versions import numbers
+from zabcheck.traces.log_table import STEERED
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -40,9 +42,11 @@ OPTIONS = (
     "-Dzookeeper.preAllocSize=0",
     "-Dzookeeper.snapshot.trust.empty=true",
     "-Dzookeeper.fastleader.maxNotificationInterval=400",
+    "-XX:CompileThresholdScaling=10",
+    "-Xmn8m",
 )
 """The log thread flushes after each record. Logs are smaller than snapshots: else no leader would send its log. A vote
-that nobody has heard is soon sent again."""
+that nobody has heard is soon sent again. A process that lives for seconds gains nothing by compiling, or by a large heap."""
 
 
 class HeldEnsemble(ApacheEnsemble):
@@ -67,7 +71,7 @@ class HeldEnsemble(ApacheEnsemble):
         place = command.index("-cp")  # of an option that is there twice, the last one counts
         at = f"{HOST}:{self.debuggers[sid]}"
         agent = (
-            [] if self.is_free else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,address={at}"]
+            [] if self.is_free else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={at}"]
         )
         return [*command[:place], *agent, *self._shared, *self._options, *command[place:]]
 
@@ -93,6 +97,7 @@ class Company:
             client_port=free_ports(len(scope.sids))[0],
             tick=TICK,
             settings=SETTINGS,
+            capture=folder / "peer-traffic.pcap",
         )
         self._ensemble = HeldEnsemble(layout, jars, sends_log=sends_log)
         self._reaper = Reaper(folder)
@@ -135,6 +140,17 @@ class Company:
         """End a server with SIGKILL."""
         self._ensemble.kill(sid)
         self.servers.pop(sid).vm.close()
+
+    def begin_after(self, sid: int, round_: int) -> None:
+        """Let a server's next election be the one after this round, as if there had been more elections, or fewer.
+
+        Its log says so: no server does that by itself, and the recording would be rejected for it.
+        """
+        server = self.servers[sid]
+        server.vm.change(server.vm.look(server.peer, "electionAlg.logicalclock"), "value", round_)
+        now = f"{datetime.now().astimezone():%Y-%m-%d %H:%M:%S,%f}"[:-3]
+        with (self._ensemble.layout.home(sid) / "zookeeper.log").open("a", encoding="utf-8") as log:
+            print(f"{now} - INFO  [debugger:FastLeaderElection@0] - {STEERED}{round_ + 1}", file=log)
 
     def isolate(self, inside: Collection[int]) -> None:
         """Let nothing pass between these servers and all others."""

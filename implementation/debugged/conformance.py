@@ -10,7 +10,7 @@ from zabcheck.implementation.debugged.steps import Steps
 from zabcheck.model.zookeeper.messages import End
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
     from random import Random
 
     from zabcheck.checker.evaluate import Evaluator, State
@@ -18,6 +18,10 @@ if TYPE_CHECKING:
 
 FAULTS = 0.15
 """The share of steps that are faults, where one is possible."""
+CALM = 0.75
+"""The share of runs without a fault until a write is on some disk: faults that come at once leave none for later."""
+PACES = (1, 10, 10)
+"""The paces of which each thread and link has one for a whole run; TRUNC takes one that is slow."""
 
 
 @dataclass(frozen=True)
@@ -48,23 +52,24 @@ def random_run(evaluator: Evaluator, random: Random, length: int) -> Run:
     """A run of at most so many steps, of those that real servers can be asked for."""
     states, path = [random.choice(evaluator.initial)], list[Taken]()
     other = (random.choice((0, 1)),)  # servers send their log on disk always or never
+    is_calm = random.random() < CALM
+    paces = [(each, random.choice(PACES)) for each in evaluator.selection.transitions]
+    declared = evaluator.model.transitions
     while len(path) < length:
-        ways: dict[bool, list[tuple[Taken, State]]] = {True: [], False: []}
-        for step, after in _ways(evaluator, states[-1]):
-            if step.choices != other:
-                ways[evaluator.model.transitions[step.instance.name].fault].append((step, after))
-        chosen = ways[bool(ways[True]) and (not ways[False] or random.random() < FAULTS)]
-        if not chosen:
+        wants_fault = not is_calm and random.random() < FAULTS
+        race = sorted(paces, key=lambda p: (declared[p[0].name].fault != wants_fault, random.expovariate(p[1])))
+        ways = _ways(evaluator, states[-1], (instance for instance, _ in race))
+        if (way := next((way for way in ways if way[0].choices != other), None)) is None:
             break
-        step, after = random.choice(chosen)
-        path.append(step)
-        states.append(after)
+        path.append(way[0])
+        states.append(way[1])
+        is_calm &= way[0].instance.name != "log_thread_write"
     return Run(evaluator, tuple(path), tuple(states))
 
 
-def _ways(evaluator: Evaluator, state: State) -> Iterator[tuple[Taken, State]]:
-    """The steps that servers can be asked for."""
-    for instance in evaluator.selection.transitions:
+def _ways(evaluator: Evaluator, state: State, instances: Iterable[Instance]) -> Iterator[tuple[Taken, State]]:
+    """The steps of these instances that servers can be asked for."""
+    for instance in instances:
         if hasattr(Steps, instance.name) and _is_sure(evaluator.view(state), instance):
             for choices, after in evaluator.successors(state, instance):
                 yield Taken(instance, choices), after

@@ -15,6 +15,7 @@ import threading
 import time
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.implementation.errors import ServerError
@@ -32,6 +33,8 @@ ONE_THREAD = 1
 NOT_CALLED = 0x0100 | 0x0400 | 0x1000
 """Methods that are native, abstract, or made by the compiler."""
 STATIC = 0x0008
+CONSTANT = {(2, 4), (2, 5), (3, 1), (6, 2), (9, 1), (10, 1), (13, 1)}
+"""Commands whose answer never changes: members, superclass, variables, an object's class, a text, an array's length."""
 NUMBERS = {"B": "b", "Z": "?", "C": "H", "S": "h", "I": "i", "J": "q", "F": "f", "D": "d"}
 """The formats of primitive values, by their tag; all others are ids of objects."""
 PATIENCE = 60.0
@@ -65,7 +68,7 @@ class Data:
         return self._data[self._at - length : self._at].decode(errors="replace")
 
     def value(self) -> Any:
-        """The next value with its tag: a number, or an `Thing` for an object."""
+        """The next value with its tag: a number, or the id of an object."""
         tag = chr(self.take("B"))
         return self.take(NUMBERS[tag]) if tag in NUMBERS else self.take("Q")
 
@@ -131,6 +134,7 @@ class Debugger:
         """by the number of their breakpoint"""
         self._awaited: dict[int, Place] = {}
         """places in classes that are not loaded yet, by the number of the request"""
+        self._recall = cache(self._answer)
         self._members: dict[tuple[int, int, str], tuple[int, str] | None] = {}
         self.changed = threading.Condition()
         """notified when a thread has come to a place, or the process has ended"""
@@ -350,6 +354,10 @@ class Debugger:
         self._ask(11, 3, struct.pack(">Q", thread))
 
     def _ask(self, commands: int, command: int, data: bytes = b"") -> Data:
+        ask = self._recall if (commands, command) in CONSTANT else self._answer
+        return Data(ask(commands, command, data))
+
+    def _answer(self, commands: int, command: int, data: bytes) -> bytes:
         number = next(self._numbers)
         answer = self._answers[number] = queue.SimpleQueue()
         if self.has_ended:
@@ -366,7 +374,7 @@ class Debugger:
         error, body = said
         if error:
             raise DebuggerError(f"command {commands}.{command} ended with error {error}")
-        return Data(body)
+        return body
 
     def _read(self) -> None:
         """Hand answers to who waits for them, and events to the thread that handles them."""

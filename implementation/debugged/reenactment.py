@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import time
 from typing import TYPE_CHECKING
 
@@ -53,7 +54,7 @@ def take(
     A `ServerError` is about this machine, and says nothing of what the servers would do.
     """
     scope = evaluator.scope
-    StagedEnsemble(scope, folder).end()  # the history that all have in the beginning
+    _seed(scope, folder)
     company = Company(scope, folder, jars, sends_log=sends_log(path))
     steps, wrong, clients = 0, "", list[str]()
     try:
@@ -92,6 +93,13 @@ def take(
     return Reenactment(
         steps, wrong, clients=tuple(clients), by=f"unmodified servers of ZooKeeper {release_in(jars)}"
     )
+
+
+def _seed(scope: Scope, folder: Path) -> None:
+    """Write the history that all have in the beginning, by servers of ours; their recordings would hide the logs."""
+    StagedEnsemble(scope, folder).end()
+    for recording in folder.glob("s*/data/recording"):
+        shutil.rmtree(recording)
 
 
 def _hint(scope: Scope) -> str:

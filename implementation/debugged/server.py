@@ -134,10 +134,6 @@ class DebuggedServer:
         stop = self.wait_for("election")
         self.vm.call(stop.thread, self.vm.look(self.peer, "electionAlg.recvqueue"), "clear")
 
-    def begin_after(self, round_: int) -> None:
-        """Take the next election for the one after this round, as if there had been more elections, or fewer."""
-        self.vm.change(self.vm.look(self.peer, "electionAlg.logicalclock"), "value", round_)
-
     def write_orphan(self, *, is_last: bool) -> None:
         """Let a log thread that has outlived its server write a record, in one batch with the next if there is one."""
         stop = self.wait_for("orphan")

@@ -105,7 +105,7 @@ class Steps(Ballots):
         for sid in sorted(supporters, key=lambda sid: sid != leader):
             server = self._servers[sid]
             server.leads = sid == leader
-            server.begin_after(latest)
+            self._company.begin_after(sid, latest)
             self._vote(server)
         chosen = self._servers[leader]
         chosen.until(lambda: chosen.role is Role.LEADING, lambda: f"the votes do not elect server {leader}")
@@ -129,7 +129,7 @@ class Steps(Ballots):
         server.leads = False
         for _ in range(TRIES):
             if not self._before.serves(leader):
-                server.begin_after(self._servers[leader].round - 1)
+                self._company.begin_after(learner, self._servers[leader].round - 1)
             server.go_on("election")
             server.wait_for("connect")
             if server.elected == leader:

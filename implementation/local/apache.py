@@ -29,9 +29,9 @@ SETTINGS = ("admin.enableServer=false", "4lw.commands.whitelist=*")
 
 def command(conf: str, cfg: str, jars: Sequence[str | Path]) -> list[str]:
     """The command that runs a server: ``conf`` is the folder of its log4j.properties, ``cfg`` its zoo.cfg."""
-    java = ["java", "-Xmx160m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
+    java = ["java", "-Xmx160m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
     options = ["-Djava.net.preferIPv4Stack=true", "-Dzookeeper.preAllocSize=64"]
-    options += [f"-Dlog4j.configuration=file:{conf}/log4j.properties"]
+    options += [f"-Dlog4j.configuration=file:{conf}/log4j.properties", "-Dzookeeper.jmx.log4j.disable=true"]
     options += ["-Dlog4j1.compatibility=true"]  # for log4j 2, to read a configuration of log4j 1
     path = ":".join(map(str, jars))  # no folder: class data are shared of jars alone
     return [*java, *options, "-cp", path, "org.apache.zookeeper.server.quorum.QuorumPeerMain", cfg]

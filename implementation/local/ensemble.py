@@ -63,7 +63,7 @@ class LocalEnsemble:
         """by server, the length of what earlier processes had printed"""
         self._paused: set[int] = set()
         layout.write()
-        self._links = Links(layout.routes())
+        self._links = Links(layout.routes(), layout.capture)
 
     @property
     def hosts(self) -> str:

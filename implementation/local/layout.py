@@ -51,6 +51,8 @@ class EnsembleLayout:
     """further lines of each configuration"""
     direct: bool = False
     """servers talk to each other without a relay between: faster, and no link can be cut"""
+    capture: Path | None = None
+    """the pcap file for all that the relays carry"""
 
     @property
     def sids(self) -> range:

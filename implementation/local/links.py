@@ -12,6 +12,7 @@ from zabcheck.implementation.local.switchboard import Switchboard
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
+    from pathlib import Path
 
     from zabcheck.implementation.local.switchboard import Route
 
@@ -19,7 +20,8 @@ if TYPE_CHECKING:
 class Links:
     """A switchboard in a thread of its own; what is cut stays cut while it is closed."""
 
-    def __init__(self, routes: Iterable[Route]) -> None:
+    def __init__(self, routes: Iterable[Route], capture: Path | None = None) -> None:
+        self._capture = capture
         self.routes = tuple(routes)
         self.cut: frozenset[tuple[int, int]] = frozenset()
         """pairs of servers, from and to, between which nothing passes"""
@@ -42,7 +44,7 @@ class Links:
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="links", daemon=True)
         self._thread.start()
-        self._board = Switchboard(self.routes)
+        self._board = Switchboard(self.routes, self._capture)
         try:
             asyncio.run_coroutine_threadsafe(self._board.open(), self._loop).result()
         except OSError as error:

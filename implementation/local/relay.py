@@ -9,6 +9,16 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import closing, suppress
+from functools import partial
+from typing import TYPE_CHECKING
+
+from zabcheck.implementation.local.tap import Tap
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from zabcheck.implementation.local.tap import Capture
+    from zabcheck.traces.capture import Endpoint
 
 PIECE = 1 << 16
 TRIES, PAUSE = 20, 0.05
@@ -37,18 +47,19 @@ class Call:
         self._reader, self._writer = reader, writer
         self._ends = [writer]
 
-    async def run(self, first: bytes, host: str, port: int) -> None:
+    async def run(self, first: bytes, server: Endpoint, capture: Capture | None) -> None:
         """Hand on the bytes that came ``first``, then all that follows, until one side ends it."""
         if not await self._is_begun():
             return
-        reader, writer = await _reach(host, port)
-        with closing(writer):
+        reader, writer = await _reach(*server)
+        caller = writer.get_extra_info("sockname")  # as the server's log names it
+        with closing(writer), closing(Tap(capture, caller, server)) as tap:
             self._ends.append(writer)
+            tap.hear(caller, first)
             writer.write(first)
-            halves = [
-                asyncio.create_task(_carry(self._reader, writer, self._there, self._back)),
-                asyncio.create_task(_carry(reader, self._writer, self._back, self._there)),
-            ]
+            there = _carry(self._reader, writer, self._there, self._back, partial(tap.hear, caller))
+            back = _carry(reader, self._writer, self._back, self._there, partial(tap.hear, server))
+            halves = [asyncio.create_task(there), asyncio.create_task(back)]
             try:
                 await asyncio.wait(halves, return_when=asyncio.FIRST_COMPLETED)
             finally:
@@ -79,12 +90,13 @@ async def _reach(host: str, port: int) -> tuple[asyncio.StreamReader, asyncio.St
 
 
 async def _carry(
-    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, way: asyncio.Event, back: asyncio.Event
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, way: asyncio.Event, back: asyncio.Event, hear: Callable[[bytes], None]
 ) -> None:
     """Carry the bytes of one direction, and its end."""
     with suppress(OSError):
         while data := await reader.read(PIECE):
             await way.wait()
+            hear(data)
             try:
                 writer.write(data)
                 await writer.drain()

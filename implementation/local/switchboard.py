@@ -16,13 +16,15 @@ from zabcheck.formats.election_messages import HELLO, ElectionDecoder, Hello, en
 from zabcheck.formats.incremental import DecodeError
 from zabcheck.formats.quorum_packets import QuorumDecoder
 from zabcheck.implementation.local.relay import PIECE, Call, RelayReader
+from zabcheck.implementation.local.tap import Capture
 from zabcheck.implementation.wire.quorum_messages import Joined, from_learner
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable
+    from pathlib import Path
 
     from zabcheck.formats.ensemble import Address
-from zabcheck.formats.incremental import Incremental
+    from zabcheck.formats.incremental import Incremental
 
 T = TypeVar("T")
 
@@ -39,9 +41,10 @@ class Route:
 
 
 class Switchboard:
-    """The relays, and the links that they hold up."""
+    """The relays, and the links that they hold up; what passes is written to ``capture``, if there is one."""
 
-    def __init__(self, routes: Iterable[Route]) -> None:
+    def __init__(self, routes: Iterable[Route], capture: Path | None = None) -> None:
+        self._capture = Capture(capture) if capture else None
         self._routes = {route.sid: route for route in routes}
         self._ways = {(a, b): asyncio.Event() for a in self._routes for b in self._routes if a != b}
         self.hold_up(())
@@ -64,6 +67,8 @@ class Switchboard:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+        if self._capture:
+            self._capture.close()
 
     def hold_up(self, ways: Iterable[tuple[int, int]]) -> None:
         """Let nothing pass between these pairs of servers, from and to; everything else does."""
@@ -91,7 +96,7 @@ class Switchboard:
                     call = Call(self._ways[caller, route.sid], self._ways[route.sid, caller], reader, writer)
                     self._calls[call] = frozenset({caller, route.sid}), introduced == self._greeted
                     try:
-                        await call.run(first, route.server.host, target)
+                        await call.run(first, (route.server.host, target), self._capture)
                     finally:
                         del self._calls[call]
 

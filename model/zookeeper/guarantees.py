@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import because
 from zabcheck.model import broadcast
 from zabcheck.model.broadcast import earlier, missing
-from zabcheck.model.sentences import named, together
+from zabcheck.model.sentences import disks_of
 from zabcheck.model.zookeeper.messages import Role
 from zabcheck.model.zookeeper.order import delivered
 from zabcheck.model.zookeeper.scope import learner_and_leader, model, server, voter
@@ -79,15 +79,16 @@ def committed_log_durability(state: State) -> Verdict:
 def too_few_disks(state: State, txn: Txn) -> str:
     """The disks that have a transaction, in words; empty if they are a quorum's."""
     holders = frozenset(sid for sid in state.scope.voters if txn in state.servers[sid].disk.log)
-    if state.scope.is_quorum(holders):
-        return ""
-    return f"the disk of {together(map(named, sorted(holders)))} only" if holders else "no disk"
+    return "" if state.scope.is_quorum(holders) else disks_of(holders)
 
 
 @model.invariant(name="CommitConsistency", over=server)
 def commit_consistency(state: State, server: int) -> Verdict:
+    """An observer begins to serve before it has applied what a DIFF brought, in every release."""
     me, ghosts = state.servers[server], state.ghosts
     epoch = me.current_epoch
+    if not me.is_voter and (me.steps or not me.to_apply.is_empty):
+        return True
     if me.phase is not Phase.BROADCAST or epoch != ghosts.established_epoch:
         return True
     return broadcast.commit_consistency(server, epoch, ghosts.initial_history.txns, me.tree.log.txns)

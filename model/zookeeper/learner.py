@@ -36,7 +36,7 @@ from zabcheck.model.zookeeper.messages import (
     UpToDate,
 )
 from zabcheck.model.zookeeper.server import Phase, SyncMode
-from zabcheck.model.zookeeper.switches import UPTODATE, Sync
+from zabcheck.model.zookeeper.switches import LOGGING, UPTODATE, Sync
 from zabcheck.model.zookeeper.threads import apply, crash, enqueue, learned_from, look, stop
 
 if TYPE_CHECKING:
@@ -220,9 +220,12 @@ def on_inform(me: Server, leader: int, packet: Inform, out: Outbox) -> None:
 
 
 def on_newleader(me: Server, leader: int, packet: NewLeader, out: Outbox) -> None:
-    """The initial history is complete: save it and the epoch, then acknowledge."""
+    """The initial history is complete: save it and the epoch, then acknowledge.
+
+    An observer leaves what a DIFF brought until UPTODATE, in every release: nobody counts on its disk.
+    """
     expect(me, packet, Phase.SYNCHRONIZATION)
-    me.steps = me.scope.switches.newleader
+    me.steps = tuple(step for step in me.scope.switches.newleader if me.is_voter or step not in LOGGING)
     skip_idle(me)
 
 
@@ -298,7 +301,7 @@ def _log_committed(me: Server, out: Outbox) -> None:
 
 def _ack_newleader(me: Server, out: Outbox) -> None:
     ack_durability.check(
-        all(me.disk.has(zxid) for zxid in me.packets_committed.value),
+        not me.is_voter or all(me.disk.has(zxid) for zxid in me.packets_committed.value),
         lambda: (
             f"server {me.sid} acknowledges NEWLEADER without {together(me.packets_committed.value)} on disk"
         ),

@@ -255,7 +255,7 @@ def observer_process_inform(state: State, learner: int, leader: int) -> None:
 def leader_process_ack(state: State, leader: int, learner: int) -> None:
     """A leader gets ACK: of NEWLEADER, of UPTODATE, or of a proposal."""
     me, ghosts = state.servers[leader], state.ghosts
-    active = me.handlers[learner].stage is Stage.ACTIVE
+    active = me.handlers[learner].stage is Stage.ACTIVE and state.servers[learner].is_voter
     packet = state.links[leader][learner].take(Ack)
     narrate(lambda: telling.acknowledged(me, learner, packet.zxid))
     if active and packet.zxid == Zxid(me.epoch, 0) and ghosts.established_epoch == me.epoch:

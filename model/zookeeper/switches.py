@@ -38,6 +38,8 @@ NEWLEADER = {
 }
 """The answers to NEWLEADER that were released, by the release or issue that brought each."""
 UPTODATE = (Sync.ACK_UPTODATE, Sync.START, Sync.LOG_REST, Sync.COMMIT_REST)
+LOGGING = frozenset({Sync.QUEUE_ALL, Sync.LOG_ALL, Sync.LOG_COMMITTED})
+"""The steps of an answer to NEWLEADER that only a follower takes."""
 
 
 class LogThread(Enum):

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from zabcheck import validate
 from zabcheck.implementation.local.apache import DEBIAN
 
 if TYPE_CHECKING:
@@ -45,8 +46,8 @@ def lost(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def test_a_write_that_a_client_was_told_of_is_gone(zabcheck: Callable[..., Any], lost: Path) -> None:
-    outcome = zabcheck("replay", lost, "--on", "apache", "--json", "-")
+def test_a_write_that_a_client_was_told_of_is_gone(zabcheck: Callable[..., Any], lost: Path, tmp_path: Path) -> None:
+    outcome = zabcheck("replay", lost, "--on", "apache", "--json", "-", "--data", tmp_path / "kept")
     assert outcome.status == 1, outcome
     said = json.loads(outcome.out)
     assert said["servers"]["agree"] is True, said["servers"]
@@ -55,6 +56,10 @@ def test_a_write_that_a_client_was_told_of_is_gone(zabcheck: Callable[..., Any],
         "a client was told that /write-1 is created; in the end no server has it"
     ]
     assert "P1s" in said["recording"]["violated"]
+    found = validate(tmp_path / "kept")
+    assert found.findings[0].known_bug == "trunc-of-committed"
+    verdicts = {each.property.name: each.verdict for each in found.properties}
+    assert (verdicts["SyncDecision"], verdicts["PacketOrder"]) == ("holds", "holds"), "logs and packets are read"
 
 
 def test_random_runs_conform(zabcheck: Callable[..., Any]) -> None:
@@ -81,7 +86,7 @@ def test_random_runs_with_single_votes_conform(zabcheck: Callable[..., Any]) -> 
     outcome = zabcheck("conform", "--walks", 1, "--seed", 1, "--json", "-")
     assert outcome.status == 0, outcome
     said = json.loads(outcome.out)
-    assert said["steps"] == 60
+    assert said["steps"] == 100
     assert said["taken"]["process_notification"] >= 1
     assert said["taken"]["finalize_election"] >= 1
 

@@ -62,6 +62,8 @@ class Candidate:
     """number of answers to itself that may still come: one for each vote of its own that came back in a later round"""
     lost: bool = False
     """not followed any more, until the next election begins"""
+    steered: bool = False
+    """not followed in the next election either"""
 
 
 class Elections(Rule):
@@ -85,6 +87,7 @@ class Elections(Rule):
         return {
             e.Missing: self._missing,
             e.Started: self._started,
+            e.Steered: self._steered,
             e.ElectionBegan: self._began,
             e.Notified: self._notified,
             e.RoleTaken: self._decided,
@@ -100,8 +103,14 @@ class Elections(Rule):
     def _started(self, event: e.Started) -> None:
         self._candidates[event.server or 0] = Candidate()
 
+    def _steered(self, event: e.Steered) -> None:
+        self._candidates[event.server or 0] = Candidate(rounds=None, lost=True, steered=True)
+
     def _began(self, event: e.ElectionBegan) -> None:
         me = self._of(event)
+        if me.steered:
+            me.steered = False
+            return
         me.began, me.beliefs, me.lost, me.settled = event, [], False, False
         me.decisions = set()
         me.heard = []

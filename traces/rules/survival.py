@@ -11,10 +11,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.event import Activated, Committed, Looking, Missing, Operation, Started
+from zabcheck.model.sentences import disks_of
+from zabcheck.traces.event import Activated, Committed, Looking, Missing, Operation, Started, SyncInputs, SyncReceived
 from zabcheck.traces.ledger import Rule, evidence
 from zabcheck.traces.rules.copies import BUG as SCARCE
-from zabcheck.traces.rules.copies import Scarce
+from zabcheck.traces.rules.copies import Scarce, named
 from zabcheck.traces.rules.epochs import KEPT as ACKNOWLEDGED
 from zabcheck.traces.rules.histories import BUG as HOLE
 
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from zabcheck.traces.event import Base
+    from zabcheck.traces.finding import Finding
     from zabcheck.traces.ledger import Handlers, Ledger
     from zabcheck.traces.rules.epochs import Activations
     from zabcheck.traces.rules.histories import Histories, History
@@ -56,6 +58,10 @@ class Survival(Rule):
         """by server that leads, the activation of its epoch"""
         self._committed: dict[int, tuple[Activated, Committed]] = {}
         """by epoch, the last that its leader committed"""
+        self._returned: dict[int | None, SyncInputs] = {}
+        """by learner, its latest return to a leader with proposals of that leader's own epoch"""
+        self._cuts: list[tuple[SyncInputs, SyncReceived]] = []
+        """such returns that ended in TRUNC"""
 
     def handlers(self) -> Handlers:
         """The replies to clients, and the commits of leaders."""
@@ -66,6 +72,8 @@ class Survival(Rule):
             Started: self._ends,
             Missing: self._ends,
             Committed: self._commits,
+            SyncInputs: self._returns,
+            SyncReceived: self._synchronized,
         }
 
     def _operation(self, event: Operation) -> None:
@@ -85,6 +93,15 @@ class Survival(Rule):
         if activated is not None and event.zxid >> 32 == activated.epoch:
             self._committed[int(activated.epoch)] = (activated, event)
 
+    def _returns(self, event: SyncInputs) -> None:
+        activated = self._reigns.get(event.server or 0)
+        if activated is not None and event.peer_last >> 32 == activated.epoch:
+            self._returned[event.learner] = event
+
+    def _synchronized(self, event: SyncReceived) -> None:
+        if (inputs := self._returned.pop(event.server, None)) and event.mode == "trunc":
+            self._cuts.append((inputs, event))
+
     def finish(self) -> None:
         """Look for every committed transaction in every history."""
         finals = self._histories.final()
@@ -103,6 +120,22 @@ class Survival(Rule):
             if committed.zxid not in proofs:
                 self._is_gone(committed.zxid, (activated, committed), finals)
         self._left_out()
+        self.ledger.findings[:] = map(self._with_cause, self.ledger.findings)
+
+    def _with_cause(self, found: Finding) -> Finding:
+        """A loss that nothing else explains, with the TRUNC by which the transaction's own leader took a copy away."""
+        if found.property == KEPT and found.zxid is not None and found.known_bug is None:
+            for inputs, cut in self._cuts:
+                if cut.zxid < found.zxid <= inputs.peer_last and found.zxid >> 32 == inputs.peer_last >> 32:
+                    return replace(
+                        found,
+                        observed=f"leader {inputs.server} told server {cut.server} to cut what it had proposed itself: "
+                        f"{found.observed}",
+                        events=(*found.events, inputs, cut),
+                        known_bug=SCARCE,
+                        cause=cut,
+                    )
+        return found
 
     def _left_out(self) -> None:
         """Report transactions that may have been on too few disks, and that a later epoch began without."""
@@ -149,9 +182,9 @@ class Survival(Rule):
             self.report(
                 KEPT,
                 server=lacking[0].server,
-                observed=f"{hex(zxid)} was committed, and is on the disks of {sorted(holders)} only",
+                observed=f"{hex(zxid)} was committed, and is on {disks_of(holders)}",
                 allowed="a quorum of disks that have it",
-                guard=f"servers with {hex(zxid)} must contain a quorum: they are {sorted(holders)}",
+                guard=f"servers with {hex(zxid)} must contain a quorum: they are {named(holders)}",
                 events=(*proof, *(h.top for h in lacking if h.top)),
                 doubt=self.ledger.lacks("disk", *(h.server for h in lacking))
                 or self._copied_before(holders, lacking),
@@ -197,4 +230,4 @@ class Survival(Rule):
         ]
         if not self.members.is_quorum(frozenset(holders) | frozenset(older)):
             return None
-        return f"the disks of {older} were copied before their logs end: their epochs are earlier ones"
+        return f"the disks of servers {named(older)} were copied before their logs end: their epochs are earlier ones"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.traces import event as e
 from zabcheck.traces.ledger import Rule, evidence
-from zabcheck.traces.rules.copies import Ack, Copies, Return, may_have_more, scarce
+from zabcheck.traces.rules.copies import Ack, Copies, Return, may_have_more, named, scarce
 from zabcheck.traces.rules.zxid_runs import follows
 
 if TYPE_CHECKING:
@@ -150,8 +150,8 @@ class Transactions(Rule):
             QUORUM,
             observed=f"leader {commit.server} commits {e.Hex(zxid)} after {len(acks)} acknowledgements",
             allowed="a commit after acknowledgements of a quorum",
-            guard=f"the servers that acknowledged {e.Hex(zxid)} must contain a quorum of {list(self.members.voters)}: "
-            f"they are {sorted({ack.sid for ack in acks if ack.sid is not None})}",
+            guard=f"the servers that acknowledged {e.Hex(zxid)} must contain a quorum of {named(self.members.voters)}: "
+            f"they are {named({ack.sid for ack in acks if ack.sid is not None})}",
             events=(*(ack.event for ack in acks), commit),
             doubt=lacking,
             zxid=zxid,

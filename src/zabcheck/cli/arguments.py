@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 SCOPE = "scope "
 """Prefix that keeps the names of scope options apart from ours in the parsed arguments."""
-ASIDE = (REPORTING | {"workers", "max_memory"}) - {"witness"}
+ASIDE = (REPORTING | {"workers", "max_memory", "data"}) - {"witness"}
 """The arguments, as they are parsed, that are no part of the question."""
 FEW = 10
 """The most choices that are listed where none of them was given."""

@@ -71,7 +71,7 @@ def parser() -> Parser:
     add(made, "--jars DIR", "the jars of a release from 3.6 on (default: those of Debian's package)")
     add(made, "--release NAME", "the release that the model is of (default: that of the jars)")
     add(made, "--walks N", "runs (default 20)", type=whole(1), default=20)
-    add(made, "--steps N", "steps of a run, at most (default 60)", type=whole(1), default=60)
+    add(made, "--steps N", "steps of a run, at most (default 100)", type=whole(1), default=100)
     add(made, "--seed S", "of the first run; the others count on (default 0)", type=whole(0), default=0)
     add(made, "--keep-going", "go on after a difference, and show one of each kind")
     add_json(made)
