@@ -8,6 +8,7 @@
 from __future__ import annotations
 
 import argparse
+import re
 import resource
 import shutil
 import subprocess
@@ -15,29 +16,47 @@ import sys
 import tempfile
 from pathlib import Path
 
+from zabcheck.model import EXAMPLES
+
 SPECIFICATIONS = {
-    "lamport-mutex": ("lamport_mutex", "MCLamportMutex", "MCLamportMutex"),
-    "paxos-commit": ("transaction_commit", "PaxosCommit", "PaxosCommit"),
+    "peterson": ("locks_auxiliary_vars", "Peterson"),
+    "philosophers": ("DiningPhilosophers", "DiningPhilosophers"),
+    "chang-roberts": ("chang_roberts", "MCChangRoberts"),
+    "ewd840": ("ewd840", "EWD840"),
+    "two-phase-commit": ("transaction_commit", "TwoPhase"),
+    "lamport-mutex": ("lamport_mutex", "MCLamportMutex"),
+    "paxos-commit": ("transaction_commit", "PaxosCommit"),
 }
-"""For each example its folder, module and configuration."""
+"""The folder and module of each example that is there with the same bounds."""
 
 MANAGERS = 8
 """Resource managers in two-phase commit, which Spin is asked about."""
 
 
+PATIENCE = 120
+"""Seconds after which a checker is stopped."""
+STATES = re.compile(r"([\d,]+) (?:distinct states found|states, stored|states, \d+ levels)")
+
+
 def measured(name: str, *command: str, cwd: str | Path | None = None) -> None:
-    """Run a command, and print the processor seconds that it took."""
+    """Run a command, and print the processor seconds that it took and the states that it counted."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    subprocess.run(command, cwd=cwd, check=True, stdout=subprocess.DEVNULL)
+    try:
+        said = subprocess.run(
+            command, cwd=cwd, check=True, capture_output=True, text=True, timeout=PATIENCE
+        ).stdout
+        states = f"{int(STATES.findall(said)[-1].replace(',', '')):,} states"
+    except subprocess.TimeoutExpired:
+        states = "stopped"
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     seconds = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    print(f"{name:<28} {seconds:6.1f} s", flush=True)
+    print(f"{name:<28} {seconds:6.1f} s  {states}", flush=True)
 
 
 def ours(example: str, *options: str) -> None:
     """Check an example with nothing learned before."""
     command = [sys.executable, "-m", "zabcheck", "check", example, *options]
-    measured(f"{example}: zabcheck", *command, "--workers", "1", "--no-cache", "--quiet")
+    measured(f"{example}: zabcheck", *command, "--workers", "1", "--no-cache")
 
 
 def promela() -> str:
@@ -71,18 +90,18 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--tlc", help="tla2tools.jar")
+    parser.add_argument("--tlc", help="the class path: tla2tools.jar, and the modules of the proof system")
     parser.add_argument("--specs", type=Path, help="the specifications of the TLA+ examples")
     parsed = parser.parse_args()
     ours("two-phase-commit", "--rms", str(MANAGERS))
     if shutil.which("spin"):
         spin()
-    for example, (folder, module, configuration) in SPECIFICATIONS.items():
+    for example in EXAMPLES:
         ours(example)
-        if parsed.tlc and parsed.specs:
+        if parsed.tlc and parsed.specs and example in SPECIFICATIONS:
+            folder, module = SPECIFICATIONS[example]
             tlc = ["java", "-XX:+UseSerialGC", "-cp", parsed.tlc, "tlc2.TLC", "-workers", "1", "-deadlock"]
-            command = [*tlc, "-config", f"{configuration}.cfg", module]
-            measured(f"{example}: TLC", *command, cwd=parsed.specs / folder)
+            measured(f"{example}: TLC", *tlc, module, cwd=parsed.specs / folder)
 
 
 if __name__ == "__main__":

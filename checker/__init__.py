@@ -37,6 +37,7 @@ if TYPE_CHECKING:
         choose,
         constant,
         durable,
+        ignored,
         narrate,
         require,
     )
@@ -74,6 +75,7 @@ __all__ = [
     "choose",
     "constant",
     "durable",
+    "ignored",
     "narrate",
     "native_available",
     "option",

@@ -12,6 +12,7 @@ from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
+from zabcheck.checker import ignoring
 from zabcheck.checker.errors import HERE, CheckerError, ContractError
 from zabcheck.checker.guess import closest
 from zabcheck.checker.model import Declared, Instance, Kind, Property
@@ -154,6 +155,8 @@ class blaming:  # noqa: N801 - used like a function
         pass
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: object) -> None:
+        if ignoring.taken:
+            ignoring.taken[0].refuse()
         if not isinstance(error, Exception) or isinstance(error, (CheckerError, NotEnabled)):
             return
         declared = self._declared
@@ -238,7 +241,13 @@ class Evaluator:
     """Evaluates the instances of one model in one scope on states given as tuples of values."""
 
     def __init__(
-        self, model: Model[Any], scope: Any, selection: Selection, pause: Callable[[], None] = go_on
+        self,
+        model: Model[Any],
+        scope: Any,
+        selection: Selection,
+        pause: Callable[[], None] = go_on,
+        *,
+        ignores: bool = True,
     ) -> None:
         self.model = model
         self.scope = scope
@@ -249,7 +258,7 @@ class Evaluator:
         where = f"model {model.name}"
         roots = model.initial_states(scope)
         root = asked("the initial state", lambda: next(roots), where)
-        self.shape = Shape(root, scope, where)
+        self.shape = Shape(root, scope, where, ignores=ignores)
         self._roots = iter(lambda: asked("the initial state", lambda: next(roots, None), where), None)
         self._initial = [self.shape.flatten(root)]
         self._tree = PlainTree(self.shape)
@@ -270,10 +279,8 @@ class Evaluator:
     @cached_property
     def named(self) -> Callable[[Any], str]:
         """Names for arguments, and for the values of initial states, that no two of them share."""
-        selection = self.selection
-        instances = (*selection.transitions, *(i for _, i in selection.predicates + selection.steps))
         several = self.initial if len(self.initial) > 1 else ()
-        return apart(chain(*(i.arguments for i in instances), *several))
+        return apart(chain(*(i.arguments for i in self.selection.instances), *several))
 
     def shown(self, instance: Instance) -> dict[str, str]:
         """The parameters of an instance with their arguments, as people see them."""

@@ -8,6 +8,7 @@ the writes its leaf. Every other state that agrees on those reads is then handle
 from __future__ import annotations
 
 from collections import deque
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
@@ -20,6 +21,7 @@ from zabcheck.checker.vocabulary import NotEnabled, _with, checked, set_run
 if TYPE_CHECKING:
     from zabcheck.checker._core import Core
     from zabcheck.checker.evaluate import Evaluator
+    from zabcheck.checker.layout import Layout
     from zabcheck.checker.model import Declared, Instance
     from zabcheck.checker.parts import Parted
     from zabcheck.checker.symmetry import Read
@@ -44,8 +46,8 @@ SURELY_TWICE, SAMPLES = 256, 512
 class Teacher(Numbering):
     """Evaluates instances on states given by the numbers of their values, and teaches a core what came out.
 
-    What the core is taught, and so what a later run can teach it again, is the journal: the number of fields that sets
-    have, and then the methods `_add_…` with their arguments.
+    What the core is taught, and so what a later run can teach it again, is the journal: the `Layout`, and then the
+    methods `_add_…` with their arguments. Trees are numbered: transitions, predicates, step properties.
     """
 
     def __init__(
@@ -55,6 +57,7 @@ class Teacher(Numbering):
         core: Core,
         mappings: list[dict[Id, Id]],
         blocks: list[int],
+        layout: Layout,
     ) -> None:
         super().__init__(shape)
         self.parted = shape
@@ -62,7 +65,10 @@ class Teacher(Numbering):
         self.evaluator = evaluator
         self.selection = evaluator.selection
         self.core = core
-        self.journal: list[tuple[Any, ...]] = [("parts", shape.parts)]
+        self.journal: list[tuple[Any, ...]] = [("layout", layout)]
+        self.layout = layout
+        self._watched, self._to_watch = dict(layout.watched), dict(layout.watched)
+        """the fields that step properties read, as the leaves rely on it, and as it is known by now"""
         self.evaluations: dict[str, int] = {}
         self.learned = 0
         self.latest: deque[Ids] = deque(maxlen=LATEST)
@@ -91,6 +97,14 @@ class Teacher(Numbering):
         self._before = self.shape.view(ReadOnly(Before(self._tree)))
         self._choices = Choices()
         self._samples: list[tuple[int, Ids, list[Read], list[tuple[Path, int]]]] = []
+
+    @property
+    def outgrown(self) -> Layout | None:
+        """The layout to begin anew with, if a set needs more fields, or a step property was not shown all it reads."""
+        parts = self.parted.outgrown
+        if not parts and self._to_watch == self._watched:
+            return None
+        return replace(self.layout, parts=parts or self.layout.parts, watched=self._to_watch)
 
     # -- what the core is taught --
 
@@ -171,6 +185,12 @@ class Teacher(Numbering):
         self.journal.append(("checked", names))
         self.checked |= names
 
+    def _add_watched(self, number: int, fields: frozenset[int]) -> None:
+        self.journal.append(("watched", number, fields))
+        self._to_watch[number] = fields
+        if not self._leaves:
+            self._watched[number] = fields
+
     # -- evaluation --
 
     def choose(self, count: int) -> int:
@@ -221,22 +241,32 @@ class Teacher(Numbering):
         return outcomes
 
     def _check_steps(self) -> None:
-        """Evaluate the step properties on the step made; those that read nothing it changed hold by stuttering."""
+        """Evaluate the step properties on the step made; those that never read what it wrote hold by stuttering."""
         tree = self._tree
-        for prop, instance in self.selection.steps:
-            path, whole, projected = list(tree.path), set(tree.whole), dict(tree.projected)
-            tree.touched = False
-            said = answer(prop, instance, self._before, self._read_only)
-            if not tree.touched:
-                tree.path, tree.whole, tree.projected = path, whole, projected
-                if not said:
-                    raise ContractError(
-                        f"{prop.name} is false of a step that changes nothing it reads",
-                        where=prop.where,
-                        remedy="a step property must allow stuttering: answer true when nothing changed",
-                    )
-            elif not said:
+        written = {self.parted.owner[index] for index in (*tree.sets, *tree.applied)}
+        for number, (prop, instance) in enumerate(self.selection.steps):
+            is_concerned = not written.isdisjoint(self._watched.get(number, ()))
+            if is_concerned and not answer(prop, instance, self._before, self._read_only):
                 tree.apply(self.shape.failed, _with, (prop.name,))
+
+    def _stuttering(self, number: int, ids: Ids) -> list[tuple[Path, int]]:
+        """A step property on a step that changes nothing, asked in every state to see which fields it reads there."""
+        prop, instance = self.selection.steps[number]
+        self._begin(ids)
+        if not answer(prop, instance, self._read_only, self._read_only):
+            raise ContractError(
+                f"{prop.name} is false of a step that changes nothing it reads",
+                where=prop.where,
+                remedy="a step property must allow stuttering: answer true when nothing changed",
+            )
+        known, read = self._to_watch.get(number, frozenset()), set(map(self._field_of, self._tree.path[::2]))
+        if not read <= known:
+            self._add_watched(number, known | read)
+        return [(tuple(self._tree.path), TRUE)]
+
+    def _field_of(self, slot: int) -> int:
+        """The field of the model's state that a slot is, or is a part or a view of."""
+        return self.parted.owner[self.viewed[slot][0] if slot in self.viewed else slot]
 
     def _leaf(self, ids: Ids, declared: Declared) -> int:
         """The number of the leaf with the writes of the step just made."""
@@ -288,10 +318,15 @@ class Teacher(Numbering):
         transitions = self.selection.transitions
         if tree < len(transitions):
             return self._transition(transitions[tree], ids)
-        return self._predicate(tree - len(transitions), ids)
+        number, predicates = tree - len(transitions), len(self.selection.predicates)
+        return (
+            self._predicate(number, ids)
+            if number < predicates
+            else self._stuttering(number - predicates, ids)
+        )
 
     def learn(self, tree: int, ids: Ids) -> None:
-        """Evaluate an instance, transitions first and then predicates, and teach the core every path of it."""
+        """Evaluate an instance, and teach the core every path of it."""
         elsewhere = self._look_elsewhere(tree, ids)
         outcomes = self._evaluate(tree, ids)
         if any(done != {image.changes(ways) for ways in self._changes} for image, done in elsewhere):
@@ -339,7 +374,7 @@ class Teacher(Numbering):
         transitions = self.selection.transitions
         if tree < len(transitions):
             return self.evaluator.model.transitions[transitions[tree].name]
-        return self.selection.predicates[tree - len(transitions)][0]
+        return (self.selection.predicates + self.selection.steps)[tree - len(transitions)][0]
 
     def _nondeterministic(self, tree: int) -> ContractError:
         declared = self._declared(tree)
@@ -352,8 +387,7 @@ class Teacher(Numbering):
 
     def hindrance(self, name: str) -> str:
         """The reason why little is learned of a function: the field, or fields, whose values make situations new."""
-        trees = len(self.selection.transitions) + len(self.selection.predicates)
-        asked = {tree for tree in range(trees) if self._declared(tree).name == name}
+        asked = {tree for tree, instance in enumerate(self.selection.instances) if instance.name == name}
         values: dict[int, set[Path]] = {}
         situations, begun = set(), set()
         for word, *rest in self.journal:
@@ -364,7 +398,7 @@ class Teacher(Numbering):
                     if slot < 0:
                         begin = begin or tuple(fields.values())
                         continue
-                    index = self.parted.owner[self.viewed[slot][0] if slot in self.viewed else slot]
+                    index = self._field_of(slot)
                     fields[index] = (*fields.get(index, ()), slot, value)
                 for index, seen in fields.items():
                     values.setdefault(index, set()).add(seen)

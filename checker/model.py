@@ -395,6 +395,42 @@ class Model(Generic[C]):
         """
         self.eventually(when=condition, **about)(goal)
 
+    def refines(
+        self, specification: Model[Any], *, scope: Callable[[C], Any] | None = None
+    ) -> Callable[[F], F]:
+        """Register the mapping under which this model does only what ``specification`` allows; fairness is not asked.
+
+        The mapping takes a state and the scope of the specification, and returns a state of the specification. Two
+        properties are declared: one with the mapping's name, that each step is one of the specification or changes
+        nothing there, and ``NAME_initially``.
+
+        Args:
+            specification: another model.
+            scope: from a scope to that of the specification; by default, options of one name have one value.
+        """
+        from zabcheck.checker.refines import Refines  # noqa: PLC0415 - it evaluates models
+
+        def register(mapping: F) -> F:
+            for kind, suffix, text in (
+                (Kind.INVARIANT, "_initially", f"Every initial state is one of {specification.name}."),
+                (Kind.STEP, "", f"Every step is one of {specification.name}, or changes nothing there."),
+            ):
+                name = mapping.__name__ + suffix
+                half = Refines(
+                    name,
+                    mapping,
+                    None,
+                    kind,
+                    text=text,
+                    model=self,
+                    specification=specification,
+                    scope_of=scope,
+                )
+                self._claim(self.properties, half)
+            return mapping
+
+        return register
+
     def final(self, function: F) -> F:
         """Register the predicate that says which states may have no successor. Any other such state is a deadlock."""
         return self._property(Kind.FINAL, name="Deadlock")(function)

@@ -70,7 +70,7 @@ class NativeSearch:
             try:
                 self._begin()
                 while self._explore():
-                    self._take_up(TaughtCore(self.problem, self.teacher.parted.outgrown))
+                    self._take_up(TaughtCore(self.problem, self.teacher.outgrown))
                     self._start([], 0)
             except PlainIsCheaper:
                 self._forget()
@@ -141,14 +141,14 @@ class NativeSearch:
         self._collect(0)
 
     def _explore(self) -> bool:
-        """Search to the end, or to a violation; true if it has to begin anew, since a set has outgrown its fields."""
+        """Search to the end, or to a violation; true if it has to begin anew, with another layout."""
         depth = self.problem.options.limits.depth
         while self._mid_level or not self.problem.is_settled(self.hits):
             self._mid_level = False
             if depth is not None and len(self.levels) >= depth:
                 raise Stop(f"the depth limit of {depth} was reached")
             self._expand_level()
-            if self.teacher.parted.outgrown:
+            if self.teacher.outgrown:
                 return True
             self._collect(len(self.levels))
             found = self.core.next_level()

@@ -48,7 +48,7 @@ class Parted(Shape):
         """the sets with more members in some field than there is room for"""
         places = [shape.permutation(mapping) for mapping in mappings]
         for index, field in enumerate(shape.fields):
-            if not field.cell.by_member:
+            if not field.cell.by_member or index in shape.ignored:
                 continue
             family = self._family[index] = min(place[index] for place in places)
             count = parts.get(family, 1)

@@ -51,6 +51,7 @@ UNREADABLE = (
 """The errors that unpickling raises of what is damaged, or of another version."""
 
 OURS = {
+    ("zabcheck.checker.layout", "Layout"),
     ("zabcheck.checker.values", "Id"),
     ("zabcheck.checker.values", "Exact"),
     ("zabcheck.checker.growing", "Kept"),

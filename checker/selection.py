@@ -47,6 +47,11 @@ class Selection:
     forgives: bool = False
     """true if a step forgets the assertions that failed before it, since the search goes on after a violation"""
 
+    @property
+    def instances(self) -> tuple[Instance, ...]:
+        """All of them: transitions, predicates, step properties."""
+        return (*self.transitions, *(instance for _, instance in self.predicates + self.steps))
+
 
 def select(
     model: Model[Any],

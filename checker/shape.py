@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import ContractError, calling_line, line_of
 from zabcheck.checker.growing import DictOf
+from zabcheck.checker.ignoring import Ignoring
 from zabcheck.checker.values import ATOMS, Exact, Id, canonical, field_names, permute, same, unfit
 from zabcheck.checker.views import CellPlace, FamilyPlace, Place, RecordPlace
 from zabcheck.checker.vocabulary import Cell
@@ -71,12 +72,12 @@ def _constants(cls: type) -> frozenset[str]:
 class Shape:
     """The numbering of the fields of one model's states in one scope."""
 
-    def __init__(self, state: Any, scope: object, where: str) -> None:
+    def __init__(self, state: Any, scope: object, where: str, *, ignores: bool = True) -> None:
         self._where = where
         self._scope = scope
         self.fields: list[Field] = []
         self._constants: dict[tuple[Any, ...], Any] = {}
-        self._durable: set[tuple[Any, ...]] = set()
+        self._marked: dict[str, set[tuple[Any, ...]]] = {"durable": set(), "ignored": set()}
         self._growing: set[tuple[Any, ...]] = set()
         self._classes: dict[str, type] = {}
         self._values: dict[Exact, Any] = {}
@@ -89,10 +90,15 @@ class Shape:
             )
         for path, block, node in self._walk(state, (), ()):
             cell = type(node) if isinstance(node, Cell) else Cell
-            self.fields.append(Field(path, block, cell, self._is_durable(path)))
+            self.fields.append(Field(path, block, cell, self._is("durable", path)))
         self.fields.append(Field((FAILED,), (FAILED,)))
         self.failed = len(self.fields) - 1
         self.index = {f.path: i for i, f in enumerate(self.fields)}
+        self.ignored = {
+            i: f.label for i, f in enumerate(self.fields) if ignores and self._is("ignored", f.path)
+        }
+        """the labels of the fields that keep their first value in all states, by number"""
+        self._first: dict[int, Any] = {}
 
     def _walk(
         self, node: Any, path: tuple[Any, ...], block: tuple[Any, ...]
@@ -100,7 +106,8 @@ class Shape:
         """Every field below ``node``: path, block (the family member nearest the root), and the cell or value."""
         if _is_record(node):
             constants = _constants(type(node))
-            self._durable |= {(*path, name) for name in getattr(type(node), "__durable__", ())}
+            for mark, paths in self._marked.items():
+                paths.update((*path, name) for name in getattr(type(node), f"__{mark}__", ()))
             for name in field_names(type(node)):
                 child = getattr(node, name)
                 if name in constants:
@@ -127,8 +134,8 @@ class Shape:
             self._growing.add(path)
         return path in self._growing
 
-    def _is_durable(self, path: tuple[Any, ...]) -> bool:
-        return any(path[: length + 1] in self._durable for length in range(len(path)))
+    def _is(self, mark: str, path: tuple[Any, ...]) -> bool:
+        return any(path[: length + 1] in self._marked[mark] for length in range(len(path)))
 
     def _require_constant(self, path: tuple[Any, ...], value: Any) -> None:
         if not same(self._constants.setdefault(path, value), value):
@@ -138,25 +145,21 @@ class Shape:
                 remedy="make it an ordinary field",
             )
 
-    def flatten(self, state: Any) -> Exact:
-        """The values of ``state``'s fields, checked."""
+    def flatten(self, state: Any, what: str = "an initial state") -> Exact:
+        """The values of ``state``'s fields, checked; errors call it ``what``."""
         values: list[Any] = []
         expected = iter(self.fields[:-1])
+        remedy = "all states of a scope must have the same fields and keys"
         for path, _, node in self._walk(state, (), ()):
             value = node.value if isinstance(node, Cell) else node
             if not same(next(expected, Field((), ())).path, path):
-                raise ContractError(
-                    f"an initial state has another shape at {Field(path, ()).label}",
-                    where=self._where,
-                    remedy="all initial states of a scope must have the same fields and keys",
-                )
+                place = Field(path, ()).label if path else "its root"
+                raise ContractError(f"{what} has another shape at {place}", where=self._where, remedy=remedy)
             values.append(self.admit(len(values), value, self._where))
         if next(expected, None):
-            raise ContractError(
-                "an initial state lacks fields",
-                where=self._where,
-                remedy="all initial states of a scope must have the same fields and keys",
-            )
+            raise ContractError(f"{what} lacks fields", where=self._where, remedy=remedy)
+        for index in self.ignored:
+            values[index] = self._first.setdefault(index, values[index])
         return Exact((*values, frozenset()))
 
     def admit(self, index: int, value: Any, where: str = "") -> Any:
@@ -212,7 +215,7 @@ class Shape:
 
     def view(self, tree: Tree) -> Any:
         """An object with the attributes of a state, backed by ``tree``."""
-        return self._place_of(self._root, ()).view(tree)
+        return self._place_of(self._root, ()).view(Ignoring(tree, self.ignored) if self.ignored else tree)
 
     def _place_of(self, node: Any, path: tuple[Any, ...]) -> Place:
         label = Field(path, ()).label if path else "the state"

@@ -112,13 +112,13 @@ class Image:
         self._places = numbering.shape.permutation(mapping)
         self._places_back = numbering.shape.permutation(self._back)
         self._numbers: dict[tuple[int, int], int] = {}
-        instances = [*selection.transitions, *(instance for _, instance in selection.predicates)]
+        instances = selection.instances
         known: dict[Any, int] = {}
         for number, instance in enumerate(instances):
             for arguments in (instance.arguments, _unordered(instance.arguments)):
                 known.setdefault((instance.name, instance.function, arguments), number)
         self.trees: list[int] = []
-        """for each instance, transitions first and then predicates, the number of its image"""
+        """for each instance, the number of its image"""
         for instance in instances:
             arguments = permute(instance.arguments, mapping)
             image = known.get((instance.name, instance.function, arguments))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import _core, saved
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluate import Taken
+from zabcheck.checker.layout import Layout
 from zabcheck.checker.learning import Teacher
 from zabcheck.checker.memory import MemoryBudget
 from zabcheck.checker.model import Kind
@@ -16,26 +17,27 @@ from zabcheck.checker.symmetry import group, require_alike
 from zabcheck.checker.trace import ReplayError
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator, Mapping
+    from collections.abc import Container, Iterator
 
     from zabcheck.checker.evaluate import State
     from zabcheck.checker.search import Problem, Tally
     from zabcheck.checker.tracking import Ids
 
-KINDS = {Kind.INVARIANT: 0, Kind.GOAL: 1, Kind.FINAL: 2, Kind.RECOVERY: 3, Kind.EVENTUALLY: 3}
+KINDS = {Kind.INVARIANT: 0, Kind.STEP: 0, Kind.GOAL: 1, Kind.FINAL: 2, Kind.RECOVERY: 3, Kind.EVENTUALLY: 3}
 """The core's codes."""
 
 
 class TaughtCore:
-    """A core with its teacher, for one problem; ``parts`` is the number of fields for each set that has several."""
+    """A core with its teacher, for one problem."""
 
-    def __init__(self, problem: Problem, parts: Mapping[int, int] | None = None) -> None:
+    def __init__(self, problem: Problem, layout: Layout | None = None) -> None:
+        layout = layout or Layout()
         self.problem = problem
         options = problem.options
         self.mappings = group(problem.evaluator, symmetry=options.symmetry)
         if options.store == "exact" and options.symmetry:
             raise UsageError("--symmetry stores fingerprints of orbits; leave out --store exact")
-        shape = Parted(problem.shape, parts or {}, self.mappings)
+        shape = Parted(problem.shape, layout.parts, self.mappings)
         blocks: dict[Any, int] = {}
         block_of = [blocks.setdefault(f.block, len(blocks)) for f in shape.fields]
         selection = problem.selection
@@ -43,7 +45,7 @@ class TaughtCore:
             self.core = _core.Core(
                 block_of,
                 len(selection.transitions),
-                [KINDS[prop.kind] for prop, _ in selection.predicates],
+                [KINDS[prop.kind] for prop, _ in selection.predicates + selection.steps],
                 len(self.mappings),
                 options.workers,
                 options.store == "exact",
@@ -52,7 +54,7 @@ class TaughtCore:
             )
         except OverflowError as error:
             raise UsageError(f"{error}; choose smaller bounds, or --engine interpreted") from error
-        self.teacher = Teacher(problem.evaluator, shape, self.core, self.mappings, block_of)
+        self.teacher = Teacher(problem.evaluator, shape, self.core, self.mappings, block_of, layout)
         self._budget = MemoryBudget(options.limits.memory)
 
     @cached_property
@@ -76,8 +78,7 @@ class TaughtCore:
         if not self.place:
             return self, [], 0
         journal, states = saved.load_tables(self.problem, self.place)
-        parts = journal[0][1] if journal else {}
-        return TaughtCore(self.problem, parts) if parts else self, journal, states
+        return TaughtCore(self.problem, journal[0][1]) if journal else self, journal, states
 
     def keep(self, states: int) -> None:
         """Keep what was learned for the next run."""
@@ -93,14 +94,15 @@ class TaughtCore:
             require_alike(self.problem.evaluator)
         self.teacher.teach_again(journal)
         selection = self.problem.selection
-        first, end = 0, len(selection.transitions) + len(selection.predicates)
+        properties = range(len(selection.transitions), len(selection.instances))
+        trees = [*properties, *range(len(selection.transitions))]
         for state in self.problem.evaluator.initial:
             ids = self.teacher.ids_of(state)
             self.core.add_initial(ids)
-            for tree in range(end if journal else first, end):
+            for tree in () if journal else trees:
                 self.problem.pause()
                 self.teacher.learn(tree, ids)
-            first = len(selection.transitions)
+            del trees[len(properties) :]
 
     def settle(self, next_miss: Any) -> None:
         """Learn what the core did not know in its latest phase.

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.evaluate import Evaluator
 from zabcheck.checker.followed import followed
 from zabcheck.checker.lasso import flaw
 from zabcheck.checker.model import Kind, Property
@@ -22,7 +23,7 @@ from zabcheck.checker.vocabulary import found_by, story
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from zabcheck.checker.evaluate import Evaluator, State, Taken
+    from zabcheck.checker.evaluate import State, Taken
     from zabcheck.checker.selection import Demand
 
 
@@ -80,11 +81,22 @@ def explain(
         when=_named(prop.when) if unfulfilled and prop.when else "",
         cycle_from=unfulfilled.cycle_from if unfulfilled else None,
     )
-    return dataclasses.replace(trace, followed=followed(evaluator, states, trace))
+    return dataclasses.replace(trace, followed=followed(*_in_full(evaluator, states, path), trace))
+
+
+def _in_full(
+    evaluator: Evaluator, states: Sequence[State], path: Sequence[Taken]
+) -> tuple[Evaluator, Sequence[State]]:
+    """The run with the values of the fields that a search ignores, and an evaluator that has them."""
+    if not evaluator.shape.ignored:
+        return evaluator, states
+    full = Evaluator(evaluator.model, evaluator.scope, evaluator.selection, ignores=False)
+    return full, replay(full, full.initial[evaluator.initial.index(states[0])], path)
 
 
 def told(evaluator: Evaluator, states: Sequence[State], path: Sequence[Taken]) -> Trace:
     """The run through ``states`` as a trace that is about no property."""
+    evaluator, states = _in_full(evaluator, states, path)
     return Trace(
         property="",
         arguments={},

@@ -122,7 +122,6 @@ class TrackingTree:
         self.projected: dict[Any, Any] = {}
         self.sets: dict[int, Any] = {}
         self.applied: dict[int, list[Operation]] = {}
-        self.touched = False
 
     def begin(self, ids: Ids) -> None:
         """Forget the previous run and start one in the state ``ids``."""
@@ -159,7 +158,6 @@ class TrackingTree:
             chain = self.applied.pop(index)
             self.sets[index] = self._numbering.effect_of(index, chain, self.original(index))
         if index in self.sets:
-            self.touched = True
             return self.sets[index]
         return self.original(index)
 

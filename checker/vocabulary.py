@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import MutableSet
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast
 
 from zabcheck.checker.values import canonical
@@ -34,12 +35,23 @@ def durable(*names: str) -> Callable[[type[T]], type[T]]:
 
     To the checker they are fields like any other; whoever draws a run marks the steps that write them.
     """
+    return _marking("durable", names)
 
+
+def ignored(*names: str) -> Callable[[type[T]], type[T]]:
+    """Of a record, declare the fields (with all below them) that do not count when states are compared.
+
+    Steps may assign them and add to them, and runs show them. A guard or property that reads one is refused.
+    """
+    return _marking("ignored", names)
+
+
+def _marking(mark: str, names: tuple[str, ...]) -> Callable[[type[T]], type[T]]:
     def declare(cls: type[T]) -> type[T]:
         declared = {f.name for f in dataclasses.fields(cls)}  # type: ignore[arg-type]
         if unknown := [name for name in names if name not in declared]:
-            raise TypeError(f"{cls.__name__} has no field {unknown[0]} that could be durable")
-        cls.__durable__ = frozenset(names)  # type: ignore[attr-defined]
+            raise TypeError(f"{cls.__name__} has no field {unknown[0]} that could be {mark}")
+        setattr(cls, f"__{mark}__", frozenset(names))
         return cls
 
     return declare
@@ -112,6 +124,18 @@ _listening: list[bool] = []
 
 _told: list[str] = []
 """The sentences of the step that was run last, for who listens."""
+
+
+@contextmanager
+def aside() -> Iterator[None]:
+    """While entered, steps of another model may be run: the step under way keeps what it has checked and told."""
+    names, sentences = set(checked), list(_told)
+    try:
+        yield
+    finally:
+        checked.clear()
+        checked.update(names)
+        _told[:] = sentences
 
 
 def narrate(sentence: Callable[[], str]) -> None:

@@ -13,6 +13,7 @@ from zabcheck.reports.legible import bounded
 from zabcheck.reports.quantities import count
 from zabcheck.reports.refinement import brief_of_refinement
 from zabcheck.reports.statistics import charts_of, facts_of
+from zabcheck.reports.validation import resemblance
 from zabcheck.reports.verdict import claim_of, known_in, what_becomes
 from zabcheck.traces.finding import gathered
 
@@ -115,7 +116,7 @@ def page_of_outcome(outcome: Outcome, names: Sequence[str]) -> Page:
     notes = Table("Notes", ("not understood, or lacking",), tuple((note,) for note in outcome.notes))
     said, diagram = tuple(map(bounded, answer(outcome))), of_outcome(outcome) if outcome.shown else None
     if diagram and said:
-        diagram = replace(diagram, headline=said[0], known=said[1:])
+        diagram = replace(diagram, headline=said[0], known=(*said[1:], *resemblance(outcome)))
     return Page(
         verdict=outcome.verdict,
         question=" ".join(names),

@@ -39,8 +39,7 @@ def brief_of_outcome(outcome: Outcome, names: tuple[str, ...]) -> Brief:
     """The short answer about the recording made of ``names``: is there a leader, is anything lost, and why."""
     (claim, *said), first = answer(outcome) or (outcome.reason,), outcome.first
     told = [finding.observed for finding in outcome.findings] if outcome.followed else []
-    if first and first.known_bug:
-        said.append(f"it looks like the known bug {looks_like(first)}")
+    said += resemblance(outcome)
     reason = outcome.reason
     if violated := list(dict.fromkeys(found.property for found in outcome.findings if not found.doubt)):
         reason = f"violated: {listed(violated)}"
@@ -220,3 +219,9 @@ def finding_document(finding: Finding) -> dict[str, Any]:
     events = [plain(event) for event in finding.events]
     zxid = None if finding.zxid is None else str(finding.zxid)
     return vars(finding) | {"consistent_up_to": cut_of(finding), "events": events, "zxid": zxid}
+
+
+def resemblance(outcome: Outcome) -> list[str]:
+    """The sentence that names the known bug behind the first finding, if there is one."""
+    first = outcome.first
+    return [f"it looks like the known bug {looks_like(first)}"] if first and first.known_bug else []

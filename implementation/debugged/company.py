@@ -46,7 +46,8 @@ OPTIONS = (
     "-Xmn8m",
 )
 """The log thread flushes after each record. Logs are smaller than snapshots: else no leader would send its log. A vote
-that nobody has heard is soon sent again. A process that lives for seconds gains nothing by compiling, or by a large heap."""
+that nobody has heard is soon sent again. A process that lives for seconds gains nothing by compiling, or by a
+large heap."""
 
 
 class HeldEnsemble(ApacheEnsemble):
@@ -61,7 +62,9 @@ class HeldEnsemble(ApacheEnsemble):
             )
         self._options = (*OPTIONS, f"-Dzookeeper.snapshotSizeFactor={1 if sends_log else -1}")
         self._shared = sharing(jars)
-        self.debuggers = dict(zip(layout.sids, free_ports(len(layout.sids)), strict=True))
+        self.debuggers = dict(
+            zip(layout.sids, free_ports(len(layout.sids), besides=layout.ports()), strict=True)
+        )
         self.is_free = False
         """servers that are started from now on are held by nobody"""
 
@@ -71,7 +74,9 @@ class HeldEnsemble(ApacheEnsemble):
         place = command.index("-cp")  # of an option that is there twice, the last one counts
         at = f"{HOST}:{self.debuggers[sid]}"
         agent = (
-            [] if self.is_free else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={at}"]
+            []
+            if self.is_free
+            else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={at}"]
         )
         return [*command[:place], *agent, *self._shared, *self._options, *command[place:]]
 

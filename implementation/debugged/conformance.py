@@ -57,7 +57,9 @@ def random_run(evaluator: Evaluator, random: Random, length: int) -> Run:
     declared = evaluator.model.transitions
     while len(path) < length:
         wants_fault = not is_calm and random.random() < FAULTS
-        race = sorted(paces, key=lambda p: (declared[p[0].name].fault != wants_fault, random.expovariate(p[1])))
+        race = sorted(
+            paces, key=lambda p: (declared[p[0].name].fault != wants_fault, random.expovariate(p[1]))
+        )
         ways = _ways(evaluator, states[-1], (instance for instance, _ in race))
         if (way := next((way for way in ways if way[0].choices != other), None)) is None:
             break

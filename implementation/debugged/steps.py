@@ -123,13 +123,20 @@ class Steps(Ballots):
         """A server asks those that have a leader.
 
         Until a quorum serves, their votes may differ in the epoch (``QuorumPeer.updateElectionVote``). Then only who is
-        in their round joins at once, and this one is made to be: coarse elections of the model have no rounds.
+        in their round joins at once, and all are made to be: coarse elections of the model have no rounds.
         """
         server = self._servers[learner]
         server.leads = False
+        asked = [self._servers[sid] for sid, me in self._before.servers.items() if leader in (sid, me.leader)]
+        is_divided = len({other.vm.look(other.peer, "currentVote.peerEpoch") for other in asked}) > 1
+        round_ = max(1, *(other.round for other in asked))
+        for other in asked if is_divided else ():
+            other.vm.change(other.vm.look(other.peer, "currentVote"), "electionEpoch", round_)
+            if other.round != round_:
+                self._company.begin_after(other.sid, round_)
         for _ in range(TRIES):
-            if not self._before.serves(leader):
-                self._company.begin_after(learner, self._servers[leader].round - 1)
+            if is_divided:
+                self._company.begin_after(learner, round_ - 1)
             server.go_on("election")
             server.wait_for("connect")
             if server.elected == leader:

@@ -180,6 +180,14 @@ class EnsembleLayout:
         """The port for clients of a server."""
         return self.client_port + sid - 1
 
+    def ports(self) -> set[int]:
+        """All ports of the servers and their relays."""
+        addresses = (at for some in self._addresses() for at in some.values())
+        return {
+            *map(self.port, self.sids),
+            *(port for at in addresses for port in (at.quorum_port, at.election_port)),
+        }
+
     def require_ports(self, sid: int) -> None:
         """Refuse to start a server if somebody else listens where it is to listen."""
         own = zoo_cfg.read(self.home(sid) / "zoo.cfg").endpoints[sid]

@@ -90,7 +90,11 @@ async def _reach(host: str, port: int) -> tuple[asyncio.StreamReader, asyncio.St
 
 
 async def _carry(
-    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, way: asyncio.Event, back: asyncio.Event, hear: Callable[[bytes], None]
+    reader: asyncio.StreamReader,
+    writer: asyncio.StreamWriter,
+    way: asyncio.Event,
+    back: asyncio.Event,
+    hear: Callable[[bytes], None],
 ) -> None:
     """Carry the bytes of one direction, and its end."""
     with suppress(OSError):

@@ -46,7 +46,9 @@ def lost(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def test_a_write_that_a_client_was_told_of_is_gone(zabcheck: Callable[..., Any], lost: Path, tmp_path: Path) -> None:
+def test_a_write_that_a_client_was_told_of_is_gone(
+    zabcheck: Callable[..., Any], lost: Path, tmp_path: Path
+) -> None:
     outcome = zabcheck("replay", lost, "--on", "apache", "--json", "-", "--data", tmp_path / "kept")
     assert outcome.status == 1, outcome
     said = json.loads(outcome.out)
@@ -59,7 +61,9 @@ def test_a_write_that_a_client_was_told_of_is_gone(zabcheck: Callable[..., Any],
     found = validate(tmp_path / "kept")
     assert found.findings[0].known_bug == "trunc-of-committed"
     verdicts = {each.property.name: each.verdict for each in found.properties}
-    assert (verdicts["SyncDecision"], verdicts["PacketOrder"]) == ("holds", "holds"), "logs and packets are read"
+    assert (verdicts["SyncDecision"], verdicts["PacketOrder"]) == ("holds", "holds"), (
+        "logs and packets are read"
+    )
 
 
 def test_random_runs_conform(zabcheck: Callable[..., Any]) -> None:

@@ -77,8 +77,16 @@ def test_the_pieces_fit(chapter: Any, engine: str) -> None:
         "hears": "holds",
         "Promised": "holds",
         "Deadlock": "holds",
+        "is_atomic": "holds",
+        "is_atomic_initially": "holds",
     }
     assert all(coverage.fired for coverage in result.transitions.values())
+
+
+def test_the_step_that_the_specification_forbids(chapter: Any) -> None:
+    run = check(chapter.model, None, Options(("is_atomic",), cache=False), variant="hasty").counterexample
+    assert run is not None
+    assert run.clause == "here no step of atomic takes known from commit to abort"
 
 
 def test_the_cell(chapter: Any) -> None:

@@ -12,7 +12,16 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.sentences import disks_of
-from zabcheck.traces.event import Activated, Committed, Looking, Missing, Operation, Started, SyncInputs, SyncReceived
+from zabcheck.traces.event import (
+    Activated,
+    Committed,
+    Looking,
+    Missing,
+    Operation,
+    Started,
+    SyncInputs,
+    SyncReceived,
+)
 from zabcheck.traces.ledger import Rule, evidence
 from zabcheck.traces.rules.copies import BUG as SCARCE
 from zabcheck.traces.rules.copies import Scarce, named

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.guess import require_known
-from zabcheck.checker.model import Kind
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.model import Kind, Model
+from zabcheck.checker.refines import Refines
 from zabcheck.checker.run import search
 from zabcheck.checker.search import Limits, Options, Problem
 from zabcheck.cli.arguments import Parser, add, again
@@ -27,7 +28,9 @@ if TYPE_CHECKING:
 DESCRIPTION = """\
 Follow a model step by step with the abstract protocol that `zabcheck prove` proves safe: each step
 must be one that the protocol allows, or several, and both must agree afterwards. The invariant and
-the guarantees are evaluated in every state of the protocol that is met."""
+the guarantees are evaluated in every state of the protocol that is met.
+
+A model of your own is compared with the one that it names in `@model.refines`."""
 
 EPILOG = """\
 exit status: 0 every step within the bounds is allowed, 1 a step is not, 2 wrong usage,
@@ -54,7 +57,8 @@ def run(arguments: Sequence[str]) -> int:
     model, parsed = parser().for_model(arguments)
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
-    require_known(model.name, REFINEMENTS, "model", "the proof")
+    if model.name not in REFINEMENTS:
+        return _own(model, parsed, arguments)
     asked = question(model, parsed)
     delivery = Delivery(parsed)
     with progress_shown(asked, quiet=parsed.quiet) as listener:
@@ -75,6 +79,18 @@ def run(arguments: Sequence[str]) -> int:
         ),
     )
     return STATUSES[result.verdict]
+
+
+def _own(model: Model[Any], parsed: argparse.Namespace, arguments: Sequence[str]) -> int:
+    """Check the refinements that a model declares itself, which are properties like any other."""
+    from zabcheck.cli import check
+
+    names = [prop.name for prop in model.properties.values() if isinstance(prop, Refines)]
+    if not names:
+        raise UsageError(f"model {model.name} refines nothing: name its specification with @model.refines(…)")
+    if parsed.counterexample or parsed.max_steps:
+        raise UsageError(f"--counterexample and --max-steps are for zab and zookeeper, not for {model.name}")
+    return check.run([*arguments, *(word for name in names for word in ("--property", name))])
 
 
 def _refine(
