@@ -58,6 +58,7 @@ class DebuggedServer:
             "save": Place("persistence.FileTxnSnapLog", "save", "QuorumPeer", lambda _: not self.leads),
             "epoch": Place("quorum.QuorumPeer", "setCurrentEpoch", "QuorumPeer", lambda _: not self.leads),
             "acknowledge": Place("quorum.Learner", "writePacket", "QuorumPeer", self._is_acknowledgement),
+            "serve": Place("quorum.QuorumPeer", "updateElectionVote", "QuorumPeer", lambda _: not self.leads),
             "log": Place("ZKDatabase", "append", "SyncThread|QuorumPeer", self._is_record),
             "apply": Place(
                 "FinalRequestProcessor", "processRequest", "", lambda stop: self._is_write(stop, "request")

@@ -26,6 +26,7 @@ GATES = {
     Sync.EPOCH: "epoch",
     Sync.ACK_NEWLEADER: "acknowledge",
     Sync.ACK_UPTODATE: "acknowledge",
+    Sync.START: "serve",
 }
 """The steps of an answer before which the thread stands; it does the others on the way."""
 LOGGED = {Sync.LOG_ALL, Sync.LOG_COMMITTED}
