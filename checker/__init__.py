@@ -39,6 +39,7 @@ if TYPE_CHECKING:
         durable,
         ignored,
         narrate,
+        optional,
         require,
     )
 
@@ -79,6 +80,7 @@ __all__ = [
     "narrate",
     "native_available",
     "option",
+    "optional",
     "play",
     "require",
     "simulate",

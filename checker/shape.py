@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.errors import ContractError, calling_line, line_of
 from zabcheck.checker.growing import DictOf
 from zabcheck.checker.ignoring import Ignoring
-from zabcheck.checker.values import ATOMS, Exact, Id, canonical, field_names, permute, same, unfit
+from zabcheck.checker.values import ATOMS, Exact, Id, absent, canonical, field_names, permute, same, unfit
 from zabcheck.checker.views import CellPlace, FamilyPlace, Place, RecordPlace
 from zabcheck.checker.vocabulary import Cell
 
@@ -64,9 +64,9 @@ def _is_inner(value: object) -> bool:
     return _is_record(value) or isinstance(value, (dict, Cell))
 
 
-def _constants(cls: type) -> frozenset[str]:
-    """The names of the fields of a record that were declared with `constant`."""
-    return frozenset(f.name for f in dataclasses.fields(cls) if f.metadata.get("constant"))
+def _constants(record: Any) -> frozenset[str]:
+    """The names of the fields of a record that were declared with `constant`, or are `optional` and absent."""
+    return absent(record) | {f.name for f in dataclasses.fields(record) if f.metadata.get("constant")}
 
 
 class Shape:
@@ -105,7 +105,7 @@ class Shape:
     ) -> Iterator[tuple[tuple[Any, ...], tuple[Any, ...], Any]]:
         """Every field below ``node``: path, block (the family member nearest the root), and the cell or value."""
         if _is_record(node):
-            constants = _constants(type(node))
+            constants = _constants(node)
             for mark, paths in self._marked.items():
                 paths.update((*path, name) for name in getattr(type(node), f"__{mark}__", ()))
             for name in field_names(type(node)):
@@ -223,7 +223,7 @@ class Shape:
             fields: dict[str, int] = {}
             parts: dict[str, Place] = {}
             constants: dict[str, Any] = {}
-            never = _constants(type(node))
+            never = _constants(node)
             for name in field_names(type(node)):
                 child = getattr(node, name)
                 if child is self._scope or name in never:

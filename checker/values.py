@@ -15,6 +15,7 @@ import dataclasses
 from enum import Enum
 from functools import cache
 from hashlib import blake2b
+from itertools import takewhile
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -128,6 +129,12 @@ def field_names(cls: type) -> tuple[str, ...]:
 _field_names: dict[type, tuple[str, ...]] = {}
 
 
+def absent(value: Any) -> frozenset[str]:
+    """The names of the `optional` fields that a dataclass is without."""
+    fields = dataclasses.fields(value)
+    return frozenset(f.name for f in fields if f.metadata.get("optional") and getattr(value, f.name) is None)
+
+
 def is_frozen_dataclass(value: object) -> bool:
     """True if ``value`` is an instance of a ``@dataclass(frozen=True)``."""
     parameters = getattr(type(value), "__dataclass_params__", None)
@@ -202,6 +209,8 @@ def _canonical(value: object) -> bytes:
         letter, body = "i", value.name.encode()
     elif parts := _parts(kind):
         letter, body = "t" if isinstance(value, tuple) else "d", b"".join(map(canonical, parts(value)))
+        for _ in takewhile(absent(value).__contains__, reversed(field_names(kind))) if letter == "d" else ():
+            body = body.removesuffix(canonical(None))  # as if its class did not have these fields
     elif isinstance(value, frozenset):
         letter, body = "f", b"".join(sorted(map(canonical, value)))
     elif isinstance(value, bool):
@@ -266,6 +275,11 @@ def render(value: object) -> str:
     if isinstance(value, frozenset):
         return "{" + ", ".join(render(item) for item in sorted(value, key=canonical)) + "}"
     if is_frozen_dataclass(value) and type(value).__str__ is object.__str__:
-        body = ", ".join(f"{name}={render(getattr(value, name))}" for name in field_names(type(value)))
+        without = absent(value)
+        body = ", ".join(
+            f"{name}={render(getattr(value, name))}"
+            for name in field_names(type(value))
+            if name not in without
+        )
         return f"{type(value).__name__}({body})"
     return str(value) if not isinstance(value, str) else value

@@ -30,6 +30,14 @@ def constant() -> Any:
     return dataclasses.field(metadata={"constant": True})
 
 
+def optional() -> Any:
+    """A field that only some scopes have, given by keyword. Where it is ``None`` it costs nothing, and is not shown.
+
+    In a record, it stays ``None`` if it is so in the initial state.
+    """
+    return dataclasses.field(default=None, kw_only=True, metadata={"optional": True})
+
+
 def durable(*names: str) -> Callable[[type[T]], type[T]]:
     """Of a record, declare the fields (with all below them) that outlive a crash: what a process keeps on disk.
 

@@ -233,6 +233,26 @@ AcknowledgedWrites
 ReadsExplained
     A value that is read is the one that the last change of the node wrote.
 
+# Ensembles that change
+QuorumsIntersect [Shraer et al. 2012]
+    Any two sets of servers that take themselves for a quorum have a server in common.
+    - split into two parts that each elect a leader
+OnePendingChange [PrepRequestProcessor]
+    A leader proposes a change of the ensemble only when the one before is committed.
+    - have two changes of the ensemble under way
+ConfigurationCommitted [Shraer et al. 2012]
+    A server goes by a new configuration alone only when quorums of the old and the new one have acknowledged it.
+    - go by a configuration that was never committed
+CutChangeForgotten
+    A server that serves has no vote and no file of a change that its epoch began without.
+    - keep a change of the ensemble that was discarded
+ConfigurationCurrent [ZOOKEEPER-2172]
+    A server that serves goes by the last configuration that it has applied, or by a later one.
+    - serve with other members in mind than the ensemble has
+ChangeEnds
+    After any change that was accepted, a leader can serve and commit, with no change pending.
+    - be left without a working leader by a change of the ensemble
+
 # Once faults stop
 Deadlock
     A run ends only where all is done, or waits for a bound of the scope.
@@ -295,6 +315,8 @@ CommitBeforeOwnLog
     A leader has committed what its own log thread has not written.
 ApplyBeforeOwnLog
     A follower has applied what its own log thread has not written.
+Reconfigured
+    A leader serves with another configuration than the first.
 ObserverServes
     An observer has delivered a transaction that was proposed in this run.
 """

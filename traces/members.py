@@ -33,8 +33,8 @@ class Members(Scope):
         return self.recorded_voters
 
     @cached_property
-    def sids(self) -> tuple[int, ...]:
-        """All servers."""
+    def members(self) -> tuple[int, ...]:
+        """The voters and the observers."""
         return self.recorded_voters + self.recorded_observers
 
 
@@ -51,6 +51,7 @@ def members(
         rounds=LARGE,
         epochs=LARGE,
         election="fine",
+        spares=0,
         reduced=False,
         quorum_system=quorums or Majority(voters),
         recorded_voters=tuple(sorted(voters)),

@@ -90,7 +90,7 @@ class Diary:
 
     def own_vote(self, me: Server) -> None:
         """Record a vote of the server itself, which it is told like everybody."""
-        if me.is_voter:
+        if me.is_participant:
             self.heard(me, me.sid, current(me))
 
     def heard(self, me: Server, sender: int, n: Notification) -> None:

@@ -62,7 +62,7 @@ class PeerOutbox:
         if isinstance(packet, messages.Proposal) and isinstance(packet.txn.value, Stretch):
             sent.append(quorum_messages.proposed(packet.txn.value))
             return
-        observer, config = not self._me.is_voter, self._configuration.text
+        observer, config = not self._me.is_participant, self._configuration.text
         data = quorum_messages.encoded(packet, sid=self._me.sid, observer=observer, config=config)
         sent.append(data)
         if isinstance(packet, messages.Snap):

@@ -10,7 +10,7 @@ from zabcheck.model.zookeeper.log import Queue
 from zabcheck.model.zookeeper.proposals import Outstanding, Proposals
 
 if TYPE_CHECKING:
-    from zabcheck.model.transaction import Txn, Zxid
+    from zabcheck.model.transaction import Zxid
 
 T = TypeVar("T")
 
@@ -88,9 +88,9 @@ class ProposalsByZxid(Proposals):
         """The proposal ``zxid``, or ``None`` if it is not outstanding."""
         return self._by_zxid.get(zxid)
 
-    def add(self, txn: Txn) -> None:
-        """Put a proposal at the end that nobody has acknowledged."""
-        self._by_zxid[txn.zxid] = Outstanding(txn)
+    def add(self, proposal: Outstanding) -> None:
+        """Put a proposal at the end."""
+        self._by_zxid[proposal.txn.zxid] = proposal
 
     def replace(self, changed: Outstanding) -> None:
         """Put a proposal in the place of the one with its zxid."""

@@ -191,7 +191,7 @@ class EncodedOutbox(EnsembleOutbox):
             return
         self._process.diary.sends(me, to, packet)
         data = quorum_messages.encoded(
-            packet, sid=me.sid, observer=not me.is_voter, config=self._ensemble.config(me.sid)
+            packet, sid=me.sid, observer=not me.is_participant, config=self._ensemble.config(me.sid)
         )
         if isinstance(packet, messages.Snap):
             data += b"".join(signed(self._process.database.serialize()))

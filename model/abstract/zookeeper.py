@@ -8,9 +8,9 @@ A server has delivered what it has applied *and* has on disk: the commit thread 
 
 from __future__ import annotations
 
-from itertools import chain, combinations
 from typing import TYPE_CHECKING
 
+from zabcheck.checker import UsageError
 from zabcheck.checker.proof.finite import play
 from zabcheck.model.abstract.instance import ensemble
 from zabcheck.model.abstract.mapping import (
@@ -24,6 +24,7 @@ from zabcheck.model.abstract.mapping import (
     zxids,
 )
 from zabcheck.model.zookeeper.messages import ENDED, Ack, Role, Trunc
+from zabcheck.model.zookeeper.scope import subsets
 from zabcheck.model.zookeeper.server import Phase
 from zabcheck.model.zookeeper.switches import Sync
 
@@ -48,10 +49,12 @@ ANSWERS = frozenset({"learner_process_newleader", "learner_continue_sync"})
 
 def quorums(scope: Scope) -> list[tuple[int, ...]]:
     """The smallest quorums."""
-    voters = scope.voters
-    subsets = chain.from_iterable(combinations(voters, size) for size in range(1, len(voters) + 1))
+    if scope.reconfigurations:
+        raise UsageError(
+            "the proof is of quorums that never change (docs/proof.md): leave out --reconfigurations"
+        )
     found: list[tuple[int, ...]] = []
-    for subset in subsets:
+    for subset in subsets(scope.voters):
         if scope.is_quorum(frozenset(subset)) and not any(set(one) <= set(subset) for one in found):
             found.append(subset)
     return found

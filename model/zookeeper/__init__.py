@@ -16,6 +16,9 @@ Names are those of the Java code, which the comments cite.
 `threads`                         the log and commit threads; shutdown, crash and start
 `ensemble`                        all servers, what is between them, what properties look at
 `steps`, `candidates`, `faults`   the transitions
+`configuration`                   values: the members of an ensemble, and changes of them
+`reconfiguration`                 a server's part in a change
+`changes`, `membership`           the transitions and the properties of an ensemble that changes
 `telling`                         what they do, in words
 `checks`                          what must not happen in the middle of a step
 `guarantees`, `order`, `local`    properties of the whole, and of one server
@@ -28,8 +31,9 @@ Names are those of the Java code, which the comments cite.
 
 # In the order in which people see what these register:
 # isort: off
-from zabcheck.model.zookeeper import steps, candidates, faults  # noqa: F401
-from zabcheck.model.zookeeper import guarantees, order, local, goals, liveness, variants, remarks, course  # noqa: F401
+from zabcheck.model.zookeeper import steps, candidates, faults, changes  # noqa: F401
+from zabcheck.model.zookeeper import guarantees, order, local, goals, liveness, membership  # noqa: F401
+from zabcheck.model.zookeeper import variants, remarks, course  # noqa: F401
 # isort: on
 
 from zabcheck.model.zookeeper.ensemble import State, initial

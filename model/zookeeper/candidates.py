@@ -8,7 +8,7 @@ from zabcheck.checker import narrate, require
 from zabcheck.model.zookeeper import election, telling
 from zabcheck.model.zookeeper.checks import no_false_election
 from zabcheck.model.zookeeper.messages import Role
-from zabcheck.model.zookeeper.scope import model, ordered_pair, server
+from zabcheck.model.zookeeper.scope import model, ordered_pair, server, voter
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
@@ -32,7 +32,7 @@ def finalize_election(state: State, server: int) -> None:
     me = state.servers[server]
     require(me.role is Role.LOOKING and me.finalizing)
     if state.ghosts.late[server] and election.candidate(me).leader == server:
-        served = any(state.serves(sid) for sid in state.scope.voters)
+        served = any(state.serves(sid) for sid in voter(state.scope))
         no_false_election.check(
             not served or election.has_quorum(me, me.recvset),
             lambda: f"server {server} elects itself while a quorum follows another leader",
@@ -48,7 +48,7 @@ def resend_notifications(state: State, server: int) -> None:
     me = state.servers[server]
     require(me.role is Role.LOOKING)
     require(not me.finalizing)
-    others = (sid for sid in state.scope.voters if sid != server and not state.are_apart(sid, server))
+    others = (sid for sid in me.voters if sid != server and not state.are_apart(sid, server))
     reached = (sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf))
     require(all(state.mail[sid][server].is_empty for sid in reached))
     narrate(lambda: f"server {server} sends its vote again")

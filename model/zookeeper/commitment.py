@@ -2,43 +2,53 @@
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from zabcheck.model.zookeeper.checks import ack_consistent
+from zabcheck.model.zookeeper.configuration import configuration_in
 from zabcheck.model.zookeeper.events import TxnCommitted
 from zabcheck.model.zookeeper.messages import Commit, Inform
-from zabcheck.model.zookeeper.proposals import Outstanding
+from zabcheck.model.zookeeper.reconfiguration import complete
 from zabcheck.model.zookeeper.server import FORWARDED
 from zabcheck.model.zookeeper.switches import CommitOrder
 
 if TYPE_CHECKING:
-    from zabcheck.model.transaction import Txn, Zxid
+    from zabcheck.model.transaction import Zxid
+    from zabcheck.model.zookeeper.proposals import Outstanding
     from zabcheck.model.zookeeper.server import Outbox, Server
 
 
 def counts(me: Server, sid: int) -> bool:
     """True if an answer of this server counts towards a quorum: a voter's does."""
-    return sid in me.scope.voters or me.scope.switches.counts_observers
+    return sid in me.voters or me.scope.switches.counts_observers
 
 
 def process_ack(me: Server, sid: int, zxid: Zxid, out: Outbox) -> None:
     """Count an acknowledgement, and commit the first outstanding proposal once a quorum has it (``tryToCommit``)."""
     first = me.outstanding.first
-    if zxid.counter == 0 or first is None or me.last_committed >= zxid:
+    if zxid.counter == 0 or first is None or me.last_committed >= zxid or not me.may_commit:
         return
     proposal = me.outstanding.find(zxid)
     ack_consistent.check(
         proposal is not None, lambda: f"server {sid} acknowledges {zxid}, which is not outstanding"
     )
-    if proposal is None or not counts(me, sid):
+    if proposal is None or not (counts(me, sid) or any(sid in each.voters for each in proposal.needs or ())):
         return
-    acks = proposal.acks | {sid}
+    proposal = proposal.with_acks(proposal.acks | {sid})
     waits = zxid != first and me.scope.switches.commit_order is CommitOrder.IN_ORDER
-    if waits or not me.is_quorum(acks):
-        me.outstanding.replace(Outstanding(proposal.txn, acks))
+    if waits or not has_quorums(me, proposal):
+        me.outstanding.replace(proposal)
         return
-    me.outstanding.remove(zxid)
-    commit(me, proposal.txn, out)
+    commit(me, proposal, out)
+    if configuration_in(proposal.txn):  # those behind it may have had their quorums earlier
+        for waiting in takewhile(lambda each: me.may_commit and has_quorums(me, each), me.outstanding.value):
+            commit(me, waiting, out)
+
+
+def has_quorums(me: Server, proposal: Outstanding) -> bool:
+    """True if enough servers have acknowledged a proposal (``hasAllQuorums``)."""
+    return all(each.quorums.contains_quorum(proposal.acks) for each in proposal.needs or me.configurations)
 
 
 def has_committed(me: Server, zxid: Zxid) -> bool:
@@ -46,11 +56,14 @@ def has_committed(me: Server, zxid: Zxid) -> bool:
     return me.outstanding.first is None or me.last_committed >= zxid
 
 
-def commit(me: Server, txn: Txn, out: Outbox) -> None:
-    """Tell everybody that ``txn`` is committed (``Leader.commit``, ``Leader.inform``)."""
+def commit(me: Server, proposal: Outstanding, out: Outbox) -> None:
+    """Tell everybody that a proposal is committed (``Leader.commit``, ``inform``, ``commitAndActivate``)."""
+    txn, new = proposal.txn, configuration_in(proposal.txn)
+    me.outstanding.remove(txn.zxid)
     me.last_committed = txn.zxid
-    to_voters, to_others = Commit(txn.zxid), Inform(txn)
+    designated = complete(me, new, proposal.acks, out) if new else None
+    to_followers, to_observers = Commit(txn.zxid, designated=designated), Inform(txn, designated=designated)
     for learner in me.handled(*FORWARDED):
-        out.send(learner, to_voters if counts(me, learner) else to_others)
+        out.send(learner, to_followers if me.is_followed_by(learner) else to_observers)
     me.to_apply.add(txn)
     out.observe(TxnCommitted(me.sid, me.epoch, txn))

@@ -6,6 +6,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import Standing
+from zabcheck.model.transaction import NONE
+from zabcheck.model.zookeeper.ensemble import first_list
 from zabcheck.model.zookeeper.guarantees import too_few_disks
 from zabcheck.model.zookeeper.messages import Role
 from zabcheck.model.zookeeper.scope import Scope, model
@@ -43,7 +45,7 @@ def standing(state: State, server: int, txn: Txn | None = None) -> Standing:
     me = state.servers[server]
     place = "" if txn is None else _place(me, txn)
     leads, looks = me.role is Role.LEADING, me.role is Role.LOOKING
-    return Standing(_role(me), place, active=leads, idle=looks, durable=txn in me.disk.log)
+    return Standing(_role(me) + _members(me), place, active=leads, idle=looks, durable=txn in me.disk.log)
 
 
 def _role(me: Server) -> str:
@@ -58,6 +60,13 @@ def _role(me: Server) -> str:
         case Role.LOOKING:
             return f"looks for a leader, epoch {me.current_epoch}"
     return f"follows server {me.leader}, epoch {me.current_epoch}"
+
+
+def _members(me: Server) -> str:
+    """The configuration that a server goes by, once that is another than it began with."""
+    own = me.configuration
+    is_new = own.differs(me.scope.configuration) and own != first_list(me.scope, me.sid)
+    return f" in {replace(own, version=NONE)}" if is_new else ""
 
 
 def _place(me: Server, txn: Txn) -> str:

@@ -6,26 +6,30 @@ else is as there, including that replies to whoever asks do not wait for the thr
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import require
 from zabcheck.model.transaction import NONE
 from zabcheck.model.zookeeper.checks import decision_support, own_round
-from zabcheck.model.zookeeper.leader import lead
-from zabcheck.model.zookeeper.learner import follow
+from zabcheck.model.zookeeper.leader import take_role
 from zabcheck.model.zookeeper.messages import Notification, Role, Vote
+from zabcheck.model.zookeeper.reconfiguration import adopt
 from zabcheck.model.zookeeper.switches import VoteEquality, VoteOrder
+from zabcheck.model.zookeeper.threads import forget_role
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.model.zookeeper.scope import Scope
     from zabcheck.model.zookeeper.server import Outbox, Server
 
 
-def beats(scope: Scope, new: Vote, current: Vote) -> bool:
+def beats(scope: Scope, new: Vote, current: Vote, quorums: QuorumVerifier | None = None) -> bool:
     """True if a vote is better than another (``totalOrderPredicate``); one for a server without weight never is."""
-    if new.leader in scope.quorums.voters and not scope.quorums.weight(new.leader):
+    quorums = quorums or scope.quorums
+    if new.leader in quorums.voters and not quorums.weight(new.leader):
         return False
     match scope.switches.vote_order:
         case VoteOrder.SID_WITHOUT_EPOCH:
@@ -40,6 +44,11 @@ def beats(scope: Scope, new: Vote, current: Vote) -> bool:
             return new.leader > current.leader
         case _:
             return (new.epoch, new.zxid, new.leader) > (current.epoch, current.zxid, current.leader)
+
+
+def prefers(me: Server, new: Vote, current: Vote) -> bool:
+    """True if a vote is better than another, by the weights that this server goes by."""
+    return beats(me.scope, new, current, me.configuration.quorums)
 
 
 def begin(me: Server, out: Outbox) -> None:
@@ -59,8 +68,13 @@ NOBODY = Vote(0, NONE, -1)
 
 
 def own_vote(me: Server) -> Vote:
-    """The first vote of a server in a round: for itself, if it may vote (``getInitId``)."""
-    return me.vote if me.is_voter else NOBODY
+    """The first vote of a server in a round: for itself, if it may vote (``getInitId``).
+
+    A follower that is no member votes for nobody, with its own zxid and epoch: it supports no server that knows less.
+    """
+    if me.sid in me.configuration.voters:
+        return me.vote
+    return replace(me.vote, leader=NOBODY.leader) if me.is_participant else NOBODY
 
 
 def look(me: Server, out: Outbox) -> None:
@@ -71,16 +85,15 @@ def look(me: Server, out: Outbox) -> None:
 
 def tell_all(me: Server, out: Outbox) -> None:
     """Send the current vote to every voter (``sendNotifications``)."""
-    for sid in me.scope.voters:
+    for sid in me.voters:
         if sid != me.sid:
             out.notify(sid, current(me))
 
 
 def current(me: Server) -> Notification:
     """The notification that a server answers with: its candidate, or the leader that it has."""
-    if me.elected is not None:
-        return Notification(me.elected.vote, me.elected.round, me.role)
-    return Notification(candidate(me), me.round, me.role)
+    vote, round_ = (me.elected.vote, me.elected.round) if me.elected else (candidate(me), me.round)
+    return Notification(vote, round_, me.role, configuration=me.configuration if me.membership else None)
 
 
 def candidate(me: Server) -> Vote:
@@ -92,14 +105,20 @@ def candidate(me: Server) -> Vote:
 def on_notification(me: Server, sender: int, n: Notification, out: Outbox) -> None:
     """Answer a notification, and if this server looks for a leader, count it (``WorkerReceiver.run``).
 
-    A vote for somebody who may not lead is not counted (``validVoter``).
+    A vote for somebody who may not lead is not counted (``validVoter``), nor one that brings other members.
     """
-    if sender not in me.scope.voters:
-        out.notify(sender, current(me))
+    if n.configuration and me.role is Role.LOOKING and adopt(me, n.configuration):
+        forget_role(me)
+        begin(me, out)
+    elif sender not in me.voters:
+        if (
+            n.role is Role.LOOKING or not me.membership
+        ):  # two that were removed would answer each other for ever
+            out.notify(sender, current(me))
     elif me.role is not Role.LOOKING:
         if n.role is Role.LOOKING and me.scope.switches.answers_candidates:
             out.notify(sender, current(me))
-    elif n.vote.leader not in me.scope.voters:
+    elif n.vote.leader not in me.voters:
         return
     elif n.role is Role.LOOKING:
         hear_candidate(me, sender, n, out)
@@ -119,7 +138,7 @@ def hear_candidate(me: Server, sender: int, n: Notification, out: Outbox) -> Non
     if n.round < me.round:
         out.notify(sender, current(me))
         return
-    if me.finalizing and not beats(me.scope, n.vote, mine):
+    if me.finalizing and not prefers(me, n.vote, mine):
         return
     me.finalizing = False
     if n.round > me.round:
@@ -127,9 +146,9 @@ def hear_candidate(me: Server, sender: int, n: Notification, out: Outbox) -> Non
         for sid in me.recvset:
             me.recvset[sid] = None
         mine = own_vote(me)
-        me.proposal = n.vote if beats(me.scope, n.vote, mine) else mine
+        me.proposal = n.vote if prefers(me, n.vote, mine) else mine
         tell_all(me, out)
-    elif beats(me.scope, n.vote, mine):
+    elif prefers(me, n.vote, mine):
         me.proposal = n.vote
         tell_all(me, out)
     me.recvset[sender] = n
@@ -170,7 +189,7 @@ def without_futile(
 def is_supported(me: Server, votes: Mapping[int, Notification | None]) -> bool:
     """True if the votes suffice for the candidate of this server: it waits for a better one, then the election ends."""
     if not me.scope.switches.decides_by_quorum:
-        return all(votes[sid] is not None for sid in me.scope.voters if sid != me.sid)
+        return all(votes[sid] is not None for sid in me.voters if sid != me.sid)
     return has_quorum(me, votes)
 
 
@@ -180,7 +199,7 @@ def has_quorum(me: Server, votes: Mapping[int, Notification | None]) -> bool:
     Who has joined that candidate in this round counts as well (``Vote.equals``).
     """
     same = frozenset(sid for sid, n in votes.items() if n is not None and n.vote == me.proposal)
-    own = frozenset({me.sid}) if me.is_voter else frozenset()
+    own = frozenset({me.sid}) if me.sid in me.voters else frozenset()
     return me.is_quorum(same | own)
 
 
@@ -190,7 +209,7 @@ def hear_settled(me: Server, sender: int, n: Notification, out: Outbox) -> None:
     If not, the own vote is sent again after a while, to this server too, which then counts again.
     """
     if me.finalizing:
-        if not beats(me.scope, n.vote, candidate(me)):
+        if not prefers(me, n.vote, candidate(me)):
             return
         me.finalizing = False
     if n.round == me.round:
@@ -222,7 +241,7 @@ def agrees(me: Server, votes: Mapping[int, Notification | None], n: Notification
         return other.vote.leader == n.vote.leader
 
     others = frozenset(sid for sid, other in votes.items() if other is not None and same(other))
-    if by_epoch or not me.is_voter:
+    if by_epoch or me.sid not in me.voters:
         return me.is_quorum(others)
     own = Notification(candidate(me), me.round, Role.LOOKING)
     return me.is_quorum(others | {me.sid} if same(own) else others)
@@ -232,7 +251,7 @@ def leads(me: Server, votes: Mapping[int, Notification | None], n: Notification)
     """True if the proposed leader says itself that it leads (``checkLeader``)."""
     if n.vote.leader == me.sid:
         return me.round == n.round or not me.scope.switches.checks_round
-    said = votes[n.vote.leader]
+    said = votes.get(n.vote.leader)
     return said is not None and said.role is Role.LEADING
 
 
@@ -253,7 +272,4 @@ def settle_on(me: Server, n: Notification, out: Outbox) -> None:
     me.proposal = None
     me.finalizing = False
     me.elected = Notification(n.vote, n.round, Role.LOOKING)
-    if n.vote.leader == me.sid:
-        lead(me, out)
-    else:
-        follow(me, n.vote.leader)
+    take_role(me, n.vote.leader, out)

@@ -5,19 +5,29 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import SetOf, UsageError, narrate
+from zabcheck.checker import SetOf, UsageError, narrate, optional
+from zabcheck.model.quorums import Majority
 from zabcheck.model.sentences import zxids
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zookeeper.checks import initial_history_integrity, leadership
+from zabcheck.model.zookeeper.configuration import Configuration, Reconfig
 from zabcheck.model.zookeeper.election import look, without_futile
-from zabcheck.model.zookeeper.events import EpochEstablished, EpochLed, Event, TxnCommitted, TxnProposed
+from zabcheck.model.zookeeper.events import (
+    ConfigurationActivated,
+    EpochEstablished,
+    EpochLed,
+    Event,
+    TxnCommitted,
+    TxnProposed,
+)
 from zabcheck.model.zookeeper.files import Files
 from zabcheck.model.zookeeper.learner import continue_sync
 from zabcheck.model.zookeeper.log import CommittedLog, History, Log, Stored, log_of
 from zabcheck.model.zookeeper.messages import ENDED, Link, Mailbox, Notification, Packet, Role
-from zabcheck.model.zookeeper.scope import Scope, model
-from zabcheck.model.zookeeper.server import Handler, Phase, Server
+from zabcheck.model.zookeeper.scope import Scope, model, voter
+from zabcheck.model.zookeeper.server import Handler, Membership, Phase, Server
 from zabcheck.model.zookeeper.threads import apply_next, write_next
+from zabcheck.model.zookeeper.versions import FIXED, is_among
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -54,6 +64,16 @@ class Ghosts:
 
 
 @dataclass
+class Changes:
+    """The changes of the ensemble so far, which no server need know of."""
+
+    latest: Configuration
+    """the last one that a leader has activated, or that an operator has decided on"""
+    activated: SetOf[Configuration]
+    count: int = 0
+
+
+@dataclass
 class State:
     """The whole ensemble."""
 
@@ -69,6 +89,13 @@ class State:
     """True for two servers that cannot reach each other, the smaller number first"""
     spent: Spent
     ghosts: Ghosts
+    changes: Changes | None = optional()
+
+    @property
+    def changed(self) -> Changes:
+        """The `changes`, for the steps and properties of a scope that has some."""
+        assert self.changes is not None  # noqa: S101 - they range over nothing in any other
+        return self.changes
 
     def are_apart(self, one: int, other: int) -> bool:
         """True if two servers cannot reach each other."""
@@ -77,18 +104,23 @@ class State:
     def drop_futile(self, sid: int) -> None:
         """Let votes that a server would ignore arrive at once, rather than at any time."""
         me, switches = self.servers[sid], self.scope.switches
-        if self.scope.reduced and switches.decides_by_quorum and me.proposal is not None:
+        if (
+            self.scope.reduced
+            and switches.decides_by_quorum
+            and not me.membership
+            and me.proposal is not None
+        ):
             for sender, box in self.mail[sid].items():
                 box.apply(without_futile, sender, me.round, me.proposal, self.scope)
 
     def serves(self, leader: int) -> bool:
         """True if a server leads, and serves with a quorum of followers."""
         me = self.servers[leader]
-        if not (me.is_leading and me.phase is Phase.BROADCAST):
+        if not (me.is_leading and me.phase is Phase.BROADCAST and me.may_commit):
             return False
-        followers = (sid for sid in self.scope.voters if self.servers[sid].leader == leader)
+        followers = (sid for sid in me.voters if self.servers[sid].leader == leader)
         serving = (sid for sid in followers if self.servers[sid].phase is Phase.BROADCAST)
-        return self.scope.is_quorum(frozenset({leader, *serving}))
+        return me.is_quorum(frozenset({leader, *serving}))
 
     def act(self, sid: int, action: Callable[[Server, EnsembleOutbox], None]) -> None:
         """Let one server act; in the coarse grain its threads then run until they have nothing left to do."""
@@ -110,6 +142,10 @@ class State:
     def requested(self, number: int) -> Any:
         """The value that a client's write asks for, by its number; no decision depends on it."""
         return number
+
+    def reconfig(self, new: Configuration) -> Any:
+        """The value of the transaction that proposes a configuration."""
+        return Reconfig(new)
 
 
 def next_task(me: Server) -> Callable[[Server, EnsembleOutbox], None] | None:
@@ -176,6 +212,12 @@ class EnsembleOutbox:
                 ghosts.committed.add(txn)
             case TxnProposed(_, txn):
                 ghosts.proposed.add(txn)
+            case ConfigurationActivated(_, new) if self._state.scope.reconfig_enabled:
+                changes = self._state.changed
+                changes.activated.add(new)
+                if new.version > changes.latest.version:
+                    narrate(lambda: f"the ensemble is {new}")
+                    changes.latest = new
 
 
 def first_history(scope: Scope) -> Log:
@@ -183,23 +225,32 @@ def first_history(scope: Scope) -> Log:
     return log_of(*(Txn(Zxid(1, number), -number) for number in range(1, scope.history + 1)))
 
 
+def first_list(scope: Scope, sid: int) -> Configuration:
+    """The configuration that a server begins with: a spare one lists itself beside the others, as the manual says."""
+    if sid in scope.members or scope.rolls:
+        return scope.configuration
+    listed = scope.voters if scope.switches.joiners_list_all else scope.voters[-1:]
+    return Configuration(Majority(frozenset({*listed, sid})))
+
+
 def new_server(scope: Scope, sid: int) -> Server:
     """A server that has just started, with the first history."""
     peers = [other for other in scope.sids if other != sid]
     log = first_history(scope)
-    epoch = 1 if scope.history else 0
+    epoch, listed = 1 if scope.history else 0, first_list(scope, sid)
     return Server(
         scope=scope,
         handlers={peer: Handler() for peer in peers},
-        recvset=dict.fromkeys(scope.voters),
-        outofelection=dict.fromkeys(scope.voters),
+        recvset=dict.fromkeys(voter(scope)),
+        outofelection=dict.fromkeys(voter(scope)),
         sid=sid,
         accepted_epoch=epoch,
         current_epoch=epoch,
         disk=History(Files(log).restore() if scope.tells_files_apart else Stored(log, log.zxid)),
         tree=History(Stored(log, log.zxid)),
         committed_log=CommittedLog(log.txns[-scope.window :]),
-        role=Role.DOWN if sid in scope.missing else Role.LOOKING,
+        role=Role.DOWN if sid in scope.missing or sid not in listed.sids else Role.LOOKING,
+        membership=Membership(listed, listed) if scope.reconfigurations else None,
     )
 
 
@@ -213,7 +264,11 @@ def initial(scope: Scope) -> State:
             if scope.absent
             else f"{voters} have no quorum"
         )
-    log = first_history(scope)
+    if scope.reconfig_enabled and scope.release != FIXED and not is_among(scope.release, "since 3.5.0"):
+        raise UsageError(
+            f"ZooKeeper {scope.release} has no reconfig, which came with 3.5.0: try --change-by restart"
+        )
+    log, first = first_history(scope), scope.configuration
     sids = scope.sids
     state = State(
         scope=scope,
@@ -231,6 +286,7 @@ def initial(scope: Scope) -> State:
             led=SetOf(frozenset({1} if scope.history else ())),
             late=dict.fromkeys(sids, False),
         ),
+        changes=Changes(first, SetOf(frozenset({first}))) if scope.reconfigurations else None,
     )
     if scope.election == "fine":
         for sid in sids:

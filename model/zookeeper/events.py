@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn
+    from zabcheck.model.zookeeper.configuration import Configuration
     from zabcheck.model.zookeeper.log import Log
 
 
@@ -44,4 +45,12 @@ class TxnCommitted:
     txn: Txn
 
 
-Event = EpochLed | EpochEstablished | TxnProposed | TxnCommitted
+@dataclass(frozen=True)
+class ConfigurationActivated:
+    """A leader has the acknowledgements with which a configuration is committed."""
+
+    sid: int
+    configuration: Configuration
+
+
+Event = ConfigurationActivated | EpochLed | EpochEstablished | TxnProposed | TxnCommitted

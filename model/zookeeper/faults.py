@@ -16,6 +16,7 @@ from zabcheck.model.zookeeper.scope import (
     ordered_pair,
     pair,
     server,
+    voter,
 )
 from zabcheck.model.zookeeper.server import Stage
 
@@ -37,6 +38,11 @@ def crash(state: State, server: int) -> None:
     require(state.spent.crashes < state.scope.crashes)
     narrate(lambda: f"server {server} crashes")
     state.spent.crashes += 1
+    halt(state, server)
+
+
+def halt(state: State, server: int) -> None:
+    """End the process of a server."""
     for peer in state.scope.sids:
         if peer != server:
             state.links[peer][server].cut()
@@ -62,7 +68,7 @@ def restart(state: State, server: int) -> None:
     require(server not in state.scope.missing)
     narrate(lambda: f"server {server} starts again")
     if state.scope.election == "fine":
-        state.ghosts.late[server] = any(state.serves(sid) for sid in state.scope.voters)
+        state.ghosts.late[server] = any(state.serves(sid) for sid in voter(state.scope))
     state.act(server, lambda me, _: threads.start(me))
 
 

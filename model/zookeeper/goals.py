@@ -10,6 +10,7 @@ from zabcheck.model.zookeeper.scope import learner_and_leader, model, ordered_vo
 from zabcheck.model.zookeeper.server import Phase, Stage
 
 if TYPE_CHECKING:
+    from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.messages import End, Packet
     from zabcheck.model.zookeeper.server import Server
@@ -23,10 +24,17 @@ def serves(server: Server, role: Role) -> bool:
     return server.role is role and server.phase is Phase.BROADCAST
 
 
+def _is_new(txn: Txn) -> bool:
+    """True unless all servers began with the transaction."""
+    return not isinstance(txn.value, int) or txn.value > 0
+
+
 @model.goal(name="LeaderElected", over=voter)
 def leader_elected(state: State, leader: int) -> bool:
-    followers = (sid for sid in state.scope.voters if state.servers[sid].leader == leader)
-    return state.servers[leader].is_leading and state.scope.is_quorum(frozenset({leader, *followers}))
+    me = state.servers[leader]
+    return me.is_leading and me.is_quorum(
+        frozenset({leader, *(sid for sid in me.voters if state.servers[sid].leader == leader)})
+    )
 
 
 @model.goal(name="LeaderInBroadcast", over=voter, needs=ZAB)
@@ -36,7 +44,7 @@ def leader_in_broadcast(state: State, leader: int) -> bool:
 
 @model.goal(name="CommittedEverywhere", needs=ZAB)
 def committed_everywhere(state: State) -> bool:
-    return all(any(txn.value > 0 for txn in delivered(me)) for me in state.servers.values())
+    return all(any(map(_is_new, delivered(me))) for me in state.servers.values())
 
 
 @model.goal(name="TwoEpochsEstablished", needs=ZAB)
@@ -105,7 +113,7 @@ def orphan_discarded(state: State, server: int) -> bool:
 def old_proposal_committed(state: State) -> bool:
     ghosts = state.ghosts
     last = ghosts.initial_history.last
-    return last is not None and last.value > 0 and last.zxid.epoch < ghosts.established_epoch
+    return last is not None and _is_new(last) and last.zxid.epoch < ghosts.established_epoch
 
 
 @model.goal(name="JoinsDuringBroadcast", over=learner_and_leader, needs=ZAB)
@@ -124,4 +132,4 @@ def deposed_leader_stays(state: State, deposed: int, leader: int) -> bool:
 @model.goal(name="ObserverServes", over=server, needs=ZAB | {"observers": 1})
 def observer_serves(state: State, server: int) -> bool:
     me = state.servers[server]
-    return serves(me, Role.OBSERVING) and any(txn.value > 0 for txn in me.tree.log)
+    return serves(me, Role.OBSERVING) and any(map(_is_new, me.tree.log))

@@ -78,8 +78,11 @@ def committed_log_durability(state: State) -> Verdict:
 
 def too_few_disks(state: State, txn: Txn) -> str:
     """The disks that have a transaction, in words; empty if they are a quorum's."""
-    holders = frozenset(sid for sid in state.scope.voters if txn in state.servers[sid].disk.log)
-    return "" if state.scope.is_quorum(holders) else disks_of(holders)
+    holders = frozenset(sid for sid in voter(state.scope) if txn in state.servers[sid].disk.log)
+    latest = state.changes.latest if state.changes else state.scope.configuration
+    if state.scope.rolls:  # a new list has no moment from which it counts: no quorum may be without
+        return disks_of(holders) if latest.quorums.contains_quorum(latest.voters - holders) else ""
+    return "" if latest.quorums.contains_quorum(holders) else disks_of(holders & latest.voters)
 
 
 @model.invariant(name="CommitConsistency", over=server)
@@ -87,7 +90,7 @@ def commit_consistency(state: State, server: int) -> Verdict:
     """An observer begins to serve before it has applied what a DIFF brought, in every release."""
     me, ghosts = state.servers[server], state.ghosts
     epoch = me.current_epoch
-    if not me.is_voter and (me.steps or not me.to_apply.is_empty):
+    if not me.is_participant and (me.steps or not me.to_apply.is_empty):
         return True
     if me.phase is not Phase.BROADCAST or epoch != ghosts.established_epoch:
         return True

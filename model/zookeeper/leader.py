@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import require
 from zabcheck.model.transaction import NONE, Txn, Zxid
+from zabcheck.model.zookeeper import reconfiguration
 from zabcheck.model.zookeeper.checks import ack_consistent, state_consistent
 from zabcheck.model.zookeeper.commitment import counts, process_ack
+from zabcheck.model.zookeeper.configuration import configuration_in
 from zabcheck.model.zookeeper.events import EpochEstablished, EpochLed, TxnProposed
 from zabcheck.model.zookeeper.messages import (
     Ack,
@@ -20,14 +22,16 @@ from zabcheck.model.zookeeper.messages import (
     FollowerInfo,
     LeaderInfo,
     NewLeader,
+    Notification,
     Proposal,
     Role,
     UpToDate,
+    Vote,
 )
 from zabcheck.model.zookeeper.proposals import Outstanding
 from zabcheck.model.zookeeper.server import FORWARDED, Phase, Stage
 from zabcheck.model.zookeeper.synchronization import committed, plan
-from zabcheck.model.zookeeper.threads import look, stop
+from zabcheck.model.zookeeper.threads import follow, look, stop
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.server import Outbox, Server
@@ -49,8 +53,27 @@ def resign(me: Server, out: Outbox) -> None:
     require(me.is_leading)
     for sid in me.handlers:
         out.close(sid)
+    end_role(me, out)
+
+
+def take_role(me: Server, leader: int, out: Outbox) -> None:
+    """Lead, or follow the server that does."""
+    if leader == me.sid:
+        lead(me, out)
+    else:
+        follow(me, leader)
+
+
+def end_role(me: Server, out: Outbox) -> None:
+    """Shut down and look for a leader, unless a change has designated one (``QuorumPeer.updateServerState``)."""
+    successor, elected = (me.membership.successor, me.elected) if me.membership else (None, None)
     stop(me)
     look(me)
+    if successor is not None:
+        if elected and elected.vote.leader != successor:
+            elected = Notification(Vote(successor, me.configuration.version, -1), -1, Role.LOOKING)
+        me.elected = elected
+        take_role(me, successor, out)
 
 
 def keeps_quorum(me: Server, heard: frozenset[int]) -> bool:
@@ -65,6 +88,8 @@ def drop(me: Server, learner: int, out: Outbox) -> None:
     out.close(learner)
     handler.stage = Stage.ABSENT
     handler.reported = NONE
+    if me.membership:
+        me.membership.observing -= {learner}
 
 
 # Discovery
@@ -74,6 +99,11 @@ def on_followerinfo(me: Server, learner: int, packet: FollowerInfo, out: Outbox)
     """Learn the epoch that a learner accepted last; with a quorum of them, propose a later one."""
     require(me.is_leading)
     me.handlers[learner].stage = Stage.INFO
+    if packet.version is not None and packet.version > me.configuration.version:
+        drop(me, learner, out)  # "Follower is ahead of the leader (has a later activated configuration)"
+        return
+    if me.membership and packet.observes:
+        me.membership.observing |= {learner}
     hear_epoch(me, learner, packet.epoch, out)
 
 
@@ -91,6 +121,7 @@ def hear_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
         require(me.epoch <= me.scope.epochs)
         if me.scope.switches.persists_accepted_epoch:
             me.accept(me.epoch)
+        reconfiguration.number_first(me)
         hear_acceptance(me, me.sid, me.current_epoch, me.tree.zxid, out)
     for waiting in me.handled(Stage.INFO):
         me.handlers[waiting].stage = Stage.EPOCH
@@ -99,7 +130,12 @@ def hear_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
 
 def epoch_decided(me: Server) -> bool:
     """True if a quorum, this server included, has told the epoch that it accepted (``waitingForNewEpoch``)."""
-    return me.sid in me.connecting and me.is_quorum(me.connecting)
+    return me.phase is not Phase.DISCOVERY or discovers(me, me.connecting)
+
+
+def discovers(me: Server, sids: frozenset[int]) -> bool:
+    """True if these servers suffice for a new epoch: this one, and a quorum of the committed configuration."""
+    return me.sid in sids and me.configuration.quorums.contains_quorum(sids)
 
 
 def on_ackepoch(me: Server, learner: int, packet: AckEpoch, out: Outbox) -> None:
@@ -120,7 +156,7 @@ def hear_acceptance(me: Server, sid: int, epoch: int | None, zxid: Zxid, out: Ou
                 return
             if counts(me, sid):
                 me.electing |= {sid}
-        if not (me.sid in me.electing and me.is_quorum(me.electing)):
+        if not discovers(me, me.electing):
             return
         me.current_epoch = me.epoch
         me.phase = Phase.SYNCHRONIZATION
@@ -146,13 +182,13 @@ def synchronize(me: Server, learner: int, out: Outbox) -> None:
         out.send(learner, packet)
     if me.scope.switches.spares_committed:
         me.outstanding.value = tuple(
-            Outstanding(each.txn, each.acks - {learner}) if each.txn.zxid > chosen.last_seen else each
+            each.with_acks(each.acks - {learner}) if each.txn.zxid > chosen.last_seen else each
             for each in me.outstanding.value
         )
     if me.last_proposed > chosen.last_seen:
         for packet in committed(tuple(txn for txn in me.to_apply.value if txn.zxid > chosen.last_seen)):
             out.send(learner, packet)
-        if counts(me, learner) and me.scope.switches.forwards_outstanding:
+        if me.is_followed_by(learner) and me.scope.switches.forwards_outstanding:
             for proposal in me.outstanding.value:
                 if proposal.txn.zxid > chosen.last_seen:
                     out.send(learner, Proposal(proposal.txn))
@@ -164,7 +200,7 @@ def send_newleader(me: Server, learner: int, out: Outbox) -> None:
     handler = me.handlers[learner]
     require(handler.stage is Stage.SYNCED)
     handler.stage = Stage.NEWLEADER
-    out.send(learner, NewLeader(me.epoch))
+    out.send(learner, NewLeader(me.epoch, configuration=me.membership.last_seen if me.membership else None))
 
 
 def on_ack(me: Server, learner: int, packet: Ack, out: Outbox) -> None:
@@ -197,6 +233,8 @@ def establish(me: Server, out: Outbox) -> None:
     )
     begin = Zxid(me.epoch, 0)
     out.observe(EpochEstablished(me.sid, me.epoch, me.tree.log))
+    if me.membership:
+        reconfiguration.complete(me, me.configurations[-1], me.supporting, out)
     me.phase = Phase.BROADCAST
     me.renew_vote(me.epoch)
     me.tree.mark(begin)
@@ -219,10 +257,11 @@ def propose(me: Server, value: Any, out: Outbox) -> None:
         zxid = Zxid(me.last_proposed.epoch, me.last_proposed.counter + 1)
     txn = Txn(zxid, value)
     me.last_proposed = txn.zxid
-    me.outstanding.add(txn)
+    reconfiguration.see(me, configuration_in(txn))
+    me.outstanding.add(Outstanding(txn, needs=me.configurations if me.membership else None))
     out.observe(TxnProposed(me.sid, txn))
     proposal = Proposal(txn)
     for learner in me.handled(*FORWARDED):
-        if counts(me, learner):
+        if me.is_followed_by(learner):
             out.send(learner, proposal)
     me.to_log.add(txn)

@@ -19,6 +19,8 @@ from zabcheck.model.zookeeper.checks import (
     proposal_consistent,
     state_consistent,
 )
+from zabcheck.model.zookeeper.configuration import configuration_in
+from zabcheck.model.zookeeper.leader import end_role
 from zabcheck.model.zookeeper.log import Stored
 from zabcheck.model.zookeeper.messages import (
     Ack,
@@ -30,25 +32,18 @@ from zabcheck.model.zookeeper.messages import (
     LeaderInfo,
     NewLeader,
     Proposal,
-    Role,
     Snap,
     Trunc,
     UpToDate,
 )
+from zabcheck.model.zookeeper.reconfiguration import activate, see
 from zabcheck.model.zookeeper.server import Phase, SyncMode
 from zabcheck.model.zookeeper.switches import LOGGING, UPTODATE, Sync
-from zabcheck.model.zookeeper.threads import apply, crash, enqueue, learned_from, look, stop
+from zabcheck.model.zookeeper.threads import apply, crash, enqueue, learned_from
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.messages import Packet
     from zabcheck.model.zookeeper.server import Outbox, Server
-
-
-def follow(me: Server, leader: int) -> None:
-    """The election is over and somebody else leads."""
-    me.role = Role.FOLLOWING if me.is_voter else Role.OBSERVING
-    me.phase = Phase.DISCOVERY
-    me.leader = leader
 
 
 def connect(me: Server, out: Outbox) -> None:
@@ -57,7 +52,8 @@ def connect(me: Server, out: Outbox) -> None:
     me.connected = True
     leader = learned_from(me)
     out.open(leader)
-    out.send(leader, FollowerInfo(me.promised_epoch))
+    version, observes = (me.configuration.version, not me.is_participant) if me.membership else (None, None)
+    out.send(leader, FollowerInfo(me.promised_epoch, version=version, observes=observes))
 
 
 def leave(me: Server, out: Outbox) -> None:
@@ -65,8 +61,7 @@ def leave(me: Server, out: Outbox) -> None:
     require(me.is_learning)
     if me.connected:
         out.close(learned_from(me))
-    stop(me)
-    look(me)
+    end_role(me, out)
 
 
 def expect(me: Server, packet: Packet, phase: Phase) -> None:
@@ -143,7 +138,9 @@ def on_proposal(me: Server, leader: int, packet: Proposal, out: Outbox) -> None:
         follows(last_received(me), txn.zxid),
         lambda: f"server {me.sid} gets proposal {txn.zxid} after {last_received(me)}",
     )
-    if not me.scope.switches.logs_what_was_proposed:
+    if new := configuration_in(txn):
+        see(me, new)
+    elif not me.scope.switches.logs_what_was_proposed:
         txn = Txn(txn.zxid, -txn.value)
     if me.phase is Phase.BROADCAST:
         enqueue(me, txn)
@@ -160,7 +157,10 @@ def last_received(me: Server) -> Zxid:
 def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:
     """Commit the next proposal; while synchronizing, note it."""
     if me.phase is Phase.BROADCAST:
+        is_over = packet.designated is not None and activates(me, me.pending.value[:1], packet)
         commit(me, packet.zxid, out)
+        if is_over:
+            leave(me, out)
         return
     commit_consistent.check(
         not me.not_logged.is_empty,
@@ -168,10 +168,26 @@ def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:
     )
     if me.not_logged.is_empty:
         leave(me, out)  # a null pointer ends the thread (ZOOKEEPER-4394)
+    elif packet.designated is not None and activates(me, _looked_through(me), packet):
+        leave(me, out)
     elif writes_log(me):
         me.packets_committed.add(packet.zxid)
     elif is_next(me, packet.zxid):
         apply_while_syncing(me, me.not_logged.remove_first())
+
+
+def activates(me: Server, proposals: tuple[Txn, ...], packet: Commit) -> bool:
+    """Activate the change that is committed, if it is among these proposals; true if that ends the role."""
+    new = next((configuration_in(txn) for txn in proposals if txn.zxid == packet.zxid), None)
+    return activate(me, new, packet.designated)
+
+
+def _looked_through(me: Server) -> tuple[Txn, ...]:
+    """The proposals among which a learner that does not serve yet looks for the one of COMMITANDACTIVATE."""
+    switches = me.scope.switches
+    if me.sync_mode is SyncMode.NONE and not switches.activates_after_newleader:
+        return ()
+    return me.not_logged.value if switches.activates_behind_others else me.not_logged.value[:1]
 
 
 def is_next(me: Server, zxid: Zxid) -> bool:
@@ -209,10 +225,18 @@ def commit(me: Server, zxid: Zxid, out: Outbox) -> None:
 
 def on_inform(me: Server, leader: int, packet: Inform, out: Outbox) -> None:
     """An observer logs and applies a committed transaction."""
+    is_over = packet.designated is not None and activate(me, configuration_in(packet.txn), packet.designated)
     if me.phase is Phase.BROADCAST:
         me.to_log.add(packet.txn)
         me.to_apply.add(packet.txn)
-    elif writes_log(me) and (me.sync_mode is not SyncMode.NONE or me.scope.switches.logs_informs):
+    elif not is_over:
+        _keep_informed(me, packet)
+    if is_over:
+        leave(me, out)
+
+
+def _keep_informed(me: Server, packet: Inform) -> None:
+    if writes_log(me) and (me.sync_mode is not SyncMode.NONE or me.scope.switches.logs_informs):
         me.not_logged.add(packet.txn)
         me.packets_committed.add(packet.txn.zxid)
     else:
@@ -225,15 +249,30 @@ def on_newleader(me: Server, leader: int, packet: NewLeader, out: Outbox) -> Non
     An observer leaves what a DIFF brought until UPTODATE, in every release: nobody counts on its disk.
     """
     expect(me, packet, Phase.SYNCHRONIZATION)
-    me.steps = tuple(step for step in me.scope.switches.newleader if me.is_voter or step not in LOGGING)
+    if me.membership:
+        see(me, packet.configuration)
+        me.membership.announced = packet.configuration
+    me.steps = tuple(step for step in me.scope.switches.newleader if me.is_participant or step not in LOGGING)
     skip_idle(me)
 
 
 def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:
     """The epoch is established: serve clients."""
     expect(me, packet, Phase.SYNCHRONIZATION)
+    if me.membership and (announced := me.membership.announced):
+        me.membership.announced = None
+        waits = me.scope.switches.activates_committed_only and is_uncommitted(me, announced.version)
+        if not waits and activate(me, announced, None):
+            leave(me, out)
+            return
     me.steps = UPTODATE
     skip_idle(me)
+
+
+def is_uncommitted(me: Server, zxid: Zxid) -> bool:
+    """True for a proposal of the leader's own epoch whose commit a learner has not been told by UPTODATE."""
+    is_proposal = zxid > Zxid(me.promised_epoch, 0)
+    return is_proposal and zxid > me.tree.zxid and zxid not in me.packets_committed.value
 
 
 def continue_sync(me: Server, out: Outbox) -> None:
@@ -261,7 +300,7 @@ def is_idle(me: Server, step: Sync) -> bool:
         case Sync.LOG_COMMITTED | Sync.COMMIT_REST:
             return me.packets_committed.is_empty
         case Sync.LOG_REST:
-            return not (me.to_acknowledge or (me.is_voter and not me.not_logged.is_empty))
+            return not (me.to_acknowledge or (me.is_participant and not me.not_logged.is_empty))
         case _:
             return False
 
@@ -301,7 +340,7 @@ def _log_committed(me: Server, out: Outbox) -> None:
 
 def _ack_newleader(me: Server, out: Outbox) -> None:
     ack_durability.check(
-        not me.is_voter or all(me.disk.has(zxid) for zxid in me.packets_committed.value),
+        not me.is_participant or all(me.disk.has(zxid) for zxid in me.packets_committed.value),
         lambda: (
             f"server {me.sid} acknowledges NEWLEADER without {together(me.packets_committed.value)} on disk"
         ),
@@ -323,12 +362,12 @@ def _log_rest(me: Server, out: Outbox) -> None:
     for zxid in me.to_acknowledge:
         out.send(learned_from(me), Ack(zxid))
     me.to_acknowledge = ()
-    if me.is_voter:
+    if me.is_participant:
         _queue_all(me, out)
 
 
 def _commit_rest(me: Server, out: Outbox) -> None:
-    if me.is_voter:
+    if me.is_participant:
         for zxid in me.packets_committed.value:
             commit(me, zxid, out)
     else:

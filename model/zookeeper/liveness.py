@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.zookeeper.goals import ZAB, serves
 from zabcheck.model.zookeeper.messages import Role
-from zabcheck.model.zookeeper.scope import model, server
+from zabcheck.model.zookeeper.scope import model, server, voter
 from zabcheck.model.zookeeper.server import Phase
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def has_time(state: State) -> bool:
 
 
 def _serves(state: State) -> bool:
-    return any(state.serves(sid) for sid in state.scope.voters)
+    return any(state.serves(sid) for sid in voter(state.scope))
 
 
 @model.recoverable(name="Recovery", when=has_time, needs=ZAB)
@@ -93,7 +93,9 @@ def _has_time_to_join(state: State, server: int) -> bool:  # noqa: ARG001 - the 
 
 @model.recoverable(name="Join", over=server, when=_has_time_to_join)
 def join(state: State, server: int) -> bool:
-    return state.servers[server].role not in (Role.LOOKING, Role.DOWN)
+    """A server that its own configuration does not name cannot start, and is not asked to."""
+    me = state.servers[server]
+    return me.role is not Role.LOOKING and (me.role is not Role.DOWN or server not in me.configuration.sids)
 
 
 @model.eventually(name="RecoversEventually", when=has_time, needs=ZAB)

@@ -1,7 +1,7 @@
 """Messages: notifications between all servers, and packets between a leader and its learners.
 
 Names are those of the wire (``Leader.java``, ``FastLeaderElection.java``). A packet holds what the receiver
-decides by and nothing else.
+decides by and nothing else; `optional` fields are there in ensembles that can change.
 """
 
 from __future__ import annotations
@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, cast
 
-from zabcheck.checker import Cell, Channel, require
+from zabcheck.checker import Cell, Channel, optional, require
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn, Zxid
+    from zabcheck.model.zookeeper.configuration import Configuration
     from zabcheck.model.zookeeper.log import Stored
 
 
@@ -46,6 +47,8 @@ class Notification:
     vote: Vote
     round: int
     role: Role
+    configuration: Configuration | None = optional()
+    """the one that its sender has committed"""
 
     def __str__(self) -> str:
         return f"{self.role.name} votes {self.vote} in round {self.round}"
@@ -56,6 +59,9 @@ class FollowerInfo:
     """Learner to leader: the last epoch that the learner accepted (FOLLOWERINFO, OBSERVERINFO)."""
 
     epoch: int
+    version: Zxid | None = optional()
+    """of the configuration that it has committed"""
+    observes: bool | None = optional()
 
 
 @dataclass(frozen=True)
@@ -109,6 +115,8 @@ class Commit:
     """Leader to follower: apply this transaction (COMMIT)."""
 
     zxid: Zxid
+    designated: int | None = optional()
+    """of a change of the ensemble: the server that leads from now on (COMMITANDACTIVATE)"""
 
 
 @dataclass(frozen=True)
@@ -116,6 +124,8 @@ class Inform:
     """Leader to observer: proposal and commit in one (INFORM)."""
 
     txn: Txn
+    designated: int | None = optional()
+    """as in `Commit` (INFORMANDACTIVATE)"""
 
 
 @dataclass(frozen=True)
@@ -123,6 +133,8 @@ class NewLeader:
     """Leader to learner: that was the initial history of the epoch (NEWLEADER)."""
 
     epoch: int
+    configuration: Configuration | None = optional()
+    """the one that the leader has seen last"""
 
 
 @dataclass(frozen=True)

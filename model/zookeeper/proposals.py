@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import Cell
+from zabcheck.checker import Cell, optional
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn, Zxid
+    from zabcheck.model.zookeeper.configuration import Configuration
 
 
 @dataclass(frozen=True)
@@ -17,13 +18,19 @@ class Outstanding:
 
     txn: Txn
     acks: frozenset[int] = frozenset()
+    needs: tuple[Configuration, ...] | None = optional()
+    """the configurations of the moment at which it was proposed: it needs a quorum of each (``qvAcksetPairs``)"""
+
+    def with_acks(self, acks: frozenset[int]) -> Outstanding:
+        """The same proposal with other acknowledgements."""
+        return Outstanding(self.txn, acks, needs=self.needs)
 
     def __str__(self) -> str:
         return f"{self.txn} ({', '.join(map(str, sorted(self.acks)))})"
 
 
-def _add(proposals: tuple[Outstanding, ...], txn: Txn) -> tuple[Outstanding, ...]:
-    return (*proposals, Outstanding(txn))
+def _add(proposals: tuple[Outstanding, ...], proposal: Outstanding) -> tuple[Outstanding, ...]:
+    return (*proposals, proposal)
 
 
 def _find(proposals: tuple[Outstanding, ...], zxid: Zxid) -> Outstanding | None:
@@ -57,9 +64,9 @@ class Proposals(Cell[tuple[Outstanding, ...]]):
         """The proposal ``zxid``, or ``None`` if it is not outstanding."""
         return self.view(_find, zxid)
 
-    def add(self, txn: Txn) -> None:
-        """Put a proposal at the end that nobody has acknowledged."""
-        self.apply(_add, txn)
+    def add(self, proposal: Outstanding) -> None:
+        """Put a proposal at the end."""
+        self.apply(_add, proposal)
 
     def replace(self, changed: Outstanding) -> None:
         """Put a proposal in the place of the one with its zxid."""

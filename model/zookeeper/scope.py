@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import Model, UsageError, option
 from zabcheck.model.properties import OF_MODELS
 from zabcheck.model.quorums import Majority
+from zabcheck.model.transaction import NONE, Zxid
+from zabcheck.model.zookeeper.configuration import KINDS, Change, Configuration
 from zabcheck.model.zookeeper.releases import DEFAULT, RELEASES
 from zabcheck.model.zookeeper.versions import FIXED, RELEASED, known
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Mapping
+    from collections.abc import Container, Iterator, Mapping
 
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.model.zookeeper.switches import Switches
@@ -52,6 +54,18 @@ class Scope:
     resets: int = option(0, "the number of times that a connection for votes breaks")
     write_failures: int = option(
         0, "the number of times that an accepted epoch, or a record of the log, cannot be written"
+    )
+    reconfigurations: int = option(0, "the number of changes of the ensemble")
+    spares: int = option(1, "the number of servers that can join, with --reconfigurations", maximum=3)
+    change: str = option(
+        "any",
+        "the kind of those changes; role: between voter and observer; weight: one server outweighs the others",
+        choices=("any", *KINDS),
+    )
+    change_by: str = option(
+        "reconfig",
+        "reconfig: a client asks the leader; restart: one server after the other gets an edited zoo.cfg",
+        choices=("reconfig", "restart"),
     )
     rounds: int = option(3, "the last round of the election, with --election fine", minimum=1)
     window: int = option(
@@ -116,17 +130,52 @@ class Scope:
 
     @cached_property
     def voters(self) -> tuple[int, ...]:
-        """The servers that vote."""
+        """The servers that vote, in the beginning."""
         if self.quorum_system is not None:
             return tuple(sorted(self.quorum_system.voters))
         return tuple(range(1, self.servers + 1))
 
     @cached_property
-    def sids(self) -> tuple[int, ...]:
-        """All servers."""
+    def members(self) -> tuple[int, ...]:
+        """The voters and the observers, in the beginning."""
         last = self.voters[-1]
         observers = self.observer_numbers or range(last + 1, last + self.observers + 1)
         return tuple(sorted((*self.voters, *observers)))
+
+    @cached_property
+    def sids(self) -> tuple[int, ...]:
+        """All servers; spare ones only where they can join."""
+        may_join = self.reconfigurations and self.change in ("any", "add", "replace")
+        first = max(self.members, default=0) + 1
+        return (*self.members, *range(first, first + self.spares if may_join else 0))
+
+    @cached_property
+    def configuration(self) -> Configuration:
+        """The first configuration; it has a version if the leader of an epoch 1 has given it one."""
+        is_numbered = self.reconfig_enabled and self.history and self.switches.numbers_first_list
+        observers = frozenset(self.members) - frozenset(self.voters)
+        return Configuration(self.quorums, observers, Zxid(1, 0) if is_numbered else NONE)
+
+    @cached_property
+    def changes(self) -> tuple[Change, ...]:
+        """The changes that can be asked for, in some configuration."""
+        return tuple(
+            Change(kind, sid, joiner)
+            for kind in KINDS
+            if self.change in ("any", kind)
+            for sid in self.sids
+            for joiner in (self.sids[len(self.members) :] if kind == "replace" else (0,))
+        )
+
+    @property
+    def reconfig_enabled(self) -> bool:
+        """True if clients may change the ensemble (``reconfigEnabled``)."""
+        return bool(self.reconfigurations) and self.change_by == "reconfig"
+
+    @property
+    def rolls(self) -> bool:
+        """True if the ensemble is changed by rolling restarts."""
+        return bool(self.reconfigurations) and self.change_by == "restart"
 
     @cached_property
     def missing(self) -> tuple[int, ...]:
@@ -162,8 +211,8 @@ def server(scope: Scope) -> tuple[int, ...]:
 
 
 def voter(scope: Scope) -> tuple[int, ...]:
-    """Each server that votes."""
-    return scope.voters
+    """Each server that votes, or may come to."""
+    return scope.sids if scope.reconfigurations else scope.voters
 
 
 def ordered_pair(scope: Scope) -> tuple[tuple[int, int], ...]:
@@ -173,7 +222,7 @@ def ordered_pair(scope: Scope) -> tuple[tuple[int, int], ...]:
 
 def leader_and_learner(scope: Scope) -> tuple[tuple[int, int], ...]:
     """Each server that can lead with each other one."""
-    return tuple((one, other) for one in scope.voters for other in scope.sids if one != other)
+    return tuple((one, other) for one in voter(scope) for other in scope.sids if one != other)
 
 
 def learner_and_leader(scope: Scope) -> tuple[tuple[int, int], ...]:
@@ -183,7 +232,7 @@ def learner_and_leader(scope: Scope) -> tuple[tuple[int, int], ...]:
 
 def ordered_voters(scope: Scope) -> tuple[tuple[int, int], ...]:
     """Each server that votes with each other one."""
-    return tuple(permutations(scope.voters, 2))
+    return tuple(permutations(voter(scope), 2))
 
 
 def pair(scope: Scope) -> tuple[tuple[int, int], ...]:
@@ -191,10 +240,14 @@ def pair(scope: Scope) -> tuple[tuple[int, int], ...]:
     return tuple(combinations(scope.sids, 2))
 
 
+def subsets(sids: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+    """All sets of these servers but the empty one, the smallest first."""
+    return chain.from_iterable(combinations(sids, size) for size in range(1, len(sids) + 1))
+
+
 def leader_and_supporters(scope: Scope) -> tuple[tuple[int, tuple[int, ...]], ...]:
-    """Each quorum with each of its members."""
-    voters = scope.voters
-    subsets = chain.from_iterable(combinations(voters, size) for size in range(1, len(voters) + 1))
-    return tuple(
-        (leader, subset) for subset in subsets if scope.is_quorum(frozenset(subset)) for leader in subset
+    """Each set that is a quorum, or may come to be one, with each of its members."""
+    quorums = (
+        sids for sids in subsets(voter(scope)) if scope.reconfigurations or scope.is_quorum(frozenset(sids))
     )
+    return tuple((leader, quorum) for quorum in quorums for leader in quorum)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import TYPE_CHECKING, Protocol
 
-from zabcheck.checker import constant, durable
+from zabcheck.checker import constant, durable, optional
 from zabcheck.model.transaction import NONE, Txn, Zxid
 from zabcheck.model.zookeeper.log import CommittedLog, History, Queue
 from zabcheck.model.zookeeper.messages import Notification, Role, Vote
@@ -19,6 +19,7 @@ from zabcheck.model.zookeeper.proposals import Proposals
 from zabcheck.model.zookeeper.switches import VoteEquality
 
 if TYPE_CHECKING:
+    from zabcheck.model.zookeeper.configuration import Configuration
     from zabcheck.model.zookeeper.events import Event
     from zabcheck.model.zookeeper.messages import Packet
     from zabcheck.model.zookeeper.scope import Scope
@@ -67,6 +68,25 @@ class Handler:
     stage: Stage = Stage.ABSENT
     reported: Zxid = NONE
     """the learner's last zxid, as ACKEPOCH told"""
+
+
+@durable("committed", "last_seen")
+@dataclass
+class Membership:
+    """The part of a server that only an ensemble has which can change."""
+
+    committed: Configuration
+    """``quorumVerifier``, in the file ``zoo.cfg.dynamic.VERSION``"""
+    last_seen: Configuration
+    """``lastSeenQuorumVerifier``, in ``zoo.cfg.dynamic.next``"""
+    announced: Configuration | None = None
+    """as learner: the one in NEWLEADER, until UPTODATE (``newLeaderQV``)"""
+    successor: int | None = None
+    """the designated leader, with which the next role begins without an election"""
+    observing: frozenset[int] = frozenset()
+    """as leader: the learners that came with OBSERVERINFO"""
+    may_commit: bool = True
+    """as leader: false once another one is designated (``allowedToCommit``)"""
 
 
 @durable("accepted_epoch", "current_epoch", "disk")
@@ -142,10 +162,36 @@ class Server:
     last_committed: Zxid = NONE
     outstanding: Proposals = field(default_factory=Proposals)
 
+    membership: Membership | None = optional()
+
     @property
-    def is_voter(self) -> bool:
-        """True if it takes part in elections and quorums."""
-        return self.sid in self.scope.voters
+    def configuration(self) -> Configuration:
+        """The configuration that it knows to be committed."""
+        return self.membership.committed if self.membership else self.scope.configuration
+
+    @property
+    def configurations(self) -> tuple[Configuration, ...]:
+        """The configurations of which it needs a quorum: the committed one, and one that is pending."""
+        own = self.membership
+        if own is None or own.last_seen.version <= own.committed.version:
+            return (self.configuration,)
+        return (own.committed, own.last_seen) if self.scope.switches.needs_both_quorums else (own.last_seen,)
+
+    @property
+    def voters(self) -> tuple[int, ...]:
+        """The servers whose votes it asks for and counts (``getCurrentAndNextConfigVoters``)."""
+        own = self.membership
+        return tuple(sorted(own.committed.voters | own.last_seen.voters)) if own else self.scope.voters
+
+    @property
+    def is_participant(self) -> bool:
+        """True unless it is an observer; a server that is no member follows as well, and is not counted."""
+        return self.sid not in self.configuration.observers
+
+    @property
+    def may_commit(self) -> bool:
+        """False for a leader that has handed over to another."""
+        return self.membership is None or self.membership.may_commit
 
     @property
     def is_leading(self) -> bool:
@@ -186,8 +232,13 @@ class Server:
             )
 
     def is_quorum(self, sids: frozenset[int]) -> bool:
-        """True if these servers contain a quorum."""
-        return self.scope.is_quorum(sids)
+        """True if these servers contain a quorum of each of its `configurations`."""
+        return all(each.quorums.contains_quorum(sids) for each in self.configurations)
+
+    def is_followed_by(self, learner: int) -> bool:
+        """True if a learner of this leader gets proposals, rather than INFORM (``LearnerHandler.learnerType``)."""
+        observers = self.membership.observing if self.membership else self.scope.configuration.observers
+        return learner not in observers or self.scope.switches.counts_observers
 
     def handled(self, *stages: Stage) -> tuple[int, ...]:
         """The learners whose handler is in one of these stages, in the order of their numbers."""

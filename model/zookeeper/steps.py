@@ -89,16 +89,25 @@ def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
     servers = [state.servers[sid] for sid in supporters]
     require(all(me.role is Role.LOOKING for me in servers))
     best = state.servers[leader]
-    require(election.beats(state.scope, best.vote, election.NOBODY))
-    require(all(election.beats(state.scope, best.vote, me.vote) for me in servers if me is not best))
+    require(leader in best.configuration.voters and set(supporters) <= set(best.voters))
+    require(all(_would_follow(me, best, frozenset(supporters)) for me in servers))
+    require(election.prefers(best, best.vote, election.NOBODY))
+    require(all(election.prefers(me, best.vote, election.own_vote(me)) for me in servers if me is not best))
     require(not any(state.are_apart(a, b) for a in supporters for b in supporters if a < b))
     require(all(me.promised_epoch < state.scope.epochs for me in servers))
     for sid in supporters:
         if sid != leader:
-            state.act(sid, lambda me, _: learning.follow(me, leader))
+            state.act(sid, lambda me, _: threads.follow(me, leader))
     state.act(leader, leading.lead)
     introduce(state, leader, tuple(sid for sid in supporters if sid != leader))
     narrate(lambda: telling.elected(best, supporters))
+
+
+def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
+    """True if these votes end a server's election; with another version, one of the two would begin it anew."""
+    own, other = me.configuration.version, leader.configuration.version
+    agrees = own == other or (own > other and leader.is_leading)
+    return agrees and leader.sid in me.voters and me.is_quorum(votes)
 
 
 @model.transition(over=learner_and_leader)
@@ -110,12 +119,12 @@ def join(state: State, learner: int, leader: int) -> None:
     require(not state.are_apart(learner, leader))
     followers = {
         sid
-        for sid in state.scope.voters
+        for sid in state.servers[learner].voters
         if state.servers[sid].leader == leader and not state.are_apart(learner, sid)
     }
-    require(state.scope.is_quorum(frozenset(followers | {leader})))
+    require(_would_follow(state.servers[learner], state.servers[leader], frozenset(followers | {leader})))
     narrate(lambda: f"server {learner} finds that server {leader} leads")
-    state.act(learner, lambda me, _: learning.follow(me, leader))
+    state.act(learner, lambda me, _: threads.follow(me, leader))
     if state.servers[leader].handlers[learner].stage is Stage.ABSENT:
         introduce(state, leader, (learner,))
 
@@ -255,7 +264,7 @@ def observer_process_inform(state: State, learner: int, leader: int) -> None:
 def leader_process_ack(state: State, leader: int, learner: int) -> None:
     """A leader gets ACK: of NEWLEADER, of UPTODATE, or of a proposal."""
     me, ghosts = state.servers[leader], state.ghosts
-    active = me.handlers[learner].stage is Stage.ACTIVE and state.servers[learner].is_voter
+    active = me.handlers[learner].stage is Stage.ACTIVE and state.servers[learner].is_participant
     packet = state.links[leader][learner].take(Ack)
     narrate(lambda: telling.acknowledged(me, learner, packet.zxid))
     if active and packet.zxid == Zxid(me.epoch, 0) and ghosts.established_epoch == me.epoch:
@@ -331,7 +340,7 @@ def leader_lose_quorum(state: State, leader: int) -> None:
     """A leader without a quorum, or whose quorum has come to a standstill, gives up."""
     me = state.servers[leader]
     require(me.is_leading)
-    contacts = {sid for sid in state.scope.voters if sid == leader or _may_follow(state, leader, sid)}
+    contacts = {sid for sid in me.voters if sid == leader or _may_follow(state, leader, sid)}
     require(not leading.keeps_quorum(me, frozenset(contacts)) or _is_stuck(state, leader))
     narrate(lambda: f"server {leader} has no quorum and stops leading")
     state.act(leader, leading.resign)

@@ -172,6 +172,27 @@ class Switches:
     epoch_marker: bool = True
     """a server can start that crashed between snapshot and epoch (ZOOKEEPER-1653)"""
 
+    # changes of the ensemble
+    needs_both_quorums: bool = True
+    """while a change is pending, the new quorum does not decide alone"""
+    changes_one_at_a_time: bool = True
+    awaits_new_quorum: bool = True
+    """a change is refused unless a quorum of the new configuration follows the leader"""
+    takes_back_seen: bool = True
+    """NEWLEADER replaces the last seen configuration by an earlier one too"""
+    numbers_first_list: bool = True
+    """the first leader gives a version to the list from zoo.cfg (ZOOKEEPER-1783)"""
+    joiners_list_all: bool = True
+    """the zoo.cfg of a new server names all members, not just one (ZOOKEEPER-2865)"""
+    sees_while_disabled: bool = False
+    """the leader's configuration is kept as the last seen one even with reconfigEnabled=false (ZOOKEEPER-3829)"""
+    activates_after_newleader: bool = True
+    """COMMITANDACTIVATE between NEWLEADER and UPTODATE activates (ZOOKEEPER-2172)"""
+    activates_behind_others: bool = True
+    """before UPTODATE it does so also where other proposals wait before the change; no release does"""
+    activates_committed_only: bool = True
+    """UPTODATE does not activate a change that is still a proposal; no release sees to that"""
+
 
 def shown(value: Any) -> str:
     """A switch's value in a word, as it is typed and listed."""

@@ -49,6 +49,12 @@ def handled(state: State, receiver: int, sender: int, packet: Packet) -> str:
     one, other = f"server {receiver}", f"server {sender}"
     me = state.servers[receiver]
     match packet:
+        case FollowerInfo() if me.handlers[sender].stage is Stage.ABSENT:
+            return f"{one} turns {other} away, which has a later configuration"
+        case Commit(designated=int()) | Inform(designated=int()):
+            return f"{one} gets {type(packet).__name__.upper()}ANDACTIVATE{_goes_by(me)}"
+        case UpToDate() if me.membership:
+            return f"{one} gets UPTODATE{_goes_by(me)}"
         case FollowerInfo():
             if me.handlers[sender].stage is Stage.INFO:
                 return f"{one} gets FOLLOWERINFO from {other}"
@@ -77,6 +83,13 @@ def handled(state: State, receiver: int, sender: int, packet: Packet) -> str:
             return f"{one} gets INFORM of {txn.zxid}"
         case Diff() | Ack():
             return f"{one} gets {type(packet).__name__.upper()} from {other}"
+
+
+def _goes_by(me: Server) -> str:
+    """The configuration of a learner after a packet that may have activated one, and its new role."""
+    if me.connected:
+        return f" and goes by {me.configuration}"
+    return f", goes by {me.configuration} {'and leaves' if me.role is Role.LOOKING else stands(me)}"
 
 
 def _synchronizes(state: State, leader: int, learner: int) -> str:

@@ -87,6 +87,13 @@ def look(me: Server) -> None:
     forget_role(me)
 
 
+def follow(me: Server, leader: int) -> None:
+    """The election is over and somebody else leads."""
+    me.role = Role.FOLLOWING if me.is_participant else Role.OBSERVING
+    me.phase = Phase.DISCOVERY
+    me.leader = leader
+
+
 def forget_role(me: Server) -> None:
     """Forget everything that a server knows as candidate, learner or leader."""
     for sid in me.recvset:
@@ -107,6 +114,9 @@ def forget_role(me: Server) -> None:
     for handler in me.handlers.values():
         handler.stage = Stage.ABSENT
         handler.reported = NONE
+    if own := me.membership:
+        own.announced = own.successor = None
+        own.observing, own.may_commit = frozenset(), True
 
 
 def stop(me: Server) -> None:
@@ -176,12 +186,15 @@ def crash(me: Server) -> None:
     me.round = 0
     me.tree.value = Stored()
     me.committed_log.value = ()
+    if me.membership and me.configuration.version == NONE:
+        me.membership.last_seen = me.configuration  # the file is read only beside a dynamicConfigFile
 
 
 def start(me: Server) -> None:
     """Start the process: restore the tree, check the epochs (``QuorumPeer.loadDataBase``)."""
     require(me.role is Role.DOWN)
     require(can_start(me))
+    require(me.sid in me.configuration.sids)  # "My id not in the peer list"
     load(me)
     me.role = Role.LOOKING
     me.current_epoch = max(me.current_epoch, me.disk.zxid.epoch)

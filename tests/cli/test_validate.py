@@ -258,7 +258,7 @@ def test_a_walk_of_the_model(zabcheck: Callable[..., Any], tmp_path: Path) -> No
     assert json.loads(lines[0])["model"] == "zookeeper"
     outcome = zabcheck("validate", walk)
     assert outcome.status == 0
-    assert "a run of the model explains it" in outcome.out
+    assert "a run of the model explains it" in " ".join(outcome.out.split())
 
     del lines[9]
     walk.write_text("\n".join(lines) + "\n")
