@@ -93,20 +93,18 @@ class Steps(Ballots):
     def elect(self, leader: int, supporters: tuple[int, ...]) -> None:
         """The best vote is let go first. Nobody else is heard, nor is what was said before.
 
-        Until all have taken it over they hear the leader alone, or two of them could agree on a lesser one. The round
-        is a new one for all: new connections bring old votes again (``QuorumCnxManager.lastMessageSent``).
+        Until all have taken it over they hear the leader alone, or two of them could agree on a lesser one.
         """
         learners = [sid for sid in supporters if sid != leader]
         self._company.isolate(supporters)
         self._company.keep_apart(learners)
-        latest = max(self._round, *(server.round for server in self._servers.values()))
-        self._round = latest + 1
+        round_ = self._new_round()
         for sid in supporters:
             self._servers[sid].forget_votes()
         for sid in sorted(supporters, key=lambda sid: sid != leader):
             server = self._servers[sid]
             server.leads = sid == leader
-            self._company.begin_after(sid, latest)
+            self._company.begin_after(sid, round_ - 1)
             self._vote(server)
         chosen = self._servers[leader]
         chosen.until(lambda: chosen.role is Role.LEADING, lambda: f"the votes do not elect server {leader}")
@@ -130,14 +128,12 @@ class Steps(Ballots):
         server.leads = False
         asked = [self._servers[sid] for sid, me in self._before.servers.items() if leader in (sid, me.leader)]
         is_divided = len({other.vm.look(other.peer, "currentVote.peerEpoch") for other in asked}) > 1
-        round_ = max(1, *(other.round for other in asked))
+        round_ = self._new_round()
         for other in asked if is_divided else ():
             other.vm.change(other.vm.look(other.peer, "currentVote"), "electionEpoch", round_)
-            if other.round != round_:
-                self._company.begin_after(other.sid, round_)
+            self._company.begin_after(other.sid, round_)
         for _ in range(TRIES):
-            if is_divided:
-                self._company.begin_after(learner, round_ - 1)
+            self._company.begin_after(learner, round_ - 1)
             server.go_on("election")
             server.wait_for("connect")
             if server.elected == leader:
@@ -147,6 +143,11 @@ class Steps(Ballots):
             server.go_on("connect")  # to somebody whom old votes named
             self._leave(server, other)
         raise Refused(f"server {learner} does not find that server {leader} leads")
+
+    def _new_round(self) -> int:
+        """A round that no server was in: new connections bring old votes again (``lastMessageSent``)."""
+        self._round = 1 + max(self._round, *(server.round for server in self._servers.values()))
+        return self._round
 
     def _introduce(self, leader: int, learners: Sequence[int]) -> None:
         if self._company.scope.discovery == "fine":

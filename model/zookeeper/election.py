@@ -242,9 +242,16 @@ def agrees(me: Server, votes: Mapping[int, Notification | None], n: Notification
 
     others = frozenset(sid for sid, other in votes.items() if other is not None and same(other))
     if by_epoch or me.sid not in me.voters:
-        return me.is_quorum(others)
+        return may_join(me, others)
     own = Notification(candidate(me), me.round, Role.LOOKING)
-    return me.is_quorum(others | {me.sid} if same(own) else others)
+    return may_join(me, others | {me.sid} if same(own) else others)
+
+
+def may_join(me: Server, sids: frozenset[int]) -> bool:
+    """True if a server joins a leader whom these servers name (``getVoteTracker``)."""
+    if me.scope.switches.joins_by_committed:
+        return me.configuration.quorums.contains_quorum(sids)
+    return me.is_quorum(sids)
 
 
 def leads(me: Server, votes: Mapping[int, Notification | None], n: Notification) -> bool:

@@ -106,8 +106,9 @@ def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
 def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
     """True if these votes end a server's election; with another version, one of the two would begin it anew."""
     own, other = me.configuration.version, leader.configuration.version
-    agrees = own == other or (own > other and leader.is_leading)
-    return agrees and leader.sid in me.voters and me.is_quorum(votes)
+    if leader.is_leading:
+        return own >= other and leader.sid in me.voters and election.may_join(me, votes)
+    return own == other and leader.sid in me.voters and me.is_quorum(votes)
 
 
 @model.transition(over=learner_and_leader)
