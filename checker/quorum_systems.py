@@ -28,16 +28,23 @@ MOST_LOSSES = 200
 """Losses that are listed; a majority of 9 has 126, one of 11 has 462."""
 
 
-def analyse(members: Iterable[int], is_quorum: IsQuorum, seconds: float | None = None) -> QuorumAnalysis:
+def analyse(
+    members: Iterable[int],
+    is_quorum: IsQuorum,
+    seconds: float | None = None,
+    *,
+    between: tuple[IsQuorum, IsQuorum] | None = None,
+) -> QuorumAnalysis:
     """The analysis of a quorum system by z3, within so many seconds.
 
-    Two quorums without a common member are a violation, and so is a system that has no quorum at all.
+    Two quorums without a common member are a violation, and so is a system that has no quorum at all. They are
+    looked for ``between`` two other systems, if these are given.
     """
     started = time.monotonic()
     search = _Questions(sorted(members), is_quorum, None if seconds is None else started + seconds)
     found = QuorumAnalysis(verdict="incomplete")
     try:
-        if disjoint := search.disjoint_quorums():
+        if disjoint := search.disjoint_quorums(*(between or (is_quorum, is_quorum))):
             found = replace(found, verdict="violated", disjoint=disjoint)
         smallest = search.smallest_quorum()
         intersecting = disjoint is None and smallest is not None
@@ -97,15 +104,17 @@ class _Questions:
         self._is_quorum = is_quorum
         self._deadline = deadline
 
-    def disjoint_quorums(self) -> tuple[frozenset[int], frozenset[int]] | None:
-        """Two quorums without a common member, neither larger than it need be."""
+    def disjoint_quorums(
+        self, first: IsQuorum, second: IsQuorum
+    ) -> tuple[frozenset[int], frozenset[int]] | None:
+        """A quorum of each of two systems without a common member, neither larger than it need be."""
         one, other = _Unknown("one", self._members), _Unknown("other", self._members)
         solver = self._solver(one.bounds, other.bounds)
-        solver.add(self._is_quorum(one.inside), self._is_quorum(other.inside))
+        solver.add(first(one.inside), second(other.inside))
         solver.add([one.inside[member] + other.inside[member] <= 1 for member in self._members])
         if not self._is_possible(solver):
             return None
-        found = self._shrunk(one.found(solver)), self._shrunk(other.found(solver))
+        found = self._shrunk(one.found(solver), first), self._shrunk(other.found(solver), second)
         if found[0] & found[1]:
             raise AssertionError(f"z3 takes {sorted(found[0])} and {sorted(found[1])} for disjoint")
         return found
@@ -163,14 +172,17 @@ class _Questions:
             raise _UndecidedError(_TIMEOUT if late else "interrupted" if why == "canceled" else f"z3: {why}")
         return bool(answer == z3.sat)
 
-    def _shrunk(self, quorum: frozenset[int]) -> frozenset[int]:
+    def _shrunk(self, quorum: frozenset[int], is_quorum: IsQuorum | None = None) -> frozenset[int]:
         """A quorum inside one that z3 found, from which no member can be taken; all by the plain predicate."""
-        if not self._contains_quorum(quorum):
+
+        def contains_quorum(members: frozenset[int]) -> bool:
+            return bool(
+                (is_quorum or self._is_quorum)({member: int(member in members) for member in self._members})
+            )
+
+        if not contains_quorum(quorum):
             raise AssertionError(f"z3 takes {sorted(quorum)} for a quorum, which it is not")
         for member in sorted(quorum, reverse=True):
-            if self._contains_quorum(smaller := quorum - {member}):
+            if contains_quorum(smaller := quorum - {member}):
                 quorum = smaller
         return quorum
-
-    def _contains_quorum(self, members: frozenset[int]) -> bool:
-        return bool(self._is_quorum({member: int(member in members) for member in self._members}))

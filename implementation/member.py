@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.clients.client_port import ClientPort
@@ -14,6 +15,7 @@ from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.peer_configuration import peer_configuration
 from zabcheck.implementation.quorum.peer import QuorumPeer
+from zabcheck.implementation.quorum.reconfig_request import proposal
 from zabcheck.model.zookeeper.versions import FIXED
 
 if TYPE_CHECKING:
@@ -30,10 +32,13 @@ class EnsembleMember:
         self.database = Database(tick=configuration.tick, ensemble=configuration.ensemble, release=release)
         settings = peer_configuration(configuration, release, bugs)
         try:
-            self.peer = QuorumPeer(settings, self.database, self._serves)
+            self.peer = QuorumPeer(settings, self.database, self._serves, self.database.configure)
         except OSError as error:
             place = error.filename or configuration.snapshots.parent
             raise ServerError(f"cannot use {place}: {error.strerror}") from error
+        if settings.static:
+            fewest = 1 if configuration.settings.text("standaloneEnabled").lower() == "false" else 2
+            self.database.reconfigure = partial(proposal, self.peer.me, fewest)
         self._port = ClientPort(self.database, self.peer, configuration.clients)
         self._told: Callable[[str], None] = lambda _: None
         self._task: asyncio.Task[None] | None = None

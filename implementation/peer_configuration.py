@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import epoch_files
@@ -11,7 +11,7 @@ from zabcheck.implementation.configuration import SNAPSHOT_SIZE_FACTOR
 from zabcheck.implementation.errors import ServerError
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.versions import FIXED
-from zabcheck.traces.members import members
+from zabcheck.traces.members import LARGE, members
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -44,6 +44,8 @@ class PeerConfiguration:
     preallocation: int = 0
     retained: int | None = None
     snapshot_size_factor: float = SNAPSHOT_SIZE_FACTOR
+    static: Path | None = None
+    """its zoo.cfg, which it rewrites, if the ensemble can change (``reconfigEnabled``)"""
 
     @property
     def recording(self) -> Path:
@@ -75,11 +77,13 @@ def peer_configuration(
     )
     for bug in bugs:
         scope = model.variants[bug].apply(scope)
+    changes = settings.text("reconfigEnabled").lower() == "true"
     return PeerConfiguration(
         sid=sid,
         snapshots=configuration.snapshots,
         logs=configuration.logs,
-        members=scope,
+        members=replace(scope, reconfigurations=LARGE) if changes else scope,
+        static=settings.path if changes else None,
         endpoints=ensemble.endpoints,
         text=text_of(ensemble),
         tick=configuration.tick / 1000,

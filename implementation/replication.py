@@ -9,10 +9,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
+from zabcheck.formats.ensemble_text import proposed_in
+from zabcheck.formats.transactions import RECONFIG
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from zabcheck.formats.jute import Cursor
+    from zabcheck.model.configuration import Configuration
 
 
 class Request(NamedTuple):
@@ -44,6 +48,11 @@ class Entry(NamedTuple):
     """the leader's clock, in milliseconds"""
     type: int
     body: bytes
+
+    @property
+    def configuration(self) -> Configuration | None:
+        """The members that a ``reconfig`` proposes; all that the model's functions ever ask of a transaction."""
+        return proposed_in(self.body) if self.type == RECONFIG else None
 
 
 class StateMachine(Protocol):

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.capture import Endpoint
 
+OWN = ("127.0.0.1", "::1")
+"""Addresses of the machine itself, on which all servers of an ensemble may be."""
 MOST_ADDRESSES = 4096
 """Addresses that are learned at most."""
 
@@ -45,6 +47,7 @@ class Addresses:
 
     def __init__(self, given: Mapping[Endpoint | str, int]) -> None:
         self._given, self._configured, self._seen = _Names(), _Names(), _Names()
+        self._named = _Names()
         self._texts: set[str] = set()
         for address, sid in given.items():
             host, port = (address, None) if isinstance(address, str) else address
@@ -55,23 +58,26 @@ class Addresses:
         known = (self._given, self._configured, self._seen)
         by_port = [names.exact[endpoint] for names in known if endpoint in names.exact]
         by_host = [names.hosts[endpoint[0]] for names in known if endpoint[0] in names.hosts]
-        return next(iter(by_port + by_host), None)
+        by_name = self._named.exact.get(("", endpoint[1])) if endpoint[0] in OWN else None
+        return next(iter(by_port + by_host), by_name)
 
     def learn_configuration(self, text: str) -> None:
-        """Take the addresses from lines ``server.N=host:port:port``; names of hosts are of no use here."""
+        """Take the addresses from lines ``server.N=host:port:port``; of a host with a name, the ports alone."""
         if text in self._texts or len(self._texts) > 64:
             return
         self._texts.add(text)
         with suppress(UsageError):
             for sid, line in numbered(parse(text, "a message"), "server.").items():
                 for at in server(line, sid).addresses:
-                    if _is_address(at.host):
-                        self._configured.add(normal(at.host), at.quorum_port, sid)
-                        self._configured.add(normal(at.host), at.election_port, sid)
+                    for port in (at.quorum_port, at.election_port):
+                        if _is_address(at.host):
+                            self._configured.add(normal(at.host), port, sid)
+                        else:
+                            self._named.add("", port, sid)
 
     def learn_sender(self, host: str, sid: int) -> None:
         """A server speaks from this host. On an address of the machine itself, others may too."""
-        if host not in ("127.0.0.1", "::1"):
+        if host not in OWN:
             self._seen.add(host, None, sid)
 
 

@@ -10,13 +10,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import epoch_files, snappy
+from zabcheck.formats.ensemble_text import CONFIG
 from zabcheck.formats.epoch_files import ACCEPTED, CURRENT, IDENTITY, UPDATING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.snapshot import Nodes
 from zabcheck.formats.transaction_log import FRAME, Records
-from zabcheck.formats.transactions import HEADER, MULTI, decode, identity
+from zabcheck.formats.transactions import HEADER, MULTI, RECONFIG, decode, identity
 from zabcheck.formats.zxids import zxid_in
 from zabcheck.traces import event as e
+from zabcheck.traces.configurations import found_in, proposed_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -85,7 +87,7 @@ def _numbered(files: dict[str, Source], prefix: str) -> list[Source]:
 
 def read_log(
     source: Source, track: Track, *, detail: bool = False
-) -> Iterator[e.LogFile | e.Record | e.Torn | e.Unrecognised]:
+) -> Iterator[e.LogFile | e.Record | e.Torn | e.Unrecognised | e.Configured]:
     """The events of a file whose name is ``log.<zxid>``; with ``detail`` also paths, data and digest of each record."""
     if (zxid := zxid_in(source.base, "log")) is None:
         raise UnreadableError(source.name, None, "a transaction log is called log.<zxid>")
@@ -118,6 +120,8 @@ def read_log(
             if (value := whole.value) is not None:
                 record.value = e.Hex(value)
         yield record
+        if kind == RECONFIG:
+            yield from (track.event(e.Configured, record.at, **fields) for fields in proposed_in(payload))
     if records.torn is not None:
         yield track.event(e.Torn, f"{place}{records.torn}")
     if records.strange is not None:
@@ -128,15 +132,14 @@ def read_log(
         )
 
 
-def read_snapshot(source: Source, track: Track) -> Iterator[e.Snapshot | e.Unrecognised]:
+def read_snapshot(source: Source, track: Track) -> Iterator[e.Snapshot | e.Unrecognised | e.Configured]:
     """The event of a file whose name is ``snapshot.<zxid>``; if it is damaged, another says where."""
     if (zxid := zxid_in(source.base, "snapshot")) is None:
         raise UnreadableError(source.name, None, "a snapshot is called snapshot.<zxid>")
     nodes = Nodes(snappy.unpacked(source) if source.base.lower().endswith(".snappy") else source)
-    damage = None
+    damage, texts = None, []
     try:
-        for _ in nodes:
-            pass
+        texts = [node.data for node in nodes if node.path == CONFIG]
     except UnreadableError as error:
         damage = str(error)
     yield track.event(
@@ -146,6 +149,9 @@ def read_snapshot(source: Source, track: Track) -> Iterator[e.Snapshot | e.Unrec
         valid=damage is None,
         digest=nodes.ending.digest,
         digest_zxid=None if nodes.ending.digest_zxid is None else e.Hex(nodes.ending.digest_zxid),
+    )
+    yield from (
+        track.event(e.Configured, source.name, **fields) for text in texts for fields in found_in(text)
     )
     if damage is not None:
         yield track.event(e.Unrecognised, source.name, what=damage)

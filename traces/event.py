@@ -142,6 +142,8 @@ class Notified(Base):
     round: Hex
     my_state: RoleName | None = None
     """of the receiver"""
+    version: Hex | None = None
+    """of the sender's configuration, unless that has none"""
 
 
 class NotificationSent(Base):
@@ -314,6 +316,23 @@ class Alarm(Base):
         "invalid snapshot",
     ]
     text: str | None = None
+
+
+class Configured(Base):
+    """A configuration with a version, wherever it was found: in a file, a transaction, a packet, or a server's own word."""
+
+    version: Hex
+    """the zxid of the change that made it"""
+    voters: tuple[int, ...]
+    observers: tuple[int, ...] = ()
+    groups: dict[int, tuple[int, ...]] = {}
+    weights: dict[int, int] = {}
+    committed: bool = False
+    """true if some server went by it; false if it may have stayed a proposal"""
+
+
+class ElectionRestarted(Base):
+    """A server goes by other members from now on, and counts its rounds from the start (``restartLeaderElection``)."""
 
 
 # Single transactions, from a log at a low level or from an implementation that records itself
@@ -545,7 +564,7 @@ Event = (
     | Started | Refused | Loaded | Looking | ElectionBegan | Notified | NotificationSent | VoteTimeout | RoleTaken
     | PhaseEntered | Connected | LearnerCame | SyncInputs | SyncSent | SyncReceived | NewleaderReceived | EpochSet
     | NewleaderAcked | Activated | UptodateReceived | FirstProposal | Unreached | Left | LearnerLost | SnapshotTaken
-    | LogFileOpened | LoggedAgain | Alarm | Steered
+    | LogFileOpened | LoggedAgain | Alarm | Steered | Configured | ElectionRestarted
     | Proposed | Logged | Counted | Committed | Applied
     | Image | Snapshot | LogFile | Record | Torn | Damaged | Epochs
     | Handshake | Sent | Ballot | Closed | Operation | Claim | Lock | SessionState | Step

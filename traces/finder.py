@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 PEEKED = 1 << 16
 """Bytes at the beginning of a file that it is recognised by."""
 NAMED = re.compile(r"^(?:s|srv|server|zk|zookeeper|node|peer|host)[-_.]?(\d+)(?:\D.*)?$")
-CONFIGURATION = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+)?$")
+CONFIGURATION = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
 SERVER_LINE = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
 PROSE = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
 """Names of files that may quote a log; they are read only if there is nothing else."""

@@ -84,8 +84,8 @@ def epoch_of(written: str) -> Hex:
 
 
 def sids(written: str) -> tuple[int, ...]:
-    """A set of servers, such as ``1, 3``."""
-    return tuple(sorted({number(sid) for sid in written.replace(",", " ").split()}))
+    """A set of servers, such as ``1, 3``; while a change is pending, the union of two: ``[1, 3],[1, 4]``."""
+    return tuple(sorted({number(sid) for sid in re.findall(r"\d+", written)}))
 
 
 def address(written: str) -> str:
@@ -166,8 +166,12 @@ ELECTION = (
         zxid=zxid),
     row("FastLeaderElection", "Notification: my state:", e.Notified,
         rf"(?P<my_state>{STATES}); n\.sid:{d('sender')}, n\.state:(?P<state>{STATES}), n\.leader:{d('leader')}, "
-        rf"n\.round:{h('round')}, n\.peerEpoch:{h('epoch')}, n\.zxid:{h('zxid')}(?:,|$)",
-        my_state=str.lower, sender=number, state=str.lower, leader=number, round=zxid, epoch=zxid, zxid=zxid),
+        rf"n\.round:{h('round')}, n\.peerEpoch:{h('epoch')}, n\.zxid:{h('zxid')}(?:,|$)"
+        rf"(?: message format version:0x\d, n\.config version:(?!0x0){h('version')})?",
+        my_state=str.lower, sender=number, state=str.lower, leader=number, round=zxid, epoch=zxid, zxid=zxid,
+        version=zxid),
+    row("FastLeaderElection", "restarting leader election", e.ElectionRestarted),
+    row("QuorumPeer", "Restarting Leader Election", e.ElectionRestarted),
     # until 3.5; "peerEPoch" with or without a comma after it
     row("FastLeaderElection", "Notification: ", e.Notified,
         rf"(?:[0-9a-fx]{{1,18}} \(message format version\), )?{d('leader')} \(n\.leader\), {h('zxid')} \(n\.zxid\), "
@@ -242,7 +246,7 @@ AT_LEADER = (
         rf"0x[0-9a-f]+,? zxid of leader is 0x[0-9a-f]+,? sen[dt] zxid of db as {h('zxid')}", zxid=zxid),
     row("LearnerHandler", "******* GOODBYE ", "learner_lost", r"(?P<address>.*?) \*{8}$", address=address),
     row("Leader", "Have quorum of supporters, sids: [", e.Activated,
-        r"\[?(?P<supporters>[\d, ]{0,9999})\][^;]{0,9999}; starting up and setting last processed zxid: " + h("epoch"),
+        r"(?P<supporters>[][\d, ]{0,9999})\][^;]{0,9999}; starting up and setting last processed zxid: " + h("epoch"),
         supporters=sids, epoch=epoch_of),
     row("Leader", "NEWLEADER ACK from sid: ", e.Alarm, ".* is from a different epoch ",
         {"what": "foreign acknowledgement"}),

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import zxid
 from zabcheck.model.quorums import Majority
 from zabcheck.model.zookeeper.releases import DEFAULT
 from zabcheck.model.zookeeper.scope import Scope
+from zabcheck.traces.succession import Succession, joint
 
 if TYPE_CHECKING:
     from zabcheck.model.quorums import QuorumVerifier
@@ -26,6 +28,29 @@ class Members(Scope):
 
     recorded_voters: tuple[int, ...] = field(default=(), kw_only=True)
     recorded_observers: tuple[int, ...] = field(default=(), kw_only=True)
+    succession: Succession | None = field(default=None, kw_only=True)
+    """of an ensemble that changed; its voters are then the last ones, and all who ever were members observe"""
+
+    def through(self, succession: Succession) -> Members:
+        """The same servers, which had these configurations."""
+        everybody = frozenset(self.sids).union(*(each.sids for each in succession.known))
+        quorums = succession.latest.quorums
+        return replace(
+            self._with(quorums),
+            recorded_observers=tuple(sorted(everybody - quorums.voters)),
+            succession=succession,
+        )
+
+    def at(self, number: int) -> Members:
+        """The voters and quorums that decide on a zxid."""
+        return self._with(self.succession.quorums_for(zxid(number))) if self.succession else self
+
+    def until(self, number: int = UNSET) -> Members:
+        """The voters and quorums of any configuration before a zxid: a server that lags may go by each."""
+        return self._with(joint(self.succession.before(zxid(number)))) if self.succession else self
+
+    def _with(self, quorums: QuorumVerifier) -> Members:
+        return replace(self, quorum_system=quorums, recorded_voters=tuple(sorted(quorums.voters)))
 
     @cached_property
     def voters(self) -> tuple[int, ...]:

@@ -20,14 +20,16 @@ from msgspec import structs
 
 from zabcheck.checker import UsageError
 from zabcheck.formats import zoo_cfg
+from zabcheck.formats.dynamic_files import NEXT
+from zabcheck.formats.ensemble_text import configuration_of
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.java_properties import LARGEST_FILE
-from zabcheck.model.quorums import Group, Hierarchical
 from zabcheck.model.zookeeper.releases import DEFAULT
 from zabcheck.model.zookeeper.versions import known, numbers
 from zabcheck.traces import client_history, disk, itf, jsonl, server_log, wire
 from zabcheck.traces.accounts import Accounts, settle
-from zabcheck.traces.event import Lock, Notified, Record, Recording, Unreached
+from zabcheck.traces.configurations import configured, members_of, quorums_of, succession_of
+from zabcheck.traces.event import Configured, Lock, Notified, Record, Recording, Unreached
 from zabcheck.traces.finder import Found, find, peek
 from zabcheck.traces.given import given
 from zabcheck.traces.log_table import CLASSES
@@ -41,7 +43,6 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.ensemble import Ensemble
     from zabcheck.formats.source import Source
-    from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.event import Base
     from zabcheck.traces.log_file import ServerLog
     from zabcheck.traces.log_lines import Line
@@ -72,6 +73,8 @@ class Whole:
     """nodes below which clients stand in line for a lock"""
     told: Mapping[int, int] = field(default_factory=dict)
     """by server, the number of its logs in a recording in events, where there are several"""
+    configured: tuple[Configured, ...] = ()
+    """the configurations in its files that have a version"""
 
     @property
     def several(self) -> dict[int, int]:
@@ -92,17 +95,9 @@ class Whole:
 
     def header(self) -> Recording:
         """The first event of this recording, when it is kept: who is in the ensemble."""
-        quorums = self.members.quorums
-        groups, weights = (quorums.groups, quorums.weights) if isinstance(quorums, Hierarchical) else ((), ())
+        who = members_of(self.members.configuration)
         return Recording(
-            track="recording",
-            seq=0,
-            release=self.members.release,
-            voters=self.members.voters,
-            observers=self.members.recorded_observers,
-            groups={g.number: tuple(sorted(g.sids)) for g in groups},
-            weights=dict(weights),
-            made_by="zabcheck trace",
+            track="recording", seq=0, release=self.members.release, made_by="zabcheck trace", **who
         )
 
     def kept(self) -> Iterator[Base]:
@@ -132,9 +127,9 @@ class Whole:
         )
 
     def given(self) -> Iterator[Base]:
-        """Events of what the user knows."""
+        """Events of what the user knows, and of the configurations."""
         track = Track("given")
-        return (track.event(Lock, "", path=path) for path in self.locks)
+        return chain((track.event(Lock, "", path=path) for path in self.locks), self.configured)
 
     def written(self, view: int | None = 0) -> Iterator[Base]:
         """Events of what was recorded as events; of all views if none is named."""
@@ -208,7 +203,12 @@ def open_recording(
             f"{' '.join(names)}: nothing that can be validated, such as logs, data directories or packet captures of "
             f"ZooKeeper{seen}"
         )
-    ensembles = _ensembles(found, configuration, unread)
+    read = (
+        _configurations(found.configurations, unread)
+        if configuration is None
+        else [zoo_cfg.read(Path(configuration))]
+    )
+    numbered, ensembles = _numbered(read), _ensembles(read)
     ensemble = max(ensembles, key=lambda one: len(one.voters), default=None)
     changed = None
     if len(ensembles) > 1:
@@ -222,6 +222,8 @@ def open_recording(
         notes.append(f"not recognised, and not used: {', '.join(inside)}")
     header = next((h for s in found.recordings if (h := _header(s)) is not None), None)
     known = _members(found, header, ensemble, release, notes)
+    if succession := succession_of(numbered, (each.version for each in numbered if each.committed), known):
+        known = known.through(succession)
     steps_of = header.model if header else None
     accounts = settle(found)
     notes += accounts.notes
@@ -236,6 +238,7 @@ def open_recording(
         tuple(unread),
         tuple(locks),
         told=header.logs if header else {},
+        configured=numbered,
     )
     if redaction is None:
         return whole
@@ -244,11 +247,21 @@ def open_recording(
     return redacted(whole, redaction)
 
 
-def _ensembles(found: Found, configuration: str | None, unread: list[str]) -> list[Ensemble]:
-    """The ensembles that the configurations describe, each once; with several it changed while it was recorded."""
-    if configuration is not None:
-        return [zoo_cfg.read(Path(configuration))]
-    read = _configurations(found.configurations, unread)
+def _numbered(read: Sequence[Ensemble]) -> tuple[Configured, ...]:
+    """An event for each version among the configurations of these files."""
+    track = Track("configurations")
+    once = {(one.version, not one.files[-1].endswith(NEXT)): one for one in read if one.version}
+    return tuple(
+        track.event(Configured, "", **configured(configuration_of(one), committed=is_committed))
+        for (_, is_committed), one in sorted(once.items())
+    )
+
+
+def _ensembles(read: Sequence[Ensemble]) -> list[Ensemble]:
+    """The ensemble with the latest version; or else each of the lists, of which several contradict each other."""
+    read = [one for one in read if not one.files[-1].endswith(NEXT)]
+    latest = max((one.version for one in read), default=0)
+    read = [one for one in read if one.version == latest]
     return [
         one for place, one in enumerate(read) if all(one.quorums != other.quorums for other in read[:place])
     ]
@@ -292,7 +305,7 @@ def _members(
     if header is not None and header.model is not None:
         return members(frozenset(range(1, int(header.bounds.get("servers", 1)) + 1)), release=named)
     if header is not None and header.voters:
-        return members(frozenset(header.voters), frozenset(header.observers), _quorums(header), named)
+        return members(frozenset(header.voters), frozenset(header.observers), quorums_of(header), named)
     voters = frozenset(found.logs) | frozenset(found.disks) | _peers(found)
     voters = voters or _served(found)
     if (
@@ -309,13 +322,6 @@ def _header(source: Source) -> Recording | None:
     with source.open() as stream:
         first = next(jsonl.read(stream, source.name), None)
     return first if isinstance(first, Recording) else None
-
-
-def _quorums(header: Recording) -> QuorumVerifier | None:
-    if not header.groups:
-        return None
-    groups = tuple(Group(number, frozenset(sids)) for number, sids in header.groups.items())
-    return Hierarchical(frozenset(header.voters), groups, frozenset(header.weights.items()))
 
 
 def _peers(found: Found) -> frozenset[int]:

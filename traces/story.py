@@ -80,7 +80,7 @@ def _course(findings: Sequence[Finding], timeline: Timeline) -> tuple[str, str, 
         subject, meaning = held, ""
     else:
         path = next((event.path for _, event in entries if _names(event, zxid)), None)
-        course = Course(members.sids, members.is_quorum, zxid, path)
+        course = Course(members.sids, members.at(zxid or 0).is_quorum, zxid, path)
         subject, meaning = f"transaction {zxid}" if zxid else "", f"a write to {path}" if path else ""
     for time, event in entries:
         course.take(time, event)

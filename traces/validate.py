@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.guess import require_known
 from zabcheck.checker.search import Limits, Stop, current_memory
+from zabcheck.formats import zxids
 from zabcheck.model import NAMES, shipped
+from zabcheck.model.transaction import NONE
 from zabcheck.traces.minimise import minimised
 from zabcheck.traces.refinement import refined
 from zabcheck.traces.story import with_events, with_story
@@ -20,9 +22,12 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.outcome import Outcome
     from zabcheck.traces.recording import Whole
+    from zabcheck.traces.succession import Succession
 
 STATES = 1_000_000
 """States that the search for a run of the model may visit, if no limit is given."""
+SHOWN = 3
+"""Configurations that are named."""
 CHECKED = 4096
 """Events between two looks at the limits."""
 
@@ -49,6 +54,10 @@ def judge(
         validator, unfinished = Validator(whole.members, changed=whole.changed), None
         try:
             validator.feed(_limited(whole.events(view), limits, begun, listener))
+            if (learned := validator.learned) != whole.members:
+                whole = replace(whole, members=learned)
+                validator = Validator(learned, changed=whole.changed)
+                validator.feed(_limited(whole.events(view), limits, begun, listener))
         except Stop as stop:
             unfinished = stop.reason
         outcomes.append(minimised(validator, validator.outcome(unfinished)))
@@ -64,8 +73,24 @@ def remarked(whole: Whole, outcome: Outcome) -> Outcome:
         outcome = replace(outcome, verdict="inconclusive", reason="what can be judged conforms")
     return replace(
         outcome,
-        remarks=(*(why for why in whole.unread if why != whole.changed), *outcome.remarks, *whole.notes),
+        remarks=(
+            *(why for why in whole.unread if why != whole.changed),
+            *outcome.remarks,
+            *_changes(whole.members.succession),
+            *whole.notes,
+        ),
     )
+
+
+def _changes(succession: Succession | None) -> Iterator[str]:
+    """The configurations that the recording was judged by, if it has several: the last few."""
+    if succession and len(succession.known) > 1:
+        told = (
+            f"{replace(each, version=NONE)} from {zxids.number(each.version):#x}"
+            + " (proposed)" * (each.version not in succession.committed)
+            for each in succession.known[-SHOWN:]
+        )
+        yield f"judged by {len(succession.known)} configurations: {'…, ' * (len(succession.known) > SHOWN)}{', '.join(told)}"
 
 
 def judge_part(whole: Whole, events: Iterable[Base], unfinished: str) -> Outcome:

@@ -137,6 +137,12 @@ class Validator:
         self._gaps: list[str] = []
         self._damages: list[str] = []
 
+    @property
+    def learned(self) -> Members:
+        """The members by all configurations that have come; where these are others, the events are to be fed again."""
+        succession = self._membership.succession
+        return self.members.through(succession) if succession else self.members
+
     def feed(self, events: Iterable[Base]) -> None:
         """Take events, in the order of their tracks."""
         handlers, kinds, tracks, latest = self._handlers, self._kinds, self.tracks, self.ledger.latest

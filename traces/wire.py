@@ -8,23 +8,23 @@ from __future__ import annotations
 
 import struct
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, BinaryIO, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, BinaryIO, Literal, TypeAlias
 
-from zabcheck.formats.election_messages import SASL, VERSIONS, ElectionDecoder, Hello, Strange
+from zabcheck.formats.election_messages import SASL, VERSIONS, ElectionDecoder, Hello, Strange, VoteMessage
 from zabcheck.formats.incremental import DecodeError
 from zabcheck.formats.quorum_packets import QuorumDecoder
 from zabcheck.formats.transactions import identity
 from zabcheck.traces import event as e
 from zabcheck.traces.addresses import Addresses
 from zabcheck.traces.capture import Gap, segments
+from zabcheck.traces.configurations import found_in, proposed_in
 from zabcheck.traces.event import Hex
 from zabcheck.traces.tcp import Data, End, Streams
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
-    from zabcheck.formats.election_messages import VoteMessage
     from zabcheck.formats.quorum_packets import Packet
     from zabcheck.traces.capture import Endpoint
     from zabcheck.traces.event import Base
@@ -85,6 +85,7 @@ class _Reader:
         self.ports = ports
         self.prefix = prefix
         self.count = 0
+        self.versions: set[tuple[int, bool]] = set()
         self.own = Track(prefix)
         self.at = name
         self.time: float | None = None
@@ -201,14 +202,25 @@ class _Reader:
                 yield self._event(side, e.Unrecognised, what=each.why)
             elif isinstance(each, Hello):
                 yield self._hello(side, each)
-            elif talk.protocol == "election":
-                yield self._vote(side, other, each)  # type: ignore[arg-type]
+            elif isinstance(each, VoteMessage):
+                yield self._vote(side, other, each)
+                yield from self._configured(found_in(each.config.encode(), committed=True))
             else:
-                yield self._packet(talk, side, other, each)  # type: ignore[arg-type]
+                yield self._packet(talk, side, other, each)
+                yield from self._configured(
+                    found_in(each.data) if each.type == "NEWLEADER" else proposed_in(each.transaction)
+                )
         if damage:
             side.decoder = None
             ends = f"{_text(side.flow.source)} - {_text(side.flow.target)}"
             yield self._event(side, e.Unrecognised, what=f"connection {ends}: {damage}")
+
+    def _configured(self, found: Iterable[dict[str, Any]]) -> Iterator[Base]:
+        """An event for each configuration that is new, or newly known to be committed."""
+        for fields in found:
+            if (key := (fields["version"], fields["committed"])) not in self.versions:
+                self.versions.add(key)
+                yield self.own.event(e.Configured, self.at, wall=self.time, **fields)
 
     def _hello(self, side: _Side, hello: Hello) -> Base:
         side.sid = hello.sid

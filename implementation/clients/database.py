@@ -78,6 +78,8 @@ class Database:
         """only while this server decides on sessions"""
         self.listener: Callable[[int, Entry, Result], None] | None = None
         self.sync_listener: Callable[[int, int], None] | None = None
+        self.reconfigure: Callable[[Cursor], str] | None = None
+        """from a ``reconfig`` request to the configuration to propose, where the ensemble can change"""
         self._clock = clock
         self._tick = tick
         self._containers_seen = 0
@@ -96,7 +98,7 @@ class Database:
         self._last_zxid = max(self._last_zxid, begin)
         self._containers_seen = now = steady_clock()
         self.tracker = tracker or SessionTracker(self._tick, now, self.sessions)
-        self._preparation = Preparation(self.tree, self.tracker, self._clock, self.answers)
+        self._preparation = Preparation(self.tree, self.tracker, self._clock, self.answers, self.reconfigure)
 
     def touch(self, session: int, timeout: int) -> bool:
         """Note that a client was heard of; false if its session has ended, or if this server does not lead."""
@@ -169,6 +171,11 @@ class Database:
         self._set_config()
         self._last_zxid = zxid
 
+    def configure(self, ensemble: Ensemble) -> None:
+        """Show clients the configuration that the server goes by from now on."""
+        self._ensemble = ensemble
+        self._set_config()
+
     def _set_config(self) -> None:
         if self._ensemble is not None:
             self.tree.set_config(text_of(self._ensemble), self._ensemble.version, self._clock())
@@ -216,7 +223,7 @@ class Database:
                     tree.delete(path, zxid)
                 case SetData():
                     node = tree.set_data(path, body.data, body.version, zxid, entry.time)
-                    return Result(kind, path=path, stat=node.client_stat())
+                    return Result(kind, path=path, stat=node.client_stat(), data=body.data)
                 case SetAcl():
                     node = tree.set_acl(path, body.acl, body.version)
                     return Result(kind, path=path, stat=node.client_stat())

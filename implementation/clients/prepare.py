@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.formats.ensemble_text import CONFIG
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import Cursor
 from zabcheck.formats.transactions import (
@@ -71,8 +72,14 @@ class Preparation:
     """The first step of a request on the server that leads, until it leads no more."""
 
     def __init__(
-        self, tree: DataTree, sessions: SessionTracker, clock: Callable[[], int], answers: Answers
+        self,
+        tree: DataTree,
+        sessions: SessionTracker,
+        clock: Callable[[], int],
+        answers: Answers,
+        reconfigure: Callable[[Cursor], str] | None,
     ) -> None:
+        self._reconfigure = reconfigure
         self._tree = tree
         self._answers = answers
         self._sessions = sessions
@@ -116,8 +123,17 @@ class Preparation:
         if request.type == Op.CLOSE_SESSION:
             return self._close_session(request.session, changes)
         if request.type == Op.RECONFIG:
-            raise RefusedError(Code.RECONFIG_DISABLED)
+            return self._reconfig(request, cursor, changes)
         return self._part(request, request.type, read_part(request.type, cursor), changes)
+
+    def _reconfig(self, request: Request, cursor: Cursor, changes: Changes) -> SetData:
+        if self._reconfigure is None:
+            raise RefusedError(Code.RECONFIG_DISABLED)
+        self._sessions.check(request.session, request.owner)
+        text, node = self._reconfigure(cursor), self._change(CONFIG, changes)
+        check(node.acl, Permission.WRITE, request.auth)
+        changes[CONFIG] = node._replace(version=-1)
+        return SetData(CONFIG, text.encode(), -1)
 
     def _multi(self, request: Request, changes: Changes) -> Multi:
         """The operations, or for each the reason that none is done."""

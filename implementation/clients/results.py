@@ -20,6 +20,8 @@ class Result:
     """of the node as it was right after, as clients are shown it"""
     parts: tuple[Result, ...] = ()
     """those of a multi, each with its own code: the answer's header then has 0"""
+    data: bytes | None = None
+    """that was written; the answer to ``reconfig`` repeats it"""
 
     def record(self) -> bytes:
         """The record behind the header of the answer; nothing if the request was refused."""
@@ -31,6 +33,8 @@ class Result:
             return jute.text(self.path)
         if self.type in CREATED_WITH_STAT:
             return jute.text(self.path) + self.stat
+        if self.type == Op.RECONFIG:
+            return jute.buffer(self.data) + self.stat
         return self.stat if self.type in (Op.SET_DATA, Op.SET_ACL) else b""
 
     def as_part(self) -> bytes:

@@ -11,6 +11,7 @@ from struct import Struct
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute, snapshot
+from zabcheck.formats.ensemble_text import CONFIG
 from zabcheck.formats.snapshot import Stat, StoredNode
 from zabcheck.implementation.clients.operations import CONTAINER_OWNER, TTL_OWNER, Event
 from zabcheck.implementation.clients.paths import parent_of
@@ -30,7 +31,6 @@ _OPEN_KEY = -1
 _CLIENT = Struct(">qqqqiiiqiiq")
 FRESH = Stat(0, 0, 0, 0, 0, 0, 0, 0, 0)
 """The numbers of a node that was there from the beginning."""
-CONFIG = "/zookeeper/config"
 _CONFIG_STAT = FRESH._replace(aversion=-1)
 
 

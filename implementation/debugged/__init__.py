@@ -7,6 +7,7 @@ the next one begins. Letting one thread go on to its next place is taking one st
 `jdwp`          the Java debug wire protocol, as much of it as this needs
 `server`        a server whose threads stand where the model has a boundary
 `company`       all servers of a run, and the clients that write
+`named`         their addresses, where the ensemble changes
 `reaper`        ends them with the command, whatever becomes of that
 `steps`         each transition of the model as what is let go on
 `ballots`       those of an election whose votes are steps of their own

@@ -11,10 +11,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.formats import ensemble_text
 from zabcheck.formats.election_messages import ElectionDecoder, VoteMessage
 from zabcheck.formats.zxids import zxid
 from zabcheck.implementation.debugged.jdwp import Place, Stop
 from zabcheck.implementation.wire.notifications import decoded
+from zabcheck.model.transaction import NONE
 from zabcheck.model.zookeeper.election import NOBODY, candidate
 from zabcheck.model.zookeeper.messages import Notification, Role, Vote
 
@@ -39,12 +41,28 @@ def places(server: DebuggedServer) -> dict[str, Place]:
     }
 
 
+def later_configurations(server: DebuggedServer) -> dict[str, Place]:
+    """The place at which a vote is lost that would bring a later configuration, until the model has that step."""
+
+    def is_held(stop: Stop) -> bool:
+        _is_vote(stop)
+        is_later = stop.seen["version"] > server.version
+        if is_later and stop.seen["version"] != server.adopts and server.role is Role.LOOKING:
+            stop.vm.cancel(stop)
+        return False
+
+    return {"vote": Place("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", is_held)}
+
+
 def _is_vote(stop: Stop) -> bool:
     message = stop.argument("msg")
     body = stop.vm.content(stop.vm.look(message, "buffer.hb"))
     (said,) = ElectionDecoder(connected=False).feed(len(body).to_bytes(4, "big") + body)
     stop.seen["sender"] = stop.vm.look(message, "sid")
     stop.seen["vote"] = decoded(said) if isinstance(said, VoteMessage) else None
+    stop.seen["version"] = (
+        ensemble_text.decoded(said.config).version if isinstance(said, VoteMessage) else NONE
+    )
     return True
 
 

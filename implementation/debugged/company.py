@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import shutil
+from contextlib import suppress
 from datetime import datetime
 from itertools import combinations
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.implementation.debugged.ballots import places
+from zabcheck.formats import dynamic_files
+from zabcheck.implementation.debugged.ballots import later_configurations, places
 from zabcheck.implementation.debugged.class_data import sharing
 from zabcheck.implementation.debugged.jdwp import DebuggerError
+from zabcheck.implementation.debugged.named import NamedLayout
 from zabcheck.implementation.debugged.reaper import Reaper
 from zabcheck.implementation.debugged.server import DebuggedServer
 from zabcheck.implementation.debugged.writer import Writer
@@ -18,13 +21,15 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import ApacheEnsemble
 from zabcheck.implementation.local.layout import HOST, EnsembleLayout, free_ports
 from zabcheck.implementation.stage.staged_client import NAME
+from zabcheck.model.zookeeper.ensemble import first_list
 from zabcheck.model.zookeeper.versions import numbers
 from zabcheck.traces.log_table import STEERED
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Iterator
     from pathlib import Path
 
+    from zabcheck.implementation.local.ensemble import ServerState
     from zabcheck.model.zookeeper.scope import Scope
 
 OLDEST = "3.6.0"
@@ -37,6 +42,8 @@ TICK = 60_000
 """Milliseconds: no time-out comes between two steps."""
 SETTINGS = ("localSessionsEnabled=true", "minSessionTimeout=4000", "maxSessionTimeout=3600000")
 """A session that one server alone knows needs no transaction."""
+CHANGING = ("standaloneEnabled=false", "skipACL=yes")
+"""Any client may change the ensemble, down to one voter."""
 OPTIONS = (
     "-Dzookeeper.maxBatchSize=1",
     "-Dzookeeper.preAllocSize=0",
@@ -78,7 +85,8 @@ class HeldEnsemble(ApacheEnsemble):
             if self.is_free
             else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={at}"]
         )
-        return [*command[:place], *agent, *self._shared, *self._options, *command[place:]]
+        hosts = self.layout.options_of_java(sid) if isinstance(self.layout, NamedLayout) else []
+        return [*command[:place], *agent, *hosts, *self._shared, *self._options, *command[place:]]
 
     def is_running(self, sid: int) -> bool:
         """True while there is a process."""
@@ -95,26 +103,41 @@ class Company:
 
     def __init__(self, scope: Scope, folder: Path, jars: Path, *, sends_log: bool) -> None:
         self.scope, self.folder = scope, folder
-        layout = EnsembleLayout(
+        changing = (*CHANGING, f"reconfigEnabled={str(scope.reconfig_enabled).lower()}")
+        layout = (NamedLayout if scope.reconfigurations else EnsembleLayout)(
             folder,
             len(scope.voters),
             len(scope.sids) - len(scope.voters),
             client_port=free_ports(len(scope.sids))[0],
             tick=TICK,
-            settings=SETTINGS,
+            settings=SETTINGS + (changing if scope.reconfigurations else ()),
             capture=folder / "peer-traffic.pcap",
         )
         self._ensemble = HeldEnsemble(layout, jars, sends_log=sends_log)
+        for sid in scope.sids if scope.reconfigurations else ():
+            self.named.configure(sid, first_list(scope, sid))
         self._reaper = Reaper(folder)
         self.servers: dict[int, DebuggedServer] = {}
         self._apart: set[tuple[int, int]] = set()
         self.writer = Writer(layout.port, folder / NAME)
 
+    @property
+    def named(self) -> NamedLayout:
+        """The layout, of an ensemble that changes."""
+        return cast("NamedLayout", self._ensemble.layout)
+
     def start(self, *sids: int) -> None:
         """Start servers; each stands before its first election when this is over."""
         self._start(*sids)
+        more = (
+            later_configurations
+            if self.scope.reconfig_enabled
+            else places
+            if self.scope.election == "fine"
+            else None
+        )
         for sid in sids:
-            port, more = self._ensemble.debuggers[sid], places if self.scope.election == "fine" else None
+            port = self._ensemble.debuggers[sid]
             try:
                 self.servers[sid] = DebuggedServer(
                     sid,
@@ -201,11 +224,28 @@ class Company:
         for server in self.servers.values():
             server.vm.close()
         self._ensemble.is_free = True
-        self._start()
-        self._ensemble.settle(SETTLES)
-        ended = self._ensemble.ended()
-        lines = self.writer.outcomes([sid for sid in self._ensemble.layout.sids if sid not in ended])
-        return [*lines, *(f"in the end server {sid} does not start any more" for sid in ended)]
+        self._ensemble.start()
+        with suppress(ServerError):  # a server that finds no leader is a result
+            self._ensemble.settle(SETTLES / 4 if self.scope.reconfigurations else SETTLES)
+        states = self._ensemble.states()
+        return [*self.writer.outcomes([state.sid for state in states if state.role]), *self._ends(states)]
+
+    def _ends(self, states: list[ServerState]) -> Iterator[str]:
+        """The servers that do not serve in the end, and in an ensemble that changes, what each goes by."""
+        for state in states:
+            does = (
+                f"is {state.role}"
+                if state.role
+                else "does not start any more"
+                if state.reason
+                else "does not serve"
+            )
+            if self.scope.reconfigurations:
+                committed, seen = dynamic_files.read(self.named.home(state.sid) / "zoo.cfg")
+                pending = f", with {seen} pending" if seen.version > committed.version else ""
+                yield f"in the end server {state.sid} {does}, and goes by {committed}{pending}"
+            elif not state.role:
+                yield f"in the end server {state.sid} {does}"
 
     def close(self) -> None:
         """End all processes, and the clients."""

@@ -170,8 +170,12 @@ class Debugger:
 
     def skip(self, stop: Stop) -> None:
         """Let a method without a result return at its entry, and do nothing."""
-        self._ask(11, 14, struct.pack(">QB", stop.thread, ord("V")))
+        self.cancel(stop)
         self.let_go(stop)
+
+    def cancel(self, stop: Stop) -> None:
+        """The same, whenever its thread goes on."""
+        self._ask(11, 14, struct.pack(">QB", stop.thread, ord("V")))
 
     def fail(self, stop: Stop) -> None:
         """Let the method at whose entry a thread stands throw an ``IOException``, in place of all that it does.

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.formats import dynamic_files
 from zabcheck.formats.transactions import Create, decode_body
 from zabcheck.formats.zxids import zxid
 from zabcheck.implementation.clients.database import Database
@@ -11,15 +13,17 @@ from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.snapshot_files import load_newest
 from zabcheck.implementation.disk.storage import epochs_in
 from zabcheck.implementation.stage.writes import path_of
-from zabcheck.model.transaction import Txn, Zxid
+from zabcheck.model.configuration import Reconfig, configuration_in
+from zabcheck.model.transaction import NONE, Txn, Zxid
 from zabcheck.model.zookeeper.files import Files
-from zabcheck.model.zookeeper.log import log_of
+from zabcheck.model.zookeeper.log import Log, log_of
 from zabcheck.model.zookeeper.messages import End, LeaderInfo, Role, Snap
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from zabcheck.implementation.debugged.server import DebuggedServer
+    from zabcheck.implementation.replication import Entry
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.messages import Packet
     from zabcheck.model.zookeeper.proposals import Outstanding
@@ -40,14 +44,22 @@ def differences(state: State, sid: int, folder: Path, server: DebuggedServer | N
     pairs: list[tuple[str, object, object]] = [
         ("acceptedEpoch", me.accepted_epoch, accepted),
         ("currentEpoch", me.current_epoch, current),
-        ("the transactions on disk", me.disk.log, files.restore().log),
+        ("the transactions on disk", _writes(me.disk.log), _writes(files.restore().log)),
     ]
     if said_files:
         pairs += [
             ("the log on disk", said_files.records, files.records),
             ("the zxid of the newest snapshot", said_files.snapshot_zxid, files.snapshot_zxid),
-            ("the newest snapshot", said_files.snapshot, files.snapshot),
+            ("the newest snapshot", _writes(said_files.snapshot), files.snapshot),
         ]
+    if me.membership:
+        committed, seen = (
+            replace(each, lines=()) for each in dynamic_files.read(folder.parents[1] / "zoo.cfg")
+        )
+        pairs.append(("the configuration", me.membership.committed, committed))
+        saved = me.configuration if me.membership.is_unsaved else me.membership.last_seen
+        if committed.version != NONE:
+            pairs.append(("the last seen configuration on disk", saved, seen))
     if server is None:
         pairs.append(("the role", me.role, Role.DOWN))
     elif me.role is not Role.DOWN and not is_alone:
@@ -59,6 +71,9 @@ def differences(state: State, sid: int, folder: Path, server: DebuggedServer | N
             pairs.append(("lastProcessedZxid", me.tree.zxid, files.restore().zxid))
         if me.is_leading:
             pairs.append(("what is outstanding", waiting(me.outstanding.value), outstanding(server)))
+            pairs.append(
+                ("allowedToCommit", me.may_commit, server.vm.look(server.peer, "leader.allowedToCommit"))
+            )
             for learner, links in state.links.items():
                 sent = queued(links[sid].value) if learner != sid else 0
                 if sent and sent > (real := server.queued(learner)):  # a handler without packets may be gone
@@ -95,8 +110,8 @@ def outstanding(server: DebuggedServer) -> str:
     vm, found = server.vm, dict[Zxid, list[int]]()
     for _, proposal in vm.entries(vm.look(server.peer, "leader.outstandingProposals")):
         pairs = vm.elements(vm.look(proposal, "qvAcksetPairs.elementData"))
-        acks = vm.entries(vm.look(pairs[0], "ackset.map"))
-        found[zxid(vm.look(proposal, "packet.zxid"))] = sorted(vm.look(sid, "value") for sid, _ in acks)
+        acks = {vm.look(sid, "value") for pair in pairs for sid, _ in vm.entries(vm.look(pair, "ackset.map"))}
+        found[zxid(vm.look(proposal, "packet.zxid"))] = sorted(acks)
     return ", ".join(f"{at} ({', '.join(map(str, acks))})" for at, acks in sorted(found.items()))
 
 
@@ -111,7 +126,14 @@ def files_in(folder: Path) -> Files:
     return Files(records, log_of(*(Txn(zxid(at), write) for at, write in made)), zxid(newest))
 
 
-def _write(entry: object) -> int | None:
-    """The number of a write by the node that it makes."""
-    body = decode_body(entry.type, entry.body)  # type: ignore[attr-defined]
+def _writes(log: Log) -> Log:
+    """A history without its changes of the ensemble, which leave no node in a snapshot."""
+    return log_of(*(txn for txn in log if not configuration_in(txn)))
+
+
+def _write(entry: Entry) -> Reconfig | int | None:
+    """The value of a record in the model: a configuration, or the number of a write by the node that it makes."""
+    if new := entry.configuration:
+        return Reconfig(replace(new, lines=()))
+    body = decode_body(entry.type, entry.body)
     return WRITES.get(body.path) if isinstance(body, Create) else None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import time
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
@@ -54,12 +55,20 @@ def take(
     A `ServerError` is about this machine, and says nothing of what the servers would do.
     """
     scope = evaluator.scope
+    if scope.reconfigurations and (scope.election, scope.discovery, scope.grain) != (
+        "coarse",
+        "fine",
+        "fine",
+    ):
+        raise UsageError(
+            "real servers take changes of runs with --election coarse --discovery fine --grain fine only"
+        )
     _seed(scope, folder)
     company = Company(scope, folder, jars, sends_log=sends_log(path))
     steps, wrong, clients = 0, "", list[str]()
     try:
         try:
-            company.start(*(sid for sid in scope.sids if sid not in scope.missing))
+            company.start(*(sid for sid in scope.sids if evaluator.is_running(states[0], sid)))
         except Refused as refusal:
             raise ServerError(str(refusal)) from refusal
         acts = Steps(company, [taken.instance for taken in path])
@@ -97,7 +106,9 @@ def take(
 
 def _seed(scope: Scope, folder: Path) -> None:
     """Write the history that all have in the beginning, by servers of ours; their recordings would hide the logs."""
-    StagedEnsemble(scope, folder).end()
+    StagedEnsemble(
+        replace(scope, reconfigurations=0, observers=len(scope.sids) - len(scope.voters)), folder
+    ).end()
     for recording in folder.glob("s*/data/recording"):
         shutil.rmtree(recording)
 

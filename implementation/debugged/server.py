@@ -7,7 +7,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.formats.quorum_packets import TYPES
+from zabcheck.formats.zxids import zxid
 from zabcheck.implementation.debugged.jdwp import Debugger, Place, Stop
+from zabcheck.model.transaction import NONE, Zxid
 from zabcheck.model.zookeeper.messages import Role
 
 if TYPE_CHECKING:
@@ -44,6 +46,8 @@ class DebuggedServer:
         """the learner of each ``LearnerHandler``, by the handler's object"""
         self.orphans: set[int] = set()
         """the log threads that have outlived their server (ZOOKEEPER-4712)"""
+        self.adopts = NONE
+        """the version of a later configuration that a vote may bring"""
         self.main = 0
         """the thread ``QuorumPeer``"""
         self.places = {
@@ -85,7 +89,7 @@ class DebuggedServer:
         self._is_handler(stop)
         vm, handler = stop.vm, stop.seen["handler"]
         vm.call(stop.thread, vm.look(handler, "bufferedOutput"), "flush")
-        stop.seen["kind"] = TYPES.get(vm.look(stop.argument("p"), "type"), "")
+        stop.seen["kind"] = TYPES.get(vm.look(stop.argument("p"), "type"), "").removesuffix("ANDACTIVATE")
         return stop.seen["kind"] not in HOUSEKEEPING
 
     def _is_written(self, stop: Stop) -> bool:
@@ -119,6 +123,11 @@ class DebuggedServer:
     def round(self) -> int:
         """The election that it takes part in (``FastLeaderElection.logicalclock``)."""
         return int(self.vm.look(self.peer, "electionAlg.logicalclock.value"))
+
+    @property
+    def version(self) -> Zxid:
+        """The version of the configuration that it goes by."""
+        return zxid(self.vm.look(self.peer, "quorumVerifier.version"))
 
     @property
     def vote(self) -> int:

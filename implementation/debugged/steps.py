@@ -4,11 +4,13 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.debugged.ballots import Ballots
 from zabcheck.implementation.debugged.server import Refused
 from zabcheck.implementation.stage.staged_ensemble import data_of
+from zabcheck.model.configuration import Change, configuration_in
 from zabcheck.model.zookeeper.messages import Role
 from zabcheck.model.zookeeper.server import Phase, Stage, SyncMode
 from zabcheck.model.zookeeper.switches import LogThread, Sync
@@ -31,7 +33,7 @@ GATES = {
 """The steps of an answer before which the thread stands; it does the others on the way."""
 LOGGED = {Sync.LOG_ALL, Sync.LOG_COMMITTED}
 """The steps in which it writes to the log itself, a record at a time."""
-FORWARDING = {"leader_process_request", "leader_process_ack", "log_thread_write"}
+FORWARDING = {"leader_process_request", "leader_process_reconfig", "leader_process_ack", "log_thread_write"}
 """The steps of a leader with which it may propose or commit, and so send something to every learner."""
 TRIES = 3
 """Times that a server looks for a leader that there is: a new connection brings an old vote again, but only once."""
@@ -50,6 +52,9 @@ class Steps(Ballots):
         """of the latest election; no server was in a later one"""
         self._voting: set[int] = set()
         """those that took part in an election before the step"""
+        self._leaders: set[int] = set()
+        self._connected: set[int] = set()
+        """those that led before the step, and those that were connected to a leader"""
         self._closed: set[tuple[int, int]] = set()
         """leaders and learners for whom NEWLEADER is queued earlier than in the model"""
         self._owed: dict[tuple[int, int], list[str]] = {}
@@ -63,6 +68,8 @@ class Steps(Ballots):
             raise Refused(f"{instance.name} cannot be asked of real servers yet")
         self._before = before
         self._voting = {sid for sid, me in before.servers.items() if me.proposal}
+        self._leaders = {sid for sid, me in before.servers.items() if me.is_leading}
+        self._connected = {sid for sid, me in before.servers.items() if me.connected}
         self._company.writer.meet(
             [sid for sid, me in before.servers.items() if me.is_leading and me.phase is Phase.BROADCAST]
         )
@@ -84,6 +91,9 @@ class Steps(Ballots):
             if me.role is Role.LOOKING and not (
                 sid in self._voting or self._servers[sid].standing("election")
             ):
+                self._leave(self._servers[sid])
+            elif me.role is not Role.LOOKING and sid in self._connected and not me.connected:
+                self._servers[sid].leads = me.is_leading  # by a change of the ensemble, without an election
                 self._leave(self._servers[sid])
             if me.proposal or sid in self._voting:
                 self._follow(me)
@@ -284,8 +294,45 @@ class Steps(Ballots):
     def commit_thread_apply(self, server: int) -> None:
         """A leader answers the client that asked it, who must hear that before a crash."""
         self._servers[server].go_on("apply")
-        if self._before.servers[server].is_leading:
+        me = self._before.servers[server]
+        if me.is_leading and not configuration_in(me.to_apply.value[0]):
             self._company.writer.hear(server)
+
+    # -- changes of the ensemble --
+
+    def leader_process_reconfig(self, leader: int, change: Change) -> None:
+        old, with_lines = self._before.servers[leader].configuration, self._company.named.with_lines
+        self._company.writer.reconfigure(leader, with_lines(old), with_lines(change.of(old) or old))
+        self._servers[leader].wait_for("log", None, "queued")
+
+    def adopt_configuration(self, receiver: int, sender: int) -> None:
+        """Those of the two that look for a leader send their vote again, as they would after a while."""
+        server, new = self._servers[receiver], self._before.servers[sender].configuration
+        server.adopts = new.version
+
+        def has_it() -> bool:
+            for each in (server, self._servers[sender]):
+                if stop := each.standing("election"):
+                    each.vm.call(stop.thread, stop.this, "sendNotifications")
+            time.sleep(0.05)
+            return server.version == new.version
+
+        server.until(has_it, lambda: f"server {receiver} does not take {new} from a vote")
+        if new.differs(self._before.servers[receiver].configuration):
+            ended = "electionAlg.messenger.wr.stop"
+            server.until(
+                lambda: server.vm.look(server.peer, ended), lambda: f"server {receiver} keeps its election"
+            )
+            server.go_on("election")
+            server.wait_for("election")
+
+    def edit_server_list(self, change: Change) -> None:
+        """No server knows of it yet."""
+
+    def restart_with_list(self, server: int) -> None:
+        if server in self._servers:
+            self.crash(server)
+        self._company.named.configure(server, self._before.changed.latest)
 
     # -- ends --
 
@@ -318,6 +365,7 @@ class Steps(Ballots):
     def leader_lose_quorum(self, leader: int) -> None:
         """The thread that waits for a quorum is interrupted, as its time-out would do it."""
         server = self._servers[leader]
+        server.leads = False
         server.vm.interrupt(server.main)
         self._leave(server)
 
@@ -357,8 +405,7 @@ class Steps(Ballots):
         If it has no reason to leave, its connection with the ``leader`` breaks.
         """
         survives = (
-            self._company.scope.switches.log_thread is LogThread.SURVIVES
-            and not self._before.servers[server.sid].is_leading
+            self._company.scope.switches.log_thread is LogThread.SURVIVES and server.sid not in self._leaders
         )
         if survives and (stop := server.standing("log", None, "queued")):
             server.orphans.add(stop.thread)
@@ -372,6 +419,7 @@ class Steps(Ballots):
             for place in ("leave",) if survives else ("leave", "log"):
                 if stop := server.standing(place):
                     server.vm.let_go(stop)
-            return server.standing("election")
+            has_taken_over = server.sid in self._connected and server.leads and server.role is Role.LEADING
+            return has_taken_over or server.standing("election") or server.standing("connect")
 
         server.until(looks, lambda: f"server {server.sid} does not look for a leader; {server.stands}")

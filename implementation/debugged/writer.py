@@ -5,19 +5,25 @@ from __future__ import annotations
 import json
 import time
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException, NoNodeError
 from kazoo.handlers.threading import KazooTimeoutError
 
+from zabcheck.formats import zxids
+from zabcheck.formats.ensemble_text import encoded
 from zabcheck.implementation.local.layout import HOST
 from zabcheck.implementation.recipes.driver import SILENT
 from zabcheck.implementation.stage.writes import path_of
+from zabcheck.model.quorums import Majority
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
     from pathlib import Path
+
+    from zabcheck.model.configuration import Configuration
 
 PATIENCE = 20.0
 """Seconds that a client waits for a server, or for an answer."""
@@ -48,6 +54,15 @@ class Writer:
         waits = client.create_async(path_of(number), str(number).encode(), include_data=True)
         waits.rawlink(lambda _: line.update(end=time.time()))
         self._asked[number] = line, waits
+
+    def reconfigure(self, leader: int, old: Configuration, new: Configuration) -> None:
+        """Ask a leader for a change from this version: by joiners and leavers where ZooKeeper allows that."""
+        ask = partial(self._at[leader].reconfig_async, from_config=zxids.number(old.version))
+        if isinstance(old.quorums, Majority) and isinstance(new.quorums, Majority):
+            joining = ",".join(line for *_, line in set(new.lines) - set(old.lines))
+            ask(joining, ",".join(map(str, old.sids - new.sids)), None)
+        else:
+            ask(None, None, ",".join(encoded(new).splitlines()[:-1]))
 
     def hear(self, leader: int) -> None:
         """Wait for the answer to the first write at a leader that has none, where there is one."""
@@ -111,6 +126,8 @@ class Writer:
 
 def _kept(holders: list[int], servers: list[int]) -> str:
     """The servers that have a write, in words."""
+    if not servers:
+        return "in the end no server answers"
     if not holders:
         return "in the end no server has it"
     if holders == servers:

@@ -11,18 +11,22 @@ from zabcheck.formats.transactions import identity
 from zabcheck.formats.zxids import number
 from zabcheck.implementation.disk.entries import encoded
 from zabcheck.implementation.wire import notifications
+from zabcheck.model.transaction import NONE
 from zabcheck.model.zookeeper import events as said
 from zabcheck.model.zookeeper import messages
 from zabcheck.model.zookeeper.election import NOBODY, current
 from zabcheck.model.zookeeper.messages import Role
+from zabcheck.model.zookeeper.server import Phase
 from zabcheck.traces import event as kinds
+from zabcheck.traces.configurations import configured
 from zabcheck.traces.event import Hex
 
 if TYPE_CHECKING:
     from zabcheck.implementation.evidence.recording import Recorder
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.transaction import Txn, Zxid
     from zabcheck.model.zookeeper.messages import Notification, Vote
-    from zabcheck.model.zookeeper.server import Phase, Server
+    from zabcheck.model.zookeeper.server import Server
 
 UNSET = Hex(notifications.UNSET)
 
@@ -57,6 +61,7 @@ class Diary:
         self.undo = recorder.undo
         self.flush = recorder.flush
         self._standing: Standing | None = None
+        self._configurations: tuple[Configuration, ...] = ()
 
     def begin(self, me: Server, release: str) -> None:
         """The process has started and read its disk."""
@@ -67,13 +72,20 @@ class Diary:
 
     def compare(self, me: Server, reason: str | None = None) -> None:
         """Record the changes since the last call; ``reason`` is that of a server that was given up."""
+        if me.membership and self._standing:
+            self._configured(me)
         before = self._standing
         if before is None or before == (me.role, me.phase, me.round, me.proposal, me.current_epoch):
             return
         self._standing = now = Standing.of(me)
-        if before.role is not now.role:
-            if now.role is Role.LOOKING:
+        begins_anew = now.phase is Phase.DISCOVERY and before.phase in (
+            Phase.SYNCHRONIZATION,
+            Phase.BROADCAST,
+        )
+        if before.role is not now.role or begins_anew:
+            if before.role is not Role.LOOKING and now.role is not Role.DOWN:
                 self.event(kinds.Left, role=before.role.value, reason=reason)
+            if now.role is Role.LOOKING:
                 self.event(kinds.Looking)
             elif now.role is not Role.DOWN:
                 leader = me.leader if me.leader is not None else me.sid
@@ -88,9 +100,21 @@ class Diary:
             if (before.round, before.proposal) != (now.round, now.proposal):
                 self.own_vote(me)
 
+    def _configured(self, me: Server) -> None:
+        """Record the configurations that a server goes by, where they are new."""
+        before, self._configurations = self._configurations, me.configurations
+        if before == self._configurations:
+            return
+        for each in self._configurations:
+            if each.version != NONE:
+                self.event(kinds.Configured, **configured(each, committed=each is me.configuration))
+        if before and before[0].differs(me.configuration) and self._standing:
+            self.event(kinds.ElectionRestarted)
+            self._standing = self._standing._replace(proposal=None)
+
     def own_vote(self, me: Server) -> None:
         """Record a vote of the server itself, which it is told like everybody."""
-        if me.is_participant:
+        if me.sid in me.voters:
             self.heard(me, me.sid, current(me))
 
     def heard(self, me: Server, sender: int, n: Notification) -> None:
@@ -102,8 +126,9 @@ class Diary:
             state=n.role.value,
             leader=int(UNSET) if nobody else n.vote.leader,
             zxid=UNSET if nobody else at(n.vote.zxid),
-            epoch=UNSET if nobody else Hex(n.vote.epoch),
-            round=Hex(n.round),
+            epoch=UNSET if nobody else Hex(n.vote.epoch % 2**64),
+            round=Hex(n.round % 2**64),
+            version=(at(n.configuration.version) or None) if n.configuration else None,
             my_state=me.role.value,
         )
 
@@ -119,7 +144,7 @@ class Diary:
                 self.event(kinds.Proposed, zxid=at(txn.zxid), body=Hex(identity(encoded(txn))))
             case said.TxnCommitted():
                 self.event(kinds.Committed, zxid=at(me.last_committed))
-            case said.EpochLed():
+            case said.EpochLed() | said.ConfigurationActivated():
                 pass
 
     def sends(self, me: Server, to: int, packet: messages.Packet) -> None:

@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
 
-from zabcheck.model.quorums import Hierarchical
 from zabcheck.traces import jsonl
+from zabcheck.traces.configurations import members_of
 from zabcheck.traces.event import Missing, Recording
 from zabcheck.traces.track import Track
 
@@ -102,17 +102,12 @@ class Recorder:
             temporary.replace(path)
 
     def _header(self) -> Recording:
-        quorums = self._members.quorums
-        grouped = isinstance(quorums, Hierarchical)
         return Recording(
             track=f"s{self._sid}/part{self._number}",
             seq=0,
             server=self._sid,
             release=self._members.release,
-            voters=self._members.voters,
-            observers=self._members.recorded_observers,
-            groups={g.number: tuple(sorted(g.sids)) for g in quorums.groups} if grouped else {},  # type: ignore[attr-defined]
-            weights=dict(quorums.weights) if grouped else {},  # type: ignore[attr-defined]
+            **members_of(self._members.configuration),
             made_by="zabcheck server",
         )
 

@@ -59,6 +59,11 @@ class EnsembleLayout:
         """The numbers of all servers, those of the voters first."""
         return range(1, self.servers + self.observers + 1)
 
+    @property
+    def changes(self) -> bool:
+        """True if clients may change the ensemble: all servers then share one configuration, without relays."""
+        return "reconfigenabled=true" in (line.replace(" ", "").lower() for line in self.settings)
+
     def require(self, *sids: int) -> None:
         """Refuse servers that are not in it."""
         if strange := set(sids) - set(self.sids):
@@ -95,6 +100,16 @@ class EnsembleLayout:
         self.check_settings()
         there = self.in_folder(self.folder)
         own, relays = self._addresses()
+        if self.changes and own != relays:
+            raise ServerError(
+                f"{self.folder} has relays between its servers, which reconfig cannot keep: take an empty folder"
+            )
+        if any(self.folder.glob("s*/zoo.cfg.dynamic.*")):
+            if self.settings and not self.changes:
+                raise ServerError(
+                    f"the servers in {self.folder} rewrite their zoo.cfg: edit it there, in place of --set"
+                )
+            return
         if not own:
             own, relays = self._new_addresses()
         elif (there.servers, there.observers) != (self.servers, self.observers):
@@ -172,7 +187,7 @@ class EnsembleLayout:
         """The same for an ensemble that is made."""
         ports = free_ports(4 * len(self.sids), besides=[self.port(sid) for sid in self.sids])
         own = {sid: Address(HOST, ports.pop(), ports.pop()) for sid in self.sids}
-        return own, own if self.direct else {
+        return own, own if self.direct or self.changes else {
             sid: Address(HOST, ports.pop(), ports.pop()) for sid in self.sids
         }
 
@@ -190,7 +205,9 @@ class EnsembleLayout:
 
     def require_ports(self, sid: int) -> None:
         """Refuse to start a server if somebody else listens where it is to listen."""
-        own = zoo_cfg.read(self.home(sid) / "zoo.cfg").endpoints[sid]
+        own = zoo_cfg.read(self.home(sid) / "zoo.cfg").endpoints.get(sid)
+        if own is None:
+            raise ServerError("it is no member of the ensemble, as its configuration has it")
         for port in (self.port(sid), own.quorum_port, own.election_port):
             if not _is_free(port):
                 raise ServerError(f"{HOST}:{port} is taken by another process")

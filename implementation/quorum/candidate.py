@@ -40,9 +40,11 @@ class ElectionCandidate:
 
     def hear(self, sender: int, vote: VoteMessage) -> None:
         """Handle a vote."""
-        notification = notifications.decoded(vote)
+        notification = notifications.decoded(vote, with_configuration=bool(self._me.membership))
         if notification is None:
             return
+        election.look(self._me, self._out)  # its role may have ended with the event before this one
+        self._diary.compare(self._me)
         self._diary.heard(self._me, sender, notification)
         if self._me.role is Role.LOOKING:
             self._patience.heard_vote(time.monotonic())

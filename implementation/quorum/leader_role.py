@@ -24,14 +24,15 @@ from zabcheck.implementation.wire.quorum_messages import (
     Revalidated,
     Synced,
     from_learner,
+    with_configuration,
 )
 from zabcheck.model.zookeeper import leader, threads
 from zabcheck.model.zookeeper.commitment import has_committed
-from zabcheck.model.zookeeper.server import Phase, Stage
+from zabcheck.model.zookeeper.server import Handler, Phase, Stage
 from zabcheck.traces import event as kinds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from zabcheck.formats.ensemble import Address
     from zabcheck.implementation.evidence.diary import Diary
@@ -54,12 +55,19 @@ class LeaderRole:
     proposed before them is applied.
     """
 
-    def __init__(self, me: Server, out: PeerOutbox, machine: StateMachine, diary: Diary, at: Address) -> None:
+    def __init__(
+        self,
+        me: Server,
+        out: PeerOutbox,
+        machine: StateMachine,
+        diary: Diary,
+        endpoints: Mapping[int, Address],
+    ) -> None:
         self._me = me
         self._out = out
         self._machine = machine
         self._diary = diary
-        self._at = at
+        self._endpoints = endpoints
         self.touch = machine.touch
         self._port: asyncio.Server | None = None
         self._strangers: set[QuorumConnection] = set()
@@ -111,8 +119,8 @@ class LeaderRole:
     async def open(self, arrived: Callable[[QuorumConnection], None]) -> None:
         """Accept learners from now on; ``arrived`` is told when a connection has a packet, or has ended."""
         if self._port is None:
-            accept = partial(self._accept, arrived)
-            self._port = await asyncio.start_server(accept, self._at.host, self._at.quorum_port)
+            accept, at = partial(self._accept, arrived), self._endpoints[self._me.sid]
+            self._port = await asyncio.start_server(accept, at.host, at.quorum_port)
 
     def close(self) -> None:
         """Accept no more, and close the connections that are nobody's yet."""
@@ -143,6 +151,11 @@ class LeaderRole:
             joined = from_learner(connection.packets[0]) if connection.packets else None
         except DecodeError:
             joined = None
+        if isinstance(joined, Joined) and self._me.membership and joined.sid != self._me.sid:
+            self._me.handlers.setdefault(
+                joined.sid, Handler()
+            )  # any server may follow, to become a member later
+            joined = with_configuration(joined, connection.packets[0])
         if not isinstance(joined, Joined) or joined.sid not in self._me.handlers or not self._me.is_leading:
             self._drop(connection)
             return

@@ -103,7 +103,8 @@ class LearnerRole:
             sid = threads.learned_from(self._me)
 
             async def search() -> None:
-                put(partial(self._join, sid, await connect(self._endpoints[sid], patience), arrived))
+                at = self._endpoints.get(sid)
+                put(partial(self._join, sid, await connect(at, patience) if at else None, arrived))
 
             self._search = asyncio.create_task(search())
 

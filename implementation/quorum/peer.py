@@ -25,6 +25,7 @@ from zabcheck.implementation.quorum.outbox import PeerOutbox
 from zabcheck.implementation.quorum.patience import Patience
 from zabcheck.implementation.quorum.roles import Roles
 from zabcheck.implementation.quorum.server_threads import AT_ONCE, ServerThreads
+from zabcheck.implementation.quorum.stored_membership import StoredMembership
 from zabcheck.implementation.quorum.stored_server import StoredServer
 from zabcheck.implementation.wire.election_channel import ElectionChannel
 from zabcheck.model.zookeeper import threads
@@ -34,6 +35,7 @@ from zabcheck.traces import event as kinds
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from zabcheck.formats.ensemble import Ensemble
     from zabcheck.implementation.peer_configuration import PeerConfiguration
     from zabcheck.implementation.replication import Request, StateMachine
     from zabcheck.implementation.wire.quorum_connection import QuorumConnection
@@ -47,7 +49,7 @@ MODES = {Role.LEADING: "leader", Role.FOLLOWING: "follower", Role.OBSERVING: "ob
 class QuorumPeer:
     """A server of an ensemble, which a client port sees as a `Replication`; it owns the record and the queue.
 
-    ``told`` hears when the server begins to serve clients, and when it ends.
+    ``told`` hears when the server begins to serve clients, and when it ends; ``changed`` of each new configuration.
     """
 
     def __init__(
@@ -55,6 +57,7 @@ class QuorumPeer:
         configuration: PeerConfiguration,
         machine: StateMachine,
         told: Callable[[bool], None] = lambda _: None,
+        changed: Callable[[Ensemble], None] = lambda _: None,
     ) -> None:
         self.configuration = configuration
         self.machine = machine
@@ -64,10 +67,15 @@ class QuorumPeer:
         self._inbox: asyncio.Queue[Callable[[], None]] = asyncio.Queue()
         self._put = self._inbox.put_nowait
         self._is_loaded = asyncio.Event()
-        sid, endpoints = configuration.sid, configuration.endpoints
+        sid, endpoints = configuration.sid, dict(configuration.endpoints)
+        self._changed = changed
+        self._membership = (
+            StoredMembership(configuration.static, sid, endpoints) if configuration.static else None
+        )
+        me.membership = self._membership.record if self._membership else None
         self._checks = Checks(scope.switches, diary.failed)
         self._out = out = PeerOutbox(configuration, me, machine, diary)
-        self._leader = LeaderRole(me, out, machine, diary, endpoints[sid])
+        self._leader = LeaderRole(me, out, machine, diary, endpoints)
         self._learner = LearnerRole(me, out, machine, diary, endpoints)
         self._roles = Roles(me, machine, self._leader, self._learner, told)
         stored.tree.leaves = self._roles.end
@@ -81,7 +89,10 @@ class QuorumPeer:
         self._threads = ServerThreads(stored, out, self._roles)
         self._patience = Patience(configuration.tick, configuration.init_limit, configuration.sync_limit)
         self._channel = ElectionChannel(
-            sid, endpoints, lambda *vote: self._put(partial(self._candidate.hear, *vote))
+            sid,
+            endpoints,
+            lambda *vote: self._put(partial(self._candidate.hear, *vote)),
+            is_open=bool(me.membership),
         )
         self._candidate = ElectionCandidate(me, out, diary, self._channel, self._patience)
 
@@ -261,6 +272,9 @@ class QuorumPeer:
             raise ServerError("told to commit another transaction than the next, the server has ended itself")
         self._roles.look()
         self._diary.compare(self.me)
+        if self._membership and (ensemble := self._membership.settle()):
+            self._changed(ensemble)
+            await self._channel.start()
         for future in (self._stored.disk.unsettled(), self._stored.write_epochs()):
             if future is not None:
                 await asyncio.wrap_future(future)

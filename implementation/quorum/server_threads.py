@@ -115,6 +115,8 @@ class ServerThreads:
         me, role, mark = self._me, self._roles.current, self._diary.mark()
         try:
             packet = role.read(raw)
+            if me.membership:
+                packet = quorum_messages.with_configuration(packet, raw)
             if isinstance(packet, quorum_messages.MODEL):
                 self._diary.comes(me, sender, packet)
                 receive(me, sender, packet, self._out)

@@ -43,6 +43,8 @@ class _Choices:
 
 def obstacle(scope: Scope) -> str:
     """The reason that servers cannot follow the model in this scope; empty if they can."""
+    if scope.reconfigurations:
+        return "the ensemble in this process does not change; --on apache takes it"
     if not scope.switches.logs_what_was_proposed:
         return "a transaction of real servers is bytes, and cannot be mangled as the variant does it"
     return ""

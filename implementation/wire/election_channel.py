@@ -14,12 +14,11 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.election_messages import ElectionDecoder, Hello, VoteMessage, encode_hello
+from zabcheck.formats.ensemble import Address
 from zabcheck.formats.incremental import DecodeError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
-
-    from zabcheck.formats.ensemble import Address
 
 PIECE = 1 << 16
 GREETING = 5.0
@@ -54,11 +53,20 @@ class Slot:
 
 
 class ElectionChannel:
-    """A server's connections with all others, for votes."""
+    """A server's connections with all others, for votes; one that ``is_open`` answers servers that are no members too."""
 
     def __init__(
-        self, sid: int, endpoints: Mapping[int, Address], received: Callable[[int, VoteMessage], None]
+        self,
+        sid: int,
+        endpoints: Mapping[int, Address],
+        received: Callable[[int, VoteMessage], None],
+        *,
+        is_open: bool = False,
     ) -> None:
+        self._is_open = is_open
+        self._guests: dict[int, Address] = {}
+        """servers that are no members, at the addresses in their greetings"""
+        self._listens: Address | None = None
         self._sid = sid
         self._endpoints = endpoints
         self._received = received
@@ -69,9 +77,13 @@ class ElectionChannel:
         self._server: asyncio.Server | None = None
 
     async def start(self) -> None:
-        """Listen."""
+        """Listen; at the new address, if a change of the ensemble has given this server one."""
         own = self._endpoints[self._sid]
-        self._server = await asyncio.start_server(self._accept, own.host, own.election_port)
+        if own != self._listens:
+            if self._server is not None:
+                self._server.close()
+            self._listens = own
+            self._server = await asyncio.start_server(self._accept, own.host, own.election_port)
 
     def close(self) -> None:
         """Hang up on everybody and listen no more."""
@@ -87,7 +99,7 @@ class ElectionChannel:
 
     def send(self, to: int, message: bytes) -> None:
         """Put a vote in the place of the one that waits for a server."""
-        slot = self._slots[to]
+        slot = self._slots.setdefault(to, Slot())
         slot.waiting = message
         slot.filled.set()
         self._connect(to)
@@ -110,8 +122,10 @@ class ElectionChannel:
 
     async def _call(self, sid: int) -> None:
         """Connect to a server; one with a larger number is hung up on, and will call back."""
-        at, own = self._endpoints[sid], self._endpoints[self._sid]
-        with suppress(OSError, TimeoutError):
+        at, own = self._endpoints.get(sid) or self._guests.get(sid), self._endpoints[self._sid]
+        if at is None:
+            return
+        with suppress(OSError, TimeoutError, ValueError):
             reader, writer = await asyncio.wait_for(
                 asyncio.open_connection(at.host, at.election_port), GREETING
             )
@@ -136,6 +150,8 @@ class ElectionChannel:
         finally:
             self._strangers.discard(writer)
         first = said[0] if said else None
+        if isinstance(first, Hello) and self._is_open and first.sid != self._sid:
+            self._admit(first)
         if not isinstance(first, Hello) or first.sid not in self._slots:
             writer.close()
         elif first.sid < self._sid:
@@ -147,6 +163,18 @@ class ElectionChannel:
             for message in said[1:]:
                 if isinstance(message, VoteMessage):
                     self._received(first.sid, message)
+
+    def _admit(self, hello: Hello) -> None:
+        """Make a place for a server that may be about to join; such guests are limited in number."""
+        host, _, port = hello.address.partition("|")[0].rpartition(":")
+        if hello.sid not in self._endpoints:
+            if (
+                not (port.isdecimal() and len(port) < 6 and int(port) < 2**16)
+                or len(self._guests) >= STRANGERS
+            ):
+                return
+            self._guests[hello.sid] = Address(host.strip("[]"), 0, int(port))
+        self._slots.setdefault(hello.sid, Slot())
 
     @staticmethod
     async def _greeting(reader: asyncio.StreamReader, decoder: ElectionDecoder) -> list[object]:

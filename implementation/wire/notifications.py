@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
+from zabcheck.formats import ensemble_text
 from zabcheck.formats.election_messages import VoteMessage, encode_vote
+from zabcheck.formats.incremental import DecodeError
 from zabcheck.formats.zxids import number, zxid
 from zabcheck.model.zookeeper.election import NOBODY
 from zabcheck.model.zookeeper.messages import Notification, Role, Vote
@@ -16,17 +20,21 @@ NO_DATABASE = 2**64 - 1
 def encoded(notification: Notification, config: str) -> bytes:
     """A notification with its length in front."""
     vote, role = notification.vote, notification.role
+    if notification.configuration:
+        config = ensemble_text.encoded(notification.configuration)
     if vote == NOBODY:
         return encode_vote(VoteMessage(role.value, -UNSET, UNSET, notification.round, -UNSET, config))
     last = number(vote.zxid)
     return encode_vote(VoteMessage(role.value, vote.leader, last, notification.round, vote.epoch, config))
 
 
-def decoded(vote: VoteMessage) -> Notification | None:
+def decoded(vote: VoteMessage, *, with_configuration: bool = False) -> Notification | None:
     """The notification of the model, or ``None`` if it can neither be counted nor answered."""
     if vote.zxid == NO_DATABASE:
         return None
-    role = Role(vote.state)
-    if vote.leader < 0:
-        return Notification(NOBODY, vote.round, role)
-    return Notification(Vote(vote.leader, zxid(vote.zxid), vote.epoch), vote.round, role)
+    configuration = None
+    with suppress(DecodeError):
+        configuration = ensemble_text.decoded(vote.config) if with_configuration else None
+    cast = NOBODY if vote.leader < 0 else Vote(vote.leader, zxid(vote.zxid), vote.epoch)
+    round_ = -1 if vote.round >= UNSET else vote.round  # a designated leader has none
+    return Notification(cast, round_, Role(vote.state), configuration=configuration)

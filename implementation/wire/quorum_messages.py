@@ -7,9 +7,10 @@ that move, the end of a ``sync``.
 from __future__ import annotations
 
 import struct
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from zabcheck.formats import ensemble_text
 from zabcheck.formats.incremental import DecodeError
 from zabcheck.formats.quorum_packets import Packet, encode
 from zabcheck.formats.zxids import number, zxid
@@ -106,16 +107,20 @@ def proposed(records: Iterable[tuple[int, bytes]]) -> Iterator[bytes]:
 
 
 def _packet(what: Wire, *, sid: int, observer: bool, config: str) -> Packet:
-    match what:  # the most frequent first
+    match what:  # the most frequent first, each behind its form for a change of the ensemble
+        case messages.Commit(at, designated=int(leader)):
+            return Packet("COMMITANDACTIVATE", number(at), _LONG.pack(leader))
         case messages.Commit(at) | messages.Ack(at) | messages.Diff(at) | messages.Trunc(at):
             return Packet(type(what).__name__.upper(), number(at))
+        case messages.Inform(txn, designated=int(leader)):
+            return Packet("INFORMANDACTIVATE", number(txn.zxid), _LONG.pack(leader) + entries.encoded(txn))
         case messages.Proposal(txn) | messages.Inform(txn):
             return Packet(type(what).__name__.upper(), number(txn.zxid), entries.encoded(txn))
         case Request(session, cxid, kind, body, auth):
             return Packet("REQUEST", NO_ZXID, _REQUEST.pack(session, cxid, kind) + body, tuple(auth))
         case messages.FollowerInfo(epoch):
             name = "OBSERVERINFO" if observer else "FOLLOWERINFO"
-            return Packet(name, epoch << 32, _LEARNER.pack(sid, PROTOCOL, 0))
+            return Packet(name, epoch << 32, _LEARNER.pack(sid, PROTOCOL, number(what.version or NONE)))
         case messages.LeaderInfo(epoch):
             return Packet("LEADERINFO", epoch << 32, _INT.pack(PROTOCOL))
         case messages.AckEpoch(current, last):
@@ -123,7 +128,8 @@ def _packet(what: Wire, *, sid: int, observer: bool, config: str) -> Packet:
         case messages.Snap(tree):
             return Packet("SNAP", number(tree.zxid))
         case messages.NewLeader(epoch):
-            return Packet("NEWLEADER", epoch << 32, config.encode())
+            text = ensemble_text.encoded(what.configuration) if what.configuration else config
+            return Packet("NEWLEADER", epoch << 32, text.encode())
         case messages.UpToDate():
             return Packet("UPTODATE", NO_ZXID)
         case Ping(at, sessions):
@@ -193,6 +199,11 @@ def from_leader(packet: Packet, data: bytes) -> Wire:
             return messages.Snap(ReceivedTree(Log(last=Txn(at, None)), at, body=packet.database))
         case "INFORM":
             return messages.Inform(_same(packet, entries.decoded(data)))
+        case "COMMITANDACTIVATE":
+            return messages.Commit(at, designated=_LONG.unpack_from(data)[0])
+        case "INFORMANDACTIVATE":
+            (leader,) = _LONG.unpack_from(data)
+            return messages.Inform(_same(packet, entries.decoded(data[_LONG.size :])), designated=leader)
         case "NEWLEADER":
             return messages.NewLeader(at.epoch)
         case "UPTODATE":
@@ -206,6 +217,17 @@ def from_leader(packet: Packet, data: bytes) -> Wire:
             session, valid = _VALID.unpack_from(data)
             return Revalidated(session, valid, latest)
     raise DecodeError(f"a leader does not send {packet.type}")
+
+
+def with_configuration(what: Wire, packet: Packet) -> Wire:
+    """A message with the part of its packet that only a server reads whose ensemble can change."""
+    data = packet.data or b""
+    if isinstance(what, messages.NewLeader) and data:
+        return replace(what, configuration=ensemble_text.decoded(data.decode(errors="replace")))
+    if isinstance(what, Joined):
+        version = _LEARNER.unpack_from(data)[2] if len(data) >= _LEARNER.size else 0
+        return replace(what, info=replace(what.info, version=zxid(version), observes=what.observer))
+    return what
 
 
 def _same(packet: Packet, txn: Txn) -> Txn:

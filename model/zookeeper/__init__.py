@@ -16,7 +16,6 @@ Names are those of the Java code, which the comments cite.
 `threads`                         the log and commit threads; shutdown, crash and start
 `ensemble`                        all servers, what is between them, what properties look at
 `steps`, `candidates`, `faults`   the transitions
-`configuration`                   values: the members of an ensemble, and changes of them
 `reconfiguration`                 a server's part in a change
 `changes`, `membership`           the transitions and the properties of an ensemble that changes
 `telling`                         what they do, in words

@@ -199,8 +199,66 @@ ZOOKEEPER-2846: since 3.5.0: servers differ
     | A leader that was once synchronized with SNAP sends its log on disk as if nothing were missing in it.
     | sends-whole-log=no | storage=fine window=1 transactions=2 grain=coarse discovery=coarse | ProposalConsistent
     LogContiguity LocalPrimaryOrder | LearnerHandler.syncFollower
+ZOOKEEPER-2172: 3.5.0-3.5.2: a server fails
+    A server joins while the ensemble is changed, and goes on with the members of before.
+    |
+    | COMMITANDACTIVATE between NEWLEADER and UPTODATE commits the change, and does not activate it.
+    | activates-after-newleader=no | CHANGE change=add crashes=0 | ConfigurationCurrent | Learner.syncWithLeader
+ZOOKEEPER-3829: 3.5.3-3.5.8, 3.6.0-3.6.1: no leader
+    A server is added by a rolling restart, and becomes the leader: it commits nothing.
+    | writes that time out while there is a leader.
+    | With reconfig disabled a server keeps its leader's list as the last seen one; when it leads, it is not in that
+    list, and hands over to nobody.
+    | sees-while-disabled=yes | CHANGE change=add change-by=restart servers=2 crashes=0 epochs=6 | ChangeEnds |
+    Leader.startZkServer; ZOOKEEPER-3830 ZOOKEEPER-3814 ZOOKEEPER-3842
+reconfig-forgotten: since 3.5.0: a write is lost
+    A server acknowledges a reconfig, and is restarted twice before it hears of the commit: it elects a leader of the
+    old members, while the new ones have theirs.
+    | two leaders, whose zoo.cfg name different versions.
+    | A start deletes zoo.cfg.dynamic.next, so the next start knows of no pending change, though it is in the log.
+    | keeps-next-file=no | CHANGE change=replace crashes=2 epochs=3 | QuorumsIntersect | QuorumPeerMain.runFromConfig,
+    QuorumPeer.setQuorumVerifier
+reconfig-activated-early: since 3.5.0: servers differ
+    A server joins while a reconfig waits for its quorums, and the leader fails: that server goes by members that the
+    others never agreed on.
+    | "Follower is ahead of the leader (has a later activated configuration)".
+    | NEWLEADER carries a change that is only proposed, and UPTODATE activates it.
+    | activates-committed-only=no | CHANGE change=remove crashes=0 | ConfigurationCommitted |
+    Leader.getQuorumVerifierBytes, Learner.syncWithLeader
+reconfig-not-activated: since 3.5.0: a server fails
+    A server joins while clients write and the ensemble is changed, and goes on with the members of before.
+    | zoo.cfg.dynamic.next stays, and zoo.cfg names an earlier version than /zookeeper/config.
+    | Before UPTODATE, COMMITANDACTIVATE activates a change only if no other proposal waits in front of it: the rest of
+    ZOOKEEPER-2172.
+    | activates-behind-others=no | CHANGE change=remove crashes=0 transactions=1 | ConfigurationCurrent |
+    Learner.syncWithLeader
+reconfig-strands-server: since 3.5.0: a server fails
+    A leader fails in a reconfig that the others never hear of: it cannot join them again.
+    | one server stays LOOKING beside a leader that serves; two restarts end that.
+    | To join a leader, a server asks for a quorum of the change that it saw last, too, and may be needed for that itself.
+    | joins-by-committed=no | CHANGE change=remove epochs=5 | Join | FastLeaderElection.getVoteTracker
 
 # Mistakes that no release has made
+ZOOKEEPER-1783
+    The first configuration keeps version 0, so a new server keeps the list that it was started with; fixed before
+    3.5.0.
+    | numbers-first-list=no | CHANGE change=add crashes=0 | ConfigurationCurrent
+ZOOKEEPER-2865
+    A new server lists one member alone, which is removed and stops: it finds nobody. Any release does so; since 3.5.4
+    the manual warns of it.
+    | joiners-list-all=no | CHANGE change=replace servers=3 | Join
+new-quorum-alone
+    A change that is pending needs no quorum of the old configuration.
+    | needs-both-quorums=no | CHANGE change=weight crashes=0 | QuorumsIntersect
+changes-overlap
+    A leader proposes a change while another is pending.
+    | changes-one-at-a-time=no | CHANGE change=role crashes=0 reconfigurations=2 | OnePendingChange
+cut-change-kept
+    NEWLEADER does not take back a change that was cut.
+    | takes-back-seen=no | CHANGE change=remove | CutChangeForgotten
+change-without-quorum
+    A leader proposes a configuration of which no quorum is there.
+    | awaits-new-quorum=no | CHANGE change=remove crashes=0 absent=1 | ChangeEnds
 half-is-a-quorum
     Half of the servers decide.
     | half-is-a-quorum=yes | servers=4 | Leadership1 Leadership2
@@ -247,7 +305,8 @@ value-mangled
     A follower logs something else than what was proposed.
     | logs-what-was-proposed=no | | Integrity SameZxid
 """
-
+CHANGE = "reconfigurations=1 transactions=0 grain=coarse discovery=coarse"
+"""The bounds that this word stands for in a row; those behind it count more."""
 
 HARMS = (
     "a write is lost",
@@ -327,7 +386,7 @@ def _read(name: str, affects: str, harm: str, text: str) -> Mistake:
         {"affects": affects, "harm": harm, "trigger": columns.pop(0), "sign": columns.pop(0)} if harm else {}
     )
     sentence, switches, bounds, caught_by, *source = columns
-    pairs = (bound.replace("-", "_").split("=") for bound in bounds.split())
+    pairs = (bound.replace("-", "_").split("=") for bound in bounds.replace("CHANGE", CHANGE).split())
     needs = {option: int(value) if value.isdigit() else value for option, value in pairs}
     kind = Bug if harm else Mistake
     return kind(name, sentence, switched(switches), needs, tuple(caught_by.split()), *source, **operators)

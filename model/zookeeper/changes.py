@@ -6,17 +6,17 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
+from zabcheck.model.configuration import Change, Reconfig
 from zabcheck.model.transaction import successor
 from zabcheck.model.zookeeper import leader as leading
 from zabcheck.model.zookeeper import reconfiguration
-from zabcheck.model.zookeeper.configuration import Change
 from zabcheck.model.zookeeper.faults import halt
 from zabcheck.model.zookeeper.messages import Role
 from zabcheck.model.zookeeper.scope import Scope, model, ordered_pair
 from zabcheck.model.zookeeper.server import Phase
 
 if TYPE_CHECKING:
-    from zabcheck.model.zookeeper.configuration import Configuration
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.zookeeper.ensemble import State
 
 
@@ -41,7 +41,7 @@ def leader_process_reconfig(state: State, leader: int, change: Change) -> None:
     new = replace(_spend(state, change, me.configurations[-1]), version=successor(me.last_proposed, me.epoch))
     require(reconfiguration.refusal(me, new) is None)
     narrate(lambda: f"server {leader} proposes {new.version}, a reconfig: {change}")
-    state.act(leader, lambda me, out: leading.propose(me, state.reconfig(new), out))
+    state.act(leader, lambda me, out: leading.propose(me, Reconfig(new), out))
 
 
 @model.transition(over=lambda scope: ordered_pair(scope) if scope.reconfig_enabled else ())

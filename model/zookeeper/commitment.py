@@ -5,8 +5,8 @@ from __future__ import annotations
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
+from zabcheck.model.configuration import configuration_in
 from zabcheck.model.zookeeper.checks import ack_consistent
-from zabcheck.model.zookeeper.configuration import configuration_in
 from zabcheck.model.zookeeper.events import TxnCommitted
 from zabcheck.model.zookeeper.messages import Commit, Inform
 from zabcheck.model.zookeeper.reconfiguration import complete

@@ -74,7 +74,7 @@ def own_vote(me: Server) -> Vote:
     """
     if me.sid in me.configuration.voters:
         return me.vote
-    return replace(me.vote, leader=NOBODY.leader) if me.is_participant else NOBODY
+    return replace(me.vote, leader=-1) if me.is_participant else NOBODY
 
 
 def look(me: Server, out: Outbox) -> None:

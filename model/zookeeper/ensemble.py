@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
+from zabcheck.model.configuration import Configuration
 from zabcheck.model.quorums import Majority
 from zabcheck.model.sentences import zxids
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zookeeper.checks import initial_history_integrity, leadership
-from zabcheck.model.zookeeper.configuration import Configuration, Reconfig
 from zabcheck.model.zookeeper.election import look, without_futile
 from zabcheck.model.zookeeper.events import (
     ConfigurationActivated,
@@ -142,10 +142,6 @@ class State:
     def requested(self, number: int) -> Any:
         """The value that a client's write asks for, by its number; no decision depends on it."""
         return number
-
-    def reconfig(self, new: Configuration) -> Any:
-        """The value of the transaction that proposes a configuration."""
-        return Reconfig(new)
 
 
 def next_task(me: Server) -> Callable[[Server, EnsembleOutbox], None] | None:

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.transaction import Txn
-    from zabcheck.model.zookeeper.configuration import Configuration
     from zabcheck.model.zookeeper.log import Log
 
 

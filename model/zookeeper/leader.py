@@ -10,11 +10,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import require
+from zabcheck.model.configuration import configuration_in
 from zabcheck.model.transaction import NONE, Txn, Zxid
 from zabcheck.model.zookeeper import reconfiguration
 from zabcheck.model.zookeeper.checks import ack_consistent, state_consistent
 from zabcheck.model.zookeeper.commitment import counts, process_ack
-from zabcheck.model.zookeeper.configuration import configuration_in
 from zabcheck.model.zookeeper.events import EpochEstablished, EpochLed, TxnProposed
 from zabcheck.model.zookeeper.messages import (
     Ack,

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import require
+from zabcheck.model.configuration import configuration_in
 from zabcheck.model.sentences import together
 from zabcheck.model.transaction import Txn, Zxid, follows
 from zabcheck.model.zookeeper.checks import (
@@ -19,7 +20,6 @@ from zabcheck.model.zookeeper.checks import (
     proposal_consistent,
     state_consistent,
 )
-from zabcheck.model.zookeeper.configuration import configuration_in
 from zabcheck.model.zookeeper.leader import end_role
 from zabcheck.model.zookeeper.log import Stored
 from zabcheck.model.zookeeper.messages import (

@@ -6,9 +6,9 @@ from itertools import combinations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
+from zabcheck.model.configuration import configuration_in
 from zabcheck.model.sentences import together
 from zabcheck.model.transaction import NONE
-from zabcheck.model.zookeeper.configuration import configuration_in
 from zabcheck.model.zookeeper.goals import ZAB
 from zabcheck.model.zookeeper.liveness import has_time
 from zabcheck.model.zookeeper.scope import model, server, subsets

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, cast
 from zabcheck.checker import Cell, Channel, optional, require
 
 if TYPE_CHECKING:
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.transaction import Txn, Zxid
-    from zabcheck.model.zookeeper.configuration import Configuration
     from zabcheck.model.zookeeper.log import Stored
 
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import Cell, optional
 
 if TYPE_CHECKING:
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.transaction import Txn, Zxid
-    from zabcheck.model.zookeeper.configuration import Configuration
 
 
 @dataclass(frozen=True)

@@ -16,28 +16,28 @@ from zabcheck.model.zookeeper.events import ConfigurationActivated
 from zabcheck.model.zookeeper.server import FORWARDED
 
 if TYPE_CHECKING:
-    from zabcheck.model.zookeeper.configuration import Configuration
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.zookeeper.server import Outbox, Server
 
 
 class Refusal(Enum):
     """A leader's reason not to propose a change, by its name in ``KeeperException.Code``."""
 
-    RECONFIGINPROGRESS = "another change is pending"
-    BADVERSION = "the client has seen another version"
-    NEWCONFIGNOQUORUM = "no quorum of the new configuration follows the leader"
+    RECONFIG_IN_PROGRESS = "another change is pending"
+    BAD_VERSION = "the client has seen another version"
+    NEW_CONFIG_NO_QUORUM = "no quorum of the new configuration follows the leader"
 
 
 def refusal(me: Server, new: Configuration, version: Zxid | None = None) -> Refusal | None:
     """The reason why a leader refuses a change from ``version``, or from any (``PrepRequestProcessor``)."""
     switches = me.scope.switches
     if len(me.configurations) > 1 and switches.changes_one_at_a_time:
-        return Refusal.RECONFIGINPROGRESS
+        return Refusal.RECONFIG_IN_PROGRESS
     if version not in (None, me.configuration.version):
-        return Refusal.BADVERSION
+        return Refusal.BAD_VERSION
     following = {me.sid, *filter(me.is_followed_by, me.handled(*FORWARDED))}
     if switches.awaits_new_quorum and not new.quorums.contains_quorum(following):
-        return Refusal.NEWCONFIGNOQUORUM
+        return Refusal.NEW_CONFIG_NO_QUORUM
     return None
 
 
@@ -52,7 +52,7 @@ def see(me: Server, seen: Configuration | None) -> None:
     if seen.version > own.last_seen.version or (
         seen.version < own.last_seen.version and switches.takes_back_seen
     ):
-        own.last_seen = seen
+        own.last_seen, own.is_unsaved = seen, False
 
 
 def number_first(me: Server) -> None:
@@ -72,8 +72,8 @@ def adopt(me: Server, new: Configuration | None) -> bool:
     if own is None or new is None or not me.scope.reconfig_enabled or new.version <= own.committed.version:
         return False
     old, own.committed = own.committed, new
-    if new.version > own.last_seen.version:
-        own.last_seen = new
+    if new.version >= own.last_seen.version:
+        own.last_seen, own.is_unsaved = new, False
     if new.differs(old):
         me.round = 0
     return new.differs(old)

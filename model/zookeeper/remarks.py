@@ -88,5 +88,5 @@ def _lacking(scope: Scope, bug: Bug) -> list[str]:
 def _covers(name: str, value: Any, needed: int | str) -> bool:
     """True if an option's value explores all that the ``needed`` one does."""
     if isinstance(needed, str):
-        return value in (needed, "fine", "all")
+        return value in (needed, "fine", "all", "any")
     return bool(value <= needed if name in UNLIMITED else value >= needed)

@@ -8,10 +8,10 @@ from itertools import chain, combinations, permutations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Model, UsageError, option
+from zabcheck.model.configuration import KINDS, Change, Configuration
 from zabcheck.model.properties import OF_MODELS
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import NONE, Zxid
-from zabcheck.model.zookeeper.configuration import KINDS, Change, Configuration
 from zabcheck.model.zookeeper.releases import DEFAULT, RELEASES
 from zabcheck.model.zookeeper.versions import FIXED, RELEASED, known
 

@@ -19,7 +19,7 @@ from zabcheck.model.zookeeper.proposals import Proposals
 from zabcheck.model.zookeeper.switches import VoteEquality
 
 if TYPE_CHECKING:
-    from zabcheck.model.zookeeper.configuration import Configuration
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.zookeeper.events import Event
     from zabcheck.model.zookeeper.messages import Packet
     from zabcheck.model.zookeeper.scope import Scope
@@ -79,6 +79,8 @@ class Membership:
     """``quorumVerifier``, in the file ``zoo.cfg.dynamic.VERSION``"""
     last_seen: Configuration
     """``lastSeenQuorumVerifier``, in ``zoo.cfg.dynamic.next``"""
+    is_unsaved: bool = False
+    """true if a start has deleted that file, so that the last seen configuration is in memory alone"""
     announced: Configuration | None = None
     """as learner: the one in NEWLEADER, until UPTODATE (``newLeaderQV``)"""
     successor: int | None = None

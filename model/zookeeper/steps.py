@@ -161,7 +161,12 @@ def connect(state: State, learner: int, leader: int) -> None:
     require(state.servers[leader].handlers[learner].stage is Stage.ABSENT)
     require(not state.are_apart(learner, leader))
     narrate(lambda: f"server {learner} connects to server {leader} with FOLLOWERINFO")
-    state.act(learner, learning.connect)
+    if (
+        state.scope.discovery == "coarse" and state.changes
+    ):  # a designated leader has no election to be a part of
+        introduce(state, leader, (learner,))
+    else:
+        state.act(learner, learning.connect)
 
 
 @model.transition(over=leader_and_learner)

@@ -190,6 +190,8 @@ class Switches:
     """COMMITANDACTIVATE between NEWLEADER and UPTODATE activates (ZOOKEEPER-2172)"""
     activates_behind_others: bool = True
     """before UPTODATE it does so also where other proposals wait before the change; no release does"""
+    keeps_next_file: bool = True
+    """a start does not delete zoo.cfg.dynamic.next once it has read it; every release does"""
     joins_by_committed: bool = True
     """a server joins a leader whom a quorum of its committed configuration follows; releases ask the pending one too"""
     activates_committed_only: bool = True

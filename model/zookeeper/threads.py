@@ -186,8 +186,11 @@ def crash(me: Server) -> None:
     me.round = 0
     me.tree.value = Stored()
     me.committed_log.value = ()
-    if me.membership and me.configuration.version == NONE:
-        me.membership.last_seen = me.configuration  # the file is read only beside a dynamicConfigFile
+    own = me.membership
+    if own and (
+        own.is_unsaved or own.committed.version == NONE
+    ):  # beside a list in zoo.cfg, the file is not read
+        own.last_seen, own.is_unsaved = own.committed, False
 
 
 def start(me: Server) -> None:
@@ -198,6 +201,8 @@ def start(me: Server) -> None:
     load(me)
     me.role = Role.LOOKING
     me.current_epoch = max(me.current_epoch, me.disk.zxid.epoch)
+    if me.membership and not me.scope.switches.keeps_next_file:
+        me.membership.is_unsaved = me.membership.last_seen != me.configuration
 
 
 def can_start(me: Server) -> bool:

@@ -92,6 +92,8 @@ class Report:
 class Campaign:
     """One chunk of rounds."""
 
+    settings: tuple[str, ...] = ("preAllocSize=64",)
+
     def __init__(
         self,
         folder: Path,
@@ -109,7 +111,7 @@ class Campaign:
             sync_limit=5,
             release=release,
             bugs=bugs,
-            settings=("preAllocSize=64",),
+            settings=self.settings,
         )
         self._software = software
         self._chooser = Random(seed)
@@ -280,21 +282,21 @@ def tree_at(port: int) -> dict[str, tuple[bytes, ZnodeStat]]:
         client.close()
 
 
-def reports(given: argparse.Namespace) -> Iterator[tuple[Path, int, Report]]:
+def reports(given: argparse.Namespace, kind: type[Campaign]) -> Iterator[tuple[Path, int, Report]]:
     """The reports of all chunks; the folder of one that is good is removed."""
     for chunk, begin in enumerate(range(0, given.rounds, CHUNK)):
         seed = given.seed + chunk
         home = given.folder / f"{given.servers}-servers-seed-{seed}"
         shutil.rmtree(home, ignore_errors=True)
         count = min(CHUNK, given.rounds - begin)
-        campaign = Campaign(home, given.servers, seed, given.release, tuple(given.bug), given.software)
+        campaign = kind(home, given.servers, seed, given.release, tuple(given.bug), given.software)
         report = campaign.run(count)
         yield home, count, report
         if report.is_good:
             shutil.rmtree(home)
 
 
-def main() -> int:
+def main(kind: type[Campaign] = Campaign) -> int:
     """Run the rounds that are asked for; 1 if anything is wrong."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -311,7 +313,7 @@ def main() -> int:
     given = parser.parse_args()
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)  # connections that break are meant to
     bad = total = acknowledged = 0
-    for home, count, report in reports(given):
+    for home, count, report in reports(given, kind):
         total, acknowledged = total + count, acknowledged + report.acknowledged
         bad += not report.is_good
         print(f"{home.name}: {count} rounds: {report}", flush=True)  # noqa: T201 - a script

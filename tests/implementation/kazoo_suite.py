@@ -12,6 +12,7 @@ import os
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -23,7 +24,9 @@ LIKE = "3.8.0"
 
 
 def start(args: list[str], **options: Any) -> subprocess.Popen[bytes]:
-    """Start our server with the configuration that was written for ZooKeeper's."""
+    """Start our server with the configuration that was written for ZooKeeper's, and the password of its superuser."""
+    with Path(args[-1]).open("a", encoding="utf-8") as file:
+        file.writelines(f"\n{word.removeprefix('-Dzookeeper.')}\n" for word in args if "superDigest" in word)
     return subprocess.Popen([sys.executable, "-m", "zabcheck", "server", args[-1]], **options)
 
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import zxid
 from zabcheck.model.transaction import NONE
-from zabcheck.model.zookeeper.election import beats, candidate, current, on_notification
+from zabcheck.model.zookeeper.election import candidate, current, on_notification, prefers
 from zabcheck.model.zookeeper.log import History, Stored
 from zabcheck.model.zookeeper.messages import Notification, Role, Vote
-from zabcheck.model.zookeeper.server import Handler, Server
+from zabcheck.model.zookeeper.server import Handler, Membership, Server
 from zabcheck.traces.members import is_unset
 
 if TYPE_CHECKING:
@@ -84,6 +84,7 @@ class Belief:
             me.proposal,
             me.finalizing,
             me.role,
+            me.membership and me.membership.last_seen.version,
             tuple(me.recvset.values()),
             tuple(me.outofelection.values()),
             self.announced,
@@ -114,7 +115,7 @@ class Belief:
         after = self.copy()
         me = after.server
         before = (me.round, me.proposal)
-        if me.finalizing and beats(me.scope, vote.vote, candidate(me)):
+        if me.finalizing and prefers(me, vote.vote, candidate(me)):
             me.finalizing = False
             later = replace(after.copy(), put_back=(*self.put_back, (sender, vote)))
             return [later, *after.then(sender, vote)]
@@ -145,11 +146,29 @@ def looking(members: Members, sid: int, epoch: int, last: int, round_: int) -> S
     )
 
 
+def memberships(members: Members, sid: int, version: int | None) -> list[Membership | None]:
+    """The configurations that a server may have which votes with a ``version``: no log says what is pending.
+
+    There are none if that version is not known, or the server is no voter in it.
+    """
+    if members.succession is None:
+        return [None]
+    known = members.succession.known
+    return [
+        Membership(committed, seen)
+        for place, committed in enumerate(known)
+        if committed.version == zxid(version or 0) and sid in committed.voters
+        for seen in known[place:]
+    ]
+
+
 def notification(event: Notified) -> Notification:
     """A recorded notification as the model has it."""
     vote = Vote(event.leader, zxid(event.zxid), int(event.epoch))
     if is_unset(event.leader):
         vote = Vote(0, NONE, -1)
+    elif is_unset(event.epoch):  # for a designated leader
+        vote = replace(vote, epoch=-1)
     return Notification(vote, round_of(event), ROLES[event.state])
 
 

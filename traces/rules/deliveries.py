@@ -18,7 +18,16 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
-from zabcheck.traces.event import Activated, Ballot, ElectionBegan, EpochSet, Notified, RoleTaken, Started
+from zabcheck.traces.event import (
+    Activated,
+    Ballot,
+    ElectionBegan,
+    ElectionRestarted,
+    EpochSet,
+    Notified,
+    RoleTaken,
+    Started,
+)
 from zabcheck.traces.ledger import Rule, evidence
 from zabcheck.traces.members import is_unset
 
@@ -97,6 +106,9 @@ class Deliveries(Rule):
 
     def __init__(self, ledger: Ledger) -> None:
         super().__init__(ledger)
+        known = self.members.succession.known if self.members.succession else ()
+        self._always = frozenset(self.members.voters).intersection(*(each.voters for each in known))
+        """the servers that vote in every configuration"""
         self._voters: dict[int, Voter] = defaultdict(Voter)
         self._seen: dict[tuple[str, int], list[Seen]] = defaultdict(list)
         """by place and sender, the votes of servers that look for a leader; those sent again left out"""
@@ -107,6 +119,7 @@ class Deliveries(Rule):
         """By votes, and what ends the life or the search of a server."""
         return {
             Started: lambda e: self._voters[e.server or 0].died(),
+            ElectionRestarted: lambda e: self._voters[e.server or 0].died(),
             EpochSet: self._epoch_set,
             Activated: lambda e: self._voters[e.server or 0].serves(int(e.epoch)),
             ElectionBegan: self._began,
@@ -134,7 +147,7 @@ class Deliveries(Rule):
             self._voters[event.sender].voted(_cast(event), event.round)
 
     def _vote(self, event: Seen, sender: int | None, to: int | None) -> None:
-        if sender not in self.members.voters or to not in self.members.voters:
+        if sender is None or not {sender, to} <= self._always:
             return
         if event.state in ("leading", "following"):
             self._settled(event, sender)

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.model.zookeeper.election import begin, current, has_quorum
 from zabcheck.traces import event as e
 from zabcheck.traces.ledger import Rule, evidence
-from zabcheck.traces.rules.beliefs import NOWHERE, Belief, looking, notification, round_of
+from zabcheck.traces.rules.beliefs import NOWHERE, Belief, looking, memberships, notification, round_of
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.messages import Notification
@@ -87,6 +87,7 @@ class Elections(Rule):
         return {
             e.Missing: self._missing,
             e.Started: self._started,
+            e.ElectionRestarted: self._started,
             e.Steered: self._steered,
             e.ElectionBegan: self._began,
             e.Notified: self._notified,
@@ -100,7 +101,7 @@ class Elections(Rule):
         if event.track.endswith("/log"):
             self._candidates[event.server or 0] = Candidate(rounds=None, lost=True)
 
-    def _started(self, event: e.Started) -> None:
+    def _started(self, event: e.Started | e.ElectionRestarted) -> None:
         self._candidates[event.server or 0] = Candidate()
 
     def _steered(self, event: e.Steered) -> None:
@@ -115,12 +116,12 @@ class Elections(Rule):
         me.decisions = set()
         me.heard = []
         me.answers = 0
-        if event.server not in self.members.voters:
+        if event.server not in self.members.voters and not self.members.succession:
             self._enter(me, event.server or 0, epoch=-1)
 
     def _notified(self, event: e.Notified) -> None:
         me = self._of(event)
-        if me.lost or event.sender not in self.members.voters:
+        if me.lost or (event.sender not in self.members.voters and not self.members.succession):
             return
         if me.settled or event.my_state not in (None, "looking"):
             me.late, me.settled = event, False
@@ -141,19 +142,25 @@ class Elections(Rule):
         """
         if me.rounds is None or event.round == 1 or event.round - 1 in me.rounds:
             me.rounds = frozenset({event.round - 1})
-        self._enter(me, event.server or 0, event.epoch)
+        self._enter(me, event.server or 0, event.epoch, event.version)
+        if not me.beliefs:
+            self._give_up(me)
+            return
         for earlier in me.waiting:
             self._take(me, earlier)
         me.waiting.clear()
         self._hear(me, event)
 
-    def _enter(self, me: Candidate, sid: int, epoch: int) -> None:
+    def _enter(self, me: Candidate, sid: int, epoch: int, version: int | None = None) -> None:
         """The server's state as it begins a round."""
         if me.began is None:
             return
-        server = looking(self.members, sid, epoch, me.began.zxid, max(me.rounds or (0,)))
-        begin(server, NOWHERE)
-        me.beliefs = [Belief(server, (current(server),))]
+        me.beliefs = []
+        for membership in memberships(self.members, sid, version):
+            server = looking(self.members, sid, epoch, me.began.zxid, max(me.rounds or (0,)))
+            server.membership = membership
+            begin(server, NOWHERE)
+            me.beliefs.append(Belief(server, (current(server),)))
         if (latest := me.late or me.left) is not None:
             me.answers += _is_own(latest)
         for uncertain in filter(None, (me.left, me.late)):
@@ -212,7 +219,7 @@ class Elections(Rule):
         me = self._of(event)
         began, beliefs, decisions, heard = me.began, me.beliefs, me.decisions, me.heard
         read = [*filter(None, (me.left, me.late)), *me.waiting, *heard]
-        if me.lost:
+        if me.lost or (self.members.succession and not beliefs):
             me.rounds = None
         elif began is not None and not beliefs and me.rounds is not None:
             me.rounds = frozenset({*(r + 1 for r in me.rounds), *map(round_of, read)})

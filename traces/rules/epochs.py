@@ -189,6 +189,11 @@ class Activations(Rule):
         if not truthful and event.round <= life.reached:
             return
         life.began = None
+        if self.members.succession and is_unset(
+            event.leader
+        ):  # about to become a voter, and no candidate yet
+            life.vote = None
+            return
         ok = self.ledger.judge(TRUTH, truthful)
         if not ok:
             self.report(
@@ -241,6 +246,8 @@ class Activations(Rule):
 
     def _role(self, event: e.RoleTaken) -> None:
         life = self._life(event)
+        if life.in_role:  # designated by a change of the ensemble, and not elected
+            life.vote = None
         life.in_role, life.first = True, False
         life.reached, life.heard = max(life.reached + 1, life.heard), 0
         if life.began is not None:
@@ -292,14 +299,14 @@ class Activations(Rule):
                     self._counted.setdefault(sid, []).append(event)
 
     def _support(self, event: e.Activated, reign: LeadershipInLog, *, known: bool) -> None:
-        inside = frozenset(event.supporters)
+        inside, members = frozenset(event.supporters), self.members.at(event.epoch << 32)
         lacking = None if known else "the beginning of its log is missing"
-        if not self.ledger.judge(SUPPORT, self.members.is_quorum(inside) and event.server in inside):
+        if not self.ledger.judge(SUPPORT, members.is_quorum(inside) and event.server in inside):
             self.report(
                 SUPPORT,
                 observed=f"server {event.server} activates epoch {event.epoch} with {_set(inside)}",
                 allowed="an activation by the leader and a quorum of voters",
-                guard=f"supporters must contain a quorum of {_set(self.members.voters)} and {event.server}: "
+                guard=f"supporters must contain a quorum of {_set(members.voters)} and {event.server}: "
                 f"they are {_set(inside)}",
                 events=(event,),
             )
@@ -397,7 +404,7 @@ class Activations(Rule):
         A leader votes in an epoch only after it has led it. So a log that begins with votes in earlier epochs, and
         goes on to votes in this or a later one, would have the activation.
         """
-        voters = self.members.voters
+        voters = self.members.until(epoch << 32).voters
         if epoch in self._activations or not self._activations:
             return None
         if any(self._earliest.get(sid, epoch) >= epoch or self.ledger.lacks("log", sid) for sid in voters):

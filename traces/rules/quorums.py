@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from zabcheck.traces.ledger import Ledger
+    from zabcheck.traces.members import Members
 
 MEETINGS = 20_000
 """Pairs of servers that are remembered, since a connection of theirs was seen."""
@@ -118,7 +119,7 @@ class Quorums(Rule):
     def _hush(self, capture: str, sid: int | None) -> None:
         """From now on it is known that a server said something that cannot be read; ``None`` is any server."""
         self._unheard[capture, sid] = self._position
-        for each in self.members.voters if sid is None else (sid,):
+        for each in self.members.until().voters if sid is None else (sid,):
             self._suspicions.lost(_silence(capture, each))
 
     def _closed(self, event: Closed) -> None:
@@ -133,7 +134,7 @@ class Quorums(Rule):
         heard = self._heard(reign)
         return frozenset(
             sid
-            for sid in self.members.voters
+            for sid in self.members.until().voters
             if sid in broken
             or any(self._unheard.get((capture, who), -1) >= reign.position for who in (sid, None))
             or (sid not in heard and not self._would_be_heard(capture, sid, leader))
@@ -152,6 +153,7 @@ class Quorums(Rule):
     def _quorum(
         self,
         name: str,
+        members: Members,
         reign: LeadershipOnWire,
         given: Iterable[int],
         event: Sent,
@@ -160,14 +162,14 @@ class Quorums(Rule):
     ) -> None:
         """Decide whether enough servers gave their word, if all that may have are heard."""
         inside = frozenset((*given, reign.leader))
-        if self.members.is_quorum(inside):
+        if members.is_quorum(inside):
             self.ledger.checked[name] += 1
             return
         unseen = self._unseen(reign)
         if self._reconfigured:
             self._undecided(name, reign, event, "the ensemble was reconfigured")
             return
-        if self.members.is_quorum(inside | unseen) or (event.type != "LEADERINFO" and not reign.whole):
+        if members.is_quorum(inside | unseen) or (event.type != "LEADERINFO" and not reign.whole):
             lacks = f"what {named(unseen - inside)} said" if unseen - inside else "its beginning"
             self._undecided(name, reign, event, f"the capture does not show {lacks}")
             return
@@ -179,7 +181,7 @@ class Quorums(Rule):
                 observed=f"leader {reign.leader} of epoch {reign.epoch} sends {event.type} {zxid_of(event)} when "
                 f"{named(inside)} {what}, itself counted",
                 allowed=f"{event.type} after a quorum {what}",
-                guard=f"a quorum of {named(self.members.voters)} is within {named(inside)}",
+                guard=f"a quorum of {named(members.voters)} is within {named(inside)}",
                 events=(reign.offered, event),
             ),
             [m.learner_track for m in reign.members if not m.broken and m.learner not in inside]
@@ -188,7 +190,7 @@ class Quorums(Rule):
                 for m in self._waiting.get((reign.capture, reign.leader), {}).values()
                 if m.learner not in inside
             ]
-            + [_silence(reign.capture, sid) for sid in self.members.voters if sid not in self._heard(reign)]
+            + [_silence(reign.capture, sid) for sid in members.voters if sid not in self._heard(reign)]
             + [UNCHANGED],
         )
 

@@ -22,7 +22,7 @@ from zabcheck.traces.rules.quorums import UNCHANGED, LeadershipOnWire, MemberCon
 from zabcheck.traces.rules.suspicions import capture_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Mapping
 
     from zabcheck.traces.ledger import Handlers, Ledger
 
@@ -86,7 +86,7 @@ class Reigns(Quorums):
     def _sent(self, event: Sent) -> None:
         self._position += 1
         self._suspicions.heard(event.track)
-        if event.type in ACTIVATIONS and not self._reconfigured:
+        if event.type in ACTIVATIONS and not (self._reconfigured or self.members.succession):
             self._reconfigured = True
             self._suspicions.lost(UNCHANGED, "the ensemble was reconfigured")
         link = self._links.of(event)
@@ -171,9 +171,16 @@ class Reigns(Quorums):
                 m.learner for m in came if m.info and m.info.zxid is not None and m.info.zxid >> 32 < epoch
             }
             given = {sid for sid in below if sid is not None}
-            reign.whole = self.members.is_quorum(frozenset((*given, leader)))
+            reign.whole = self.members.until(epoch << 32).is_quorum(frozenset((*given, leader)))
             if not link.observer:
-                self._quorum(OFFERED, reign, given, event, "had come to it with an earlier epoch")
+                self._quorum(
+                    OFFERED,
+                    self.members.until(epoch << 32),
+                    reign,
+                    given,
+                    event,
+                    "had come to it with an earlier epoch",
+                )
         waiting.pop(link.connection, None)
         link.reign = reign
         reign.members.append(link)
@@ -215,7 +222,14 @@ class Reigns(Quorums):
             return
         if not reign.synchronizes and not link.observer:
             reign.synchronizes = True
-            self._quorum(OFFERED, reign, reign.promised, event, "had promised its epoch")
+            self._quorum(
+                OFFERED,
+                self.members.until(reign.epoch << 32),
+                reign,
+                reign.promised,
+                event,
+                "had promised its epoch",
+            )
         earlier = event.zxid is not None and event.zxid >> 32 < reign.epoch and event.type != "TRUNC"
         if earlier and (reign.initial is None or (reign.initial.zxid or 0) < (event.zxid or 0)):
             reign.initial = event
@@ -307,7 +321,14 @@ class Reigns(Quorums):
         if reign.active:
             return
         reign.active = True
-        self._quorum(ACTIVATED, reign, reign.supporters, event, "had acknowledged NEWLEADER")
+        self._quorum(
+            ACTIVATED,
+            self.members.at(reign.epoch << 32),
+            reign,
+            reign.supporters,
+            event,
+            "had acknowledged NEWLEADER",
+        )
         self._establish(reign, event)
 
     def _uptodate(self, link: MemberConnection, event: Sent) -> None:
@@ -337,27 +358,27 @@ class Reigns(Quorums):
         if zxid <= reign.committed:
             return
         self._on_disk(reign, zxid, event)
-        self._alone(reign, self._completed(reign, reign.copies.of(zxid)), event)
+        self._alone(reign, self._completed(reign, zxid), event)
         reign.committed, reign.last = zxid, event
         reign.copies.forget(zxid)
 
     def _on_disk(self, reign: LeadershipOnWire, zxid: int, event: Sent, doubt: str | None = None) -> None:
         """Decide whether a quorum had a committed transaction, by the acknowledgements that still count."""
-        acks = reign.copies.of(zxid)
+        acks, members = reign.copies.of(zxid), self.members.at(zxid)
         having = {reign.leader, *(ack.sid for ack in acks if ack.sid and not ack.void)}
 
         found = None
-        if self._completed(reign, acks) is not None and not self.members.is_quorum(frozenset(having)):
-            found = scarce(COMMITTED, self.members, zxid, having, acks, event)
+        if self._completed(reign, zxid) is not None and not members.is_quorum(frozenset(having)):
+            found = scarce(COMMITTED, members, zxid, having, acks, event)
             found = replace(found, doubt=found.doubt or doubt)
-        self._quorum(COMMITTED, reign, having, event, f"had acknowledged {Hex(zxid)}", found)
+        self._quorum(COMMITTED, members, reign, having, event, f"had acknowledged {Hex(zxid)}", found)
 
-    def _completed(self, reign: LeadershipOnWire, acks: Iterable[Ack]) -> int | None:
+    def _completed(self, reign: LeadershipOnWire, zxid: int) -> int | None:
         """The position of the acknowledgement that made a quorum as ``Leader.processAck`` counts, void ones too."""
         inside = {reign.leader}
-        for ack in acks:
+        for ack in reign.copies.of(zxid):
             inside.add(ack.sid or 0)
-            if self.members.is_quorum(frozenset(inside)):
+            if self.members.at(zxid).is_quorum(frozenset(inside)):
                 return ack.position
         return None
 

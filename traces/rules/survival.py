@@ -23,6 +23,7 @@ from zabcheck.traces.event import (
     SyncReceived,
 )
 from zabcheck.traces.ledger import Rule, evidence
+from zabcheck.traces.members import UNSET
 from zabcheck.traces.rules.copies import BUG as SCARCE
 from zabcheck.traces.rules.copies import Scarce, named
 from zabcheck.traces.rules.epochs import KEPT as ACKNOWLEDGED
@@ -182,11 +183,12 @@ class Survival(Rule):
     def _spread(self, zxid: int, proof: tuple[Base, ...], finals: Mapping[int, History]) -> None:
         """The disks of a quorum have it."""
         lacking = [h for h in finals.values() if h.has(zxid) is False]
-        disks = frozenset(self.members.voters) & finals.keys()
+        members = self.members.at(UNSET)
+        disks = frozenset(members.voters) & finals.keys()
         without = frozenset(h.server for h in lacking)
-        if not disks or disks < frozenset(self.members.voters):
+        if not disks or disks < frozenset(members.voters):
             return
-        if not self.ledger.judge(KEPT, self.members.is_quorum(disks - without)):
+        if not self.ledger.judge(KEPT, members.is_quorum(disks - without)):
             holders = disks - without
             self.report(
                 KEPT,

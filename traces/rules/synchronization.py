@@ -107,7 +107,7 @@ class Synchronization(Rule):
 
     def finish(self) -> None:
         """Compare learners with leaders, if all that may have led are heard."""
-        heard = all(self.ledger.lacks("log", sid) is None for sid in self.members.voters)
+        heard = all(self.ledger.lacks("log", sid) is None for sid in self.members.until().voters)
         for learner, received in self._received.items():
             if heard:
                 self._matched(learner, received)
@@ -134,7 +134,7 @@ class Synchronization(Rule):
         left = set(range(len(decided))) - set(matched.values())
         options = sorted({str(choice) for other in left for choice in decided[other][1]})
         for place, (got, known) in enumerate(received):
-            leaders = known or self.members.voters
+            leaders = known or self.members.until().voters
             doubt = next(filter(None, (self.ledger.outside(sid, got) for sid in leaders)), None)
             if not self.ledger.judge(AGREEMENT, place in matched):
                 self.report(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from itertools import combinations
 from typing import TYPE_CHECKING
 
 from zabcheck.traces import event as e
@@ -138,37 +139,40 @@ class Transactions(Rule):
     def _enough(self, commit: e.Committed, zxid: int, acks: list[Ack]) -> None:
         """A quorum has what is committed on disk, by acknowledgements that still count."""
         valid = [ack for ack in acks if not ack.void]
-        if self.ledger.judge(QUORUM, self._is_quorum(valid)):
+        if self.ledger.judge(QUORUM, self._is_quorum(zxid, valid)):
             return
         lacking = self.ledger.lacks("log", commit.server)
-        if self._is_quorum(acks):
+        if self._is_quorum(zxid, acks):
             having = [ack.sid for ack in valid if ack.sid is not None]
-            found = scarce(QUORUM, self.members, zxid, having, acks, commit)
-            self.ledger.add(replace(found, doubt=found.doubt or self._had_quorum(acks) or lacking))
+            found = scarce(QUORUM, self.members.at(zxid), zxid, having, acks, commit)
+            self.ledger.add(replace(found, doubt=found.doubt or self._had_quorum(zxid, acks) or lacking))
             return
         self.report(
             QUORUM,
             observed=f"leader {commit.server} commits {e.Hex(zxid)} after {len(acks)} acknowledgements",
             allowed="a commit after acknowledgements of a quorum",
-            guard=f"the servers that acknowledged {e.Hex(zxid)} must contain a quorum of {named(self.members.voters)}: "
+            guard=f"the servers that acknowledged {e.Hex(zxid)} must contain a quorum of "
+            f"{named(self.members.at(zxid).voters)}: "
             f"they are {named({ack.sid for ack in acks if ack.sid is not None})}",
             events=(*(ack.event for ack in acks), commit),
             doubt=lacking,
             zxid=zxid,
         )
 
-    def _is_quorum(self, acks: list[Ack]) -> bool:
+    def _is_quorum(self, zxid: int, acks: list[Ack]) -> bool:
         """True if enough acknowledged; one of an unknown server may be of any that is not among the others."""
         known = {ack.sid for ack in acks if ack.sid is not None}
-        others = [sid for sid in self.members.voters if sid not in known]
-        return self.members.is_quorum(frozenset((*known, *others[: sum(ack.sid is None for ack in acks)])))
+        members = self.members.at(zxid)
+        others = [sid for sid in members.voters if sid not in known]
+        unknown = min(len(others), sum(ack.sid is None for ack in acks))
+        return any(members.is_quorum(frozenset((*known, *some))) for some in combinations(others, unknown))
 
-    def _had_quorum(self, acks: list[Ack]) -> str | None:
+    def _had_quorum(self, zxid: int, acks: list[Ack]) -> str | None:
         """The reason for doubt if a quorum had the transaction at one time: the decision to commit may be that old."""
         for back in filter(None, (ack.void for ack in acks)):
             end = back.shown_by.seq
             if self._is_quorum(
-                [a for a in acks if a.event.seq < end <= (a.void.shown_by.seq if a.void else end)]
+                zxid, [a for a in acks if a.event.seq < end <= (a.void.shown_by.seq if a.void else end)]
             ):
                 return "a quorum had it before, and the commit may have been decided then"
         return None

@@ -60,6 +60,14 @@ BESIDES: tuple[Mapping[str, int | str], ...] = (
     {"observers": 1, "write_failures": 1},
 )
 """Further bounds, of one run after the other."""
+CHANGES: tuple[Mapping[str, int | str], ...] = (
+    {"change": "any"},
+    {"change": "replace"},
+    {"change": "role", "observers": 1},
+    {"change": "remove"},
+    {"change": "add", "change_by": "restart"},
+)
+"""The same, of runs in which the ensemble changes."""
 LINES = 10
 """The lines of progress in a log."""
 
@@ -73,6 +81,9 @@ def parser() -> Parser:
     add(made, "--walks N", "runs (default 20)", type=whole(1), default=20)
     add(made, "--steps N", "steps of a run, at most (default 100)", type=whole(1), default=100)
     add(made, "--seed S", "of the first run; the others count on (default 0)", type=whole(0), default=0)
+    add(
+        made, "--reconfigurations N", "changes of the ensemble in a run (default 0)", type=whole(0), default=0
+    )
     add(made, "--keep-going", "go on after a difference, and show one of each kind")
     add_json(made)
     add_detail(made)
@@ -87,11 +98,17 @@ def run(arguments: Sequence[str]) -> int:
     release = parsed.release or release_in(jars_of(parsed))
 
     def runs(pause: Callable[[], None]) -> Iterator[tuple[int, Run]]:
-        every = [evaluator({**BOUNDS, **besides, "release": release}, pause) for besides in BESIDES]
+        every = [evaluator(scope, pause) for scope in scopes(release, parsed.reconfigurations)]
         for seed in range(parsed.seed, parsed.seed + parsed.walks):
             yield seed, random_run(every[seed % len(every)], Random(seed), parsed.steps)
 
     return conduct(parsed, runs, parsed.walks)
+
+
+def scopes(release: str, reconfigurations: int) -> list[dict[str, Any]]:
+    """The bounds of one run after the other."""
+    common = BOUNDS | {"release": release, "reconfigurations": reconfigurations}
+    return [{**common, **besides} for besides in (CHANGES if reconfigurations else BESIDES)]
 
 
 def jars_of(parsed: argparse.Namespace) -> Path:

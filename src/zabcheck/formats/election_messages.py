@@ -74,7 +74,7 @@ def encode_hello(sid: int, host: str, port: int) -> bytes:
 def encode_vote(vote: VoteMessage) -> bytes:
     """A notification with its length in front (``FastLeaderElection.buildMsg``)."""
     state, config = STATES.index(vote.state), vote.config.encode()
-    numbers = vote.leader, vote.zxid, vote.round, vote.epoch
+    numbers = vote.leader, vote.zxid, vote.round % 2**64, vote.epoch
     body = _NEWEST.pack(state, *numbers, _NEWEST_VERSION, len(config)) + config
     return _INT.pack(len(body)) + body
 

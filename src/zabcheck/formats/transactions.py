@@ -60,7 +60,7 @@ def differ_by_digest(one: int, other: int) -> bool:
     return abs((one & 0xFFFFFFFF) - (other & 0xFFFFFFFF)) == DIGEST.size
 
 
-MULTI = 14
+MULTI, RECONFIG = 14, 16
 _WITH_FLAG = (1, 15)
 """Creations whose record says whether the node is ephemeral."""
 

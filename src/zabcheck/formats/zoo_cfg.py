@@ -52,10 +52,13 @@ def ensemble_in(path: Path, static: dict[str, JavaProperty]) -> Ensemble:
         version = java.integer(dynamic.name.rpartition(".")[2], base=16) or 0
     elif stated := properties.get("version"):
         version = stated.integer(stated.value, base=16)
+    elif path.stem.endswith(".dynamic"):
+        version = java.integer(path.suffix[1:], base=16) or 0
     lines = numbered(properties, "server.")
     servers = [server(line, sid) for sid, line in lines.items()]
     voters = {s.sid: lines[s.sid] for s in servers if not s.is_observer}
-    standalone = "standaloneEnabled" not in static or static["standaloneEnabled"].boolean()
+    alone = static.get("standaloneEnabled")
+    standalone = alone.boolean() if alone else ".dynamic" not in path.name  # whose zoo.cfg may say otherwise
     _check_voters(files[-1], len(voters), len(servers) - len(voters), standalone=standalone)
     quorums, remarks = _quorums(properties, voters, static.get("oraclePath"))
     return Ensemble(

@@ -1,0 +1,83 @@
+"""A client's ``reconfig`` at the leader: from joiners and leavers, or a whole list, to the configuration to propose.
+
+`zabcheck.model.zookeeper.reconfiguration` decides whether it may be proposed now; this is the rest of that case of
+``PrepRequestProcessor.pRequest2Txn``.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.formats import ensemble_text, java
+from zabcheck.formats.incremental import DecodeError
+from zabcheck.formats.server_line import ANY_HOST
+from zabcheck.formats.zxids import zxid
+from zabcheck.implementation.errors import Code, RefusedError
+from zabcheck.model.quorums import Majority
+from zabcheck.model.transaction import successor
+from zabcheck.model.zookeeper.reconfiguration import refusal
+
+if TYPE_CHECKING:
+    from zabcheck.formats.ensemble import QuorumServer
+    from zabcheck.formats.jute import Cursor
+    from zabcheck.model.configuration import Configuration
+    from zabcheck.model.zookeeper.server import Server
+
+ANY_VERSION = -1
+
+
+def proposal(me: Server, fewest_voters: int, request: Cursor) -> str:
+    """The text of the configuration that a ``ReconfigRequest`` asks for; a `RefusedError` with the client's answer."""
+    joining, leaving, whole = (_parts(request.buffer()) for _ in range(3))
+    version = request.long()
+    try:
+        new = (
+            ensemble_text.decoded("\n".join(whole))
+            if whole
+            else _incremental(me.configuration, joining, leaving)
+        )
+    except DecodeError as error:
+        raise RefusedError(Code.BAD_ARGUMENTS) from error
+    if len(new.voters) < fewest_voters:
+        raise RefusedError(Code.BAD_ARGUMENTS)
+    if why := refusal(me, new, None if version == ANY_VERSION else zxid(version % 2**64)):
+        raise RefusedError(Code[why.name])
+    return ensemble_text.encoded(replace(new, version=successor(me.last_proposed, me.epoch)))
+
+
+def _parts(listed: bytes | None) -> list[str]:
+    return [part.strip() for part in (listed or b"").decode(errors="replace").split(",") if part.strip()]
+
+
+def _incremental(old: Configuration, joining: list[str], leaving: list[str]) -> Configuration:
+    """The configuration without some servers, and with the lines of others; a later line replaces an earlier one."""
+    gone = set(map(java.integer, leaving))
+    joiners = {
+        java.integer(key.rpartition(".")[2]): rest
+        for key, _, rest in (line.partition("=") for line in joining)
+    }
+    if not isinstance(old.quorums, Majority) or None in gone or None in joiners:
+        raise DecodeError("servers join and leave by their numbers, and only where a majority decides")
+    lines = [line for sid, _, line in old.lines if sid not in gone]
+    ensemble = ensemble_text.ensemble_of(
+        "\n".join([*lines, *(f"server.{sid}={rest}" for sid, rest in joiners.items())])
+    )
+    servers = (*ensemble.voters, *ensemble.observers)
+    for joiner in (server for server in servers if server.sid in joiners):
+        if joiner.client is None or any(
+            _ports(joiner) & _ports(other) for other in servers if other is not joiner
+        ):
+            raise DecodeError("a server that joins has three ports, which no other has")
+    return ensemble_text.configuration_of(ensemble)
+
+
+def _ports(server: QuorumServer) -> set[tuple[str, int]]:
+    """The addresses of a server; not those that any machine has (``QuorumServer.checkAddressDuplicate``)."""
+    own = [(at.host, port) for at in server.addresses for port in (at.quorum_port, at.election_port)]
+    named = filter(None, (*own, server.client))
+    return {
+        (host, port)
+        for host, port in named
+        if host not in ("", ANY_HOST, "localhost") and not host.startswith("127.")
+    }
