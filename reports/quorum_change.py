@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.sentences import together
 from zabcheck.reports.brief import Brief, show_brief
-from zabcheck.reports.quorums import brief_of_quorums, quorums_document, rule, show_quorums
+from zabcheck.reports.quorums import brief_of_quorums, quorums_document, show_quorums
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -65,12 +65,12 @@ def _overlap(change: QuorumChange) -> Iterator[str]:
     old, new = map(_servers, change.both.disjoint)
     yield f"an old quorum ({old}) and a new one ({new}) have no server in common"
     if change.by == "reconfig":
-        yield "so a rolling restart is not safe, nor is a server that restarts twice meanwhile (zabcheck bugs reconfig-forgotten)"
+        yield "so no server may restart twice meanwhile (bug reconfig-forgotten)"
     yield "adding or removing one voter at a time avoids that"
 
 
 def _up(change: QuorumChange) -> Iterator[str]:
-    yield f"up for it: {rule(change.old)} of before, and {rule(change.new)} of afterwards, such as {_servers(change.both.smallest or ())}"
+    yield f"a quorum of each must be up, such as {_servers(change.both.smallest or ())}"
     yield f"it cannot do without {_servers(change.needed)}" if change.needed else "any one server may be down"
     if change.by == "reconfig" and (joiners := change.new.quorums.voters - change.old.endpoints.keys()):
         yield f"start {_servers(joiners)} first: a new server counts once it follows the leader"

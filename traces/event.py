@@ -319,7 +319,7 @@ class Alarm(Base):
 
 
 class Configured(Base):
-    """A configuration with a version, wherever it was found: in a file, a transaction, a packet, or a server's own word."""
+    """A configuration with a version, from a file, a transaction, a packet, or a server's own word."""
 
     version: Hex
     """the zxid of the change that made it"""

@@ -90,7 +90,8 @@ def _changes(succession: Succession | None) -> Iterator[str]:
             + " (proposed)" * (each.version not in succession.committed)
             for each in succession.known[-SHOWN:]
         )
-        yield f"judged by {len(succession.known)} configurations: {'…, ' * (len(succession.known) > SHOWN)}{', '.join(told)}"
+        number = len(succession.known)
+        yield f"judged by {number} configurations: {'…, ' * (number > SHOWN)}{', '.join(told)}"
 
 
 def judge_part(whole: Whole, events: Iterable[Base], unfinished: str) -> Outcome:

@@ -1,4 +1,4 @@
-"""Three unmodified servers of Apache ZooKeeper on this machine, for the scripts beside this file.
+"""Unmodified servers of Apache ZooKeeper on this machine, for the scripts beside this file.
 
 They need java, kazoo and, for a disk that is slow when somebody wants it, gcc; nothing of zabcheck.
 """
@@ -54,17 +54,19 @@ ssize_t write(int file, const void *data, size_t size) {
 
 
 class Servers:
-    """Servers 1, 2 and 3, each in a folder of its own below ``folder``."""
+    """Servers 1, 2 and 3, each in a folder of its own below ``folder``; with ``spares``, reconfig is enabled."""
 
-    def __init__(self, jars: Path) -> None:
+    def __init__(self, jars: Path, spares: int) -> None:
+        self._spares, number = spares, 3 + spares
         self.folder = Path(tempfile.mkdtemp(prefix="zookeeper-"))
         debian = [jars / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]
         self._jars = debian if all(jar.exists() for jar in debian) else [jars / "*"]
-        with_ports = [socket.create_server(("127.0.0.1", 0)) for _ in range(10)]
+        with_ports = [socket.create_server(("127.0.0.1", 0)) for _ in range(3 * number + 1)]
         ports = [one.getsockname()[1] for one in with_ports]
         for one in with_ports:
             one.close()
-        self.ports, self._quorum, self._nobody = dict(enumerate(ports[:3], 1)), ports[3:9], ports[9]
+        self._nobody = ports.pop()
+        self.ports, self._quorum, self._election = (dict(enumerate(ports[n::3], 1)) for n in range(3))
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
         (self.folder / "disk.c").write_text(SLOW_DISK, encoding="ascii")
         for sid in self.ports:
@@ -79,21 +81,25 @@ class Servers:
         self.start(1)
         self.await_serving(1)
 
+    def line(self, sid: int, *, is_reached: bool = True) -> str:
+        """The line of a configuration that names a server."""
+        quorum = self._quorum[sid] if is_reached else self._nobody
+        return f"server.{sid}=127.0.0.1:{quorum}:{self._election[sid]};127.0.0.1:{self.ports[sid]}"
+
     def start(self, *sids: int, cannot_reach: int = 0) -> None:
         """Start servers. The one that they ``cannot_reach`` as a leader is still heard in elections."""
         for sid in sids:
-            reached = {n: self._nobody if n == cannot_reach else self._quorum[n - 1] for n in self.ports}
-            members = [f"server.{n}=127.0.0.1:{port}:{self._quorum[n + 2]}" for n, port in reached.items()]
+            members = [self.line(n, is_reached=n != cannot_reach) for n in sorted({1, 2, 3, sid})]
             settings = ["tickTime=1000", "initLimit=100", "syncLimit=100", "dataDir=data"]
-            settings.append(f"clientPort={self.ports[sid]}")
             settings += [
                 "admin.enableServer=false",
                 "maxSessionTimeout=600000",
                 "4lw.commands.whitelist=srvr",
-                "clientPortAddress=127.0.0.1",
             ]
             home = self.folder / f"s{sid}"
-            (home / "zoo.cfg").write_text("\n".join([*settings, *members, ""]), encoding="ascii")
+            settings += ["reconfigEnabled=true", "skipACL=yes"] if self._spares else []
+            if not (self._spares and (home / "zoo.cfg").exists()):  # the server keeps it up to date then
+                (home / "zoo.cfg").write_text("\n".join([*settings, *members, ""]), encoding="ascii")
             command = ["java", "-Xmx200m", "-XX:+UseSerialGC", "-Dlog4j1.compatibility=true", "-cp"]
             command += [
                 ":".join([".", *map(str, self._jars)]),
@@ -158,13 +164,14 @@ class Servers:
     def await_serving(self, *sids: int) -> None:
         """Wait until servers lead or follow."""
         for sid in sids:
-            await_true(lambda sid=sid: "Mode: " in self._ask(sid), f"server {sid}")  # type: ignore[misc]
+            await_true(lambda sid=sid: self.mode(sid), f"server {sid}")  # type: ignore[misc]
 
-    def _ask(self, sid: int) -> str:
+    def mode(self, sid: int) -> str:
+        """``leader`` or ``follower``; empty for a server that does not serve."""
         try:
             with socket.create_connection(("127.0.0.1", self.ports[sid]), timeout=1) as one:
                 one.sendall(b"srvr")
-                return one.makefile(errors="replace").read()
+                return one.makefile(errors="replace").read().partition("Mode: ")[2].partition("\n")[0]
         except OSError:
             return ""
 
@@ -202,8 +209,8 @@ def await_true(is_so: Callable[[], object], what: str) -> None:
         time.sleep(0.01)
 
 
-def servers(about: str) -> Servers:
+def servers(about: str, spares: int = 0) -> Servers:
     """The servers that the arguments of a script name."""
     parser = argparse.ArgumentParser(description=about)
     parser.add_argument("--jars", type=Path, default=Path("/usr/share/java"), help="the jars of a release")
-    return Servers(parser.parse_args().jars)
+    return Servers(parser.parse_args().jars, spares)

@@ -51,7 +51,7 @@ class Run:
 def random_run(evaluator: Evaluator, random: Random, length: int) -> Run:
     """A run of at most so many steps, of those that real servers can be asked for."""
     states, path = [random.choice(evaluator.initial)], list[Taken]()
-    other = (random.choice((0, 1)),)  # servers send their log on disk always or never
+    other = random.choice((0, 1))  # servers send their log on disk always or never
     is_calm = random.random() < CALM
     paces = [(each, random.choice(PACES)) for each in evaluator.selection.transitions]
     declared = evaluator.model.transitions
@@ -61,7 +61,7 @@ def random_run(evaluator: Evaluator, random: Random, length: int) -> Run:
             paces, key=lambda p: (declared[p[0].name].fault != wants_fault, random.expovariate(p[1]))
         )
         ways = _ways(evaluator, states[-1], (instance for instance, _ in race))
-        if (way := next((way for way in ways if way[0].choices != other), None)) is None:
+        if (way := next((way for way in ways if other not in way[0].choices), None)) is None:
             break
         path.append(way[0])
         states.append(way[1])

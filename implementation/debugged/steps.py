@@ -88,6 +88,8 @@ class Steps(Ballots):
         for sid, me in after.servers.items():
             if me.role is Role.DOWN:
                 continue
+            if sid in self.behind and not me.connected:
+                self.leader_send_newleader(*next(pair for pair in self._owed if pair[1] == sid))
             if me.role is Role.LOOKING and not (
                 sid in self._voting or self._servers[sid].standing("election")
             ):
@@ -149,9 +151,9 @@ class Steps(Ballots):
             if server.elected == leader:
                 self._introduce(leader, [learner])
                 return
-            other = server.elected
+            named = server.elected
             server.go_on("connect")  # to somebody whom old votes named
-            self._leave(server, other)
+            self._leave(server, named)
         raise Refused(f"server {learner} does not find that server {leader} leads")
 
     def _new_round(self) -> int:

@@ -53,7 +53,7 @@ class Slot:
 
 
 class ElectionChannel:
-    """A server's connections with all others, for votes; one that ``is_open`` answers servers that are no members too."""
+    """A server's connections with all others, for votes; one that ``is_open`` answers non-members too."""
 
     def __init__(
         self,

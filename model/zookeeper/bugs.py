@@ -232,10 +232,17 @@ reconfig-not-activated: since 3.5.0: a server fails
     ZOOKEEPER-2172.
     | activates-behind-others=no | CHANGE change=remove crashes=0 transactions=1 | ConfigurationCurrent |
     Learner.syncWithLeader
+reconfig-stalls-writes: since 3.5.0: no leader
+    A client writes during a reconfig, and a quorum of the old voters stops voting before it has that write: the leader
+    goes on leading, and commits nothing any more.
+    | writes that time out while there is a leader; a restart of the leader ends that.
+    | A proposal behind a change still needs the old quorum after the change is committed.
+    | drops-old-quorum=no | CHANGE change=role servers=2 transactions=1 | Progress | Leader.propose, Leader.tryToCommit
 reconfig-strands-server: since 3.5.0: a server fails
     A leader fails in a reconfig that the others never hear of: it cannot join them again.
     | one server stays LOOKING beside a leader that serves; two restarts end that.
-    | To join a leader, a server asks for a quorum of the change that it saw last, too, and may be needed for that itself.
+    | To join a leader, a server asks for a quorum of the change that it saw last, too, and may be needed for that
+    itself.
     | joins-by-committed=no | CHANGE change=remove epochs=5 | Join | FastLeaderElection.getVoteTracker
 
 # Mistakes that no release has made
@@ -246,7 +253,7 @@ ZOOKEEPER-1783
 ZOOKEEPER-2865
     A new server lists one member alone, which is removed and stops: it finds nobody. Any release does so; since 3.5.4
     the manual warns of it.
-    | joiners-list-all=no | CHANGE change=replace servers=3 | Join
+    | joiners-list-all=no | CHANGE change=replace | Join
 new-quorum-alone
     A change that is pending needs no quorum of the old configuration.
     | needs-both-quorums=no | CHANGE change=weight crashes=0 | QuorumsIntersect

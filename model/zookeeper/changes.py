@@ -66,15 +66,17 @@ def edit_server_list(state: State, change: Change) -> None:
     narrate(lambda: f"the list of servers is edited: {change}")
 
 
-@model.transition(over=lambda scope: scope.sids if scope.rolls else (), fault=True)
+@model.transition(over=lambda scope: scope.sids if scope.rolls else (), environment=True)
 def restart_with_list(state: State, server: int) -> None:
-    """A server is restarted with the edited list, or stopped if it is not in it; all that run serve by then."""
+    """A server is restarted with the edited list, or stopped if it is not in it; one at a time.
+
+    The operator waits for those that have found a leader, and not for the others: with two lists, some find none.
+    """
     me, latest = state.servers[server], state.changed.latest
     require(me.configuration != latest)
-    require(server in latest.sids | me.configuration.sids)
-    require(
-        all(other.phase is Phase.BROADCAST or other.role is Role.DOWN for other in state.servers.values())
-    )
+    for sid, other in state.servers.items():
+        require(other.phase in (Phase.BROADCAST, Phase.ELECTION))
+        require(other.role is not Role.DOWN or other.configuration != latest or sid not in latest.sids)
     narrate(lambda: f"server {server} is stopped, and its zoo.cfg lists {latest}")
     halt(state, server)
     if me.membership:

@@ -48,7 +48,11 @@ def process_ack(me: Server, sid: int, zxid: Zxid, out: Outbox) -> None:
 
 def has_quorums(me: Server, proposal: Outstanding) -> bool:
     """True if enough servers have acknowledged a proposal (``hasAllQuorums``)."""
-    return all(each.quorums.contains_quorum(proposal.acks) for each in proposal.needs or me.configurations)
+    return all(
+        each.quorums.contains_quorum(proposal.acks)
+        for each in proposal.needs or me.configurations
+        if not (me.scope.switches.drops_old_quorum and each.version < me.configuration.version)
+    )
 
 
 def has_committed(me: Server, zxid: Zxid) -> bool:

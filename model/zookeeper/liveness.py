@@ -55,8 +55,10 @@ SPARE = 2
 
 
 def has_time(state: State) -> bool:
-    """True if epochs and rounds are left for another election."""
+    """True if epochs and rounds are left for another election, and no rolling restart is under way that needs more."""
     scope = state.scope
+    if scope.rolls and any(me.configuration != state.changed.latest for me in state.servers.values()):
+        return False
     return all(
         me.promised_epoch + SPARE <= scope.epochs and me.round + SPARE <= scope.rounds
         for me in state.servers.values()

@@ -82,7 +82,8 @@ def configuration_current(state: State, server: int) -> Verdict:
 
 
 def _is_settled(state: State, leader: int) -> bool:
-    return state.serves(leader) and len(state.servers[leader].configurations) == 1
+    me = state.servers[leader]
+    return state.serves(leader) and not me.configurations[-1].differs(me.configuration)
 
 
 @model.recoverable(name="ChangeEnds", when=has_time, needs=CHANGING)

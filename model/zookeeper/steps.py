@@ -349,7 +349,11 @@ def leader_lose_quorum(state: State, leader: int) -> None:
     contacts = {sid for sid in me.voters if sid == leader or _may_follow(state, leader, sid)}
     require(not leading.keeps_quorum(me, frozenset(contacts)) or _is_stuck(state, leader))
     narrate(lambda: f"server {leader} has no quorum and stops leading")
-    state.act(leader, leading.resign)
+    # The log thread flushes as it ends, and its ACK counts: only of a change does such a commit leave a trace.
+    while len(me.configurations) > 1 and not me.to_log.is_empty:
+        state.let(me, threads.write_next)
+    if me.is_leading:
+        state.act(leader, leading.resign)
 
 
 def _may_follow(state: State, leader: int, sid: int) -> bool:

@@ -192,6 +192,8 @@ class Switches:
     """before UPTODATE it does so also where other proposals wait before the change; no release does"""
     keeps_next_file: bool = True
     """a start does not delete zoo.cfg.dynamic.next once it has read it; every release does"""
+    drops_old_quorum: bool = True
+    """once a change is committed, the proposals behind it need the new quorum alone; releases still ask for both"""
     joins_by_committed: bool = True
     """a server joins a leader whom a quorum of its committed configuration follows; releases ask the pending one too"""
     activates_committed_only: bool = True

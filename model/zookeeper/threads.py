@@ -187,9 +187,8 @@ def crash(me: Server) -> None:
     me.tree.value = Stored()
     me.committed_log.value = ()
     own = me.membership
-    if own and (
-        own.is_unsaved or own.committed.version == NONE
-    ):  # beside a list in zoo.cfg, the file is not read
+    is_lost = own and (own.is_unsaved or own.committed.version == NONE)  # not read beside a list in zoo.cfg
+    if own and is_lost and not (me.scope.switches.keeps_next_file and me.scope.reconfig_enabled):
         own.last_seen, own.is_unsaved = own.committed, False
 
 

@@ -97,7 +97,8 @@ class Membership(Rule):
         if self._restarted and not known:
             return f"the ensemble was reconfigured ({self._restarted.at}): {remedy}"
         if known and self._epochs and zxid(min(self._epochs) << 32) < min(known):
-            return f"the ensemble was reconfigured, and the members of epoch {int(min(self._epochs))} are not known: {remedy}"
+            epoch = int(min(self._epochs))
+            return f"the ensemble was reconfigured, and the members of epoch {epoch} are not known: {remedy}"
         return None
 
     def finish(self) -> None:

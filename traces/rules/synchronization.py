@@ -150,6 +150,8 @@ class Synchronization(Rule):
     def _reported(self, learner: int, inputs: SyncInputs) -> None:
         had = self._had[learner]
         last = int(inputs.peer_last)
+        if self.members.succession and last not in had:
+            return  # after a change, a server takes its new role without an election
         if not self.ledger.judge(AGREEMENT, last in had or last >= UNSET):
             self.report(
                 AGREEMENT,

@@ -56,8 +56,7 @@ def _skip_zxid(me: Server, value: Any, out: Outbox) -> None:
 def _commit_at_once(me: Server, sid: int, zxid: Any, out: Outbox) -> None:
     """Commit what nobody but oneself has."""
     if (found := me.outstanding.find(zxid)) is not None:
-        me.outstanding.remove(zxid)
-        commitment.commit(me, found.txn, out)
+        commitment.commit(me, found, out)
 
 
 def _establish_alone(me: Server, out: Outbox) -> None:
