@@ -49,10 +49,11 @@ def brief_of_change(change: QuorumChange) -> Brief:
     if not both.smallest:
         advice = "observers do not count for that: remove them first, and add them as voters then"
         return Brief("violated", f"{about} is refused: no new quorum can follow the leader", known=(advice,))
+    proviso = ", unless a server restarts twice meanwhile" if both.disjoint else ""
     is_safe = change.by == "reconfig" or not both.disjoint
     return Brief(
         "holds" if is_safe else "violated",
-        f"{about} {'is safe' if is_safe else 'can leave two leaders'}",
+        f"{about} {f'is safe{proviso}' if is_safe else 'can leave two leaders'}",
         known=(*_overlap(change), *_up(change)),
         open=tuple(f"warning: {warning}" for warning in change.new.warnings),
     )
@@ -65,7 +66,7 @@ def _overlap(change: QuorumChange) -> Iterator[str]:
     old, new = map(_servers, change.both.disjoint)
     yield f"an old quorum ({old}) and a new one ({new}) have no server in common"
     if change.by == "reconfig":
-        yield "so no server may restart twice meanwhile (bug reconfig-forgotten)"
+        yield "after two restarts both could have a leader: zabcheck bugs reconfig-forgotten"
     yield "adding or removing one voter at a time avoids that"
 
 

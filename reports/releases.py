@@ -51,8 +51,8 @@ def answer(release: Described) -> tuple[str, ...]:
     return f"{name} has {count(len(harmful), 'known bug')} that can {HARMFUL}{others}.", instead
 
 
-def show_bugs(console: Console, bugs: Iterable[Described]) -> None:
-    """Print all bugs, by what they can do."""
+def show_bugs(console: Console, bugs: Iterable[Described], outside: Mapping[str, str]) -> None:
+    """Print all bugs, by what they can do, and those ``outside`` the model with the reason."""
     for place, (harm, found) in enumerate(groupby(bugs, key=lambda bug: bug["harm"])):
         if place:
             console.print()
@@ -61,6 +61,10 @@ def show_bugs(console: Console, bugs: Iterable[Described]) -> None:
             say(
                 console, Text(bug["name"], style="cyan").append(f"  {bug['history']}", style="dim"), hanging=2
             )
+    console.print()
+    say(console, Text("Outside the model", style="bold"), indent=0)
+    for name, reason in outside.items():
+        say(console, Text(name, style="cyan").append(f"  {reason}", style="dim"), hanging=2)
     console.print()
     say(console, Text("zabcheck bugs 4643 says when one happens, and how to see it."), indent=0)
 

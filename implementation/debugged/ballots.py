@@ -47,7 +47,9 @@ def later_configurations(server: DebuggedServer) -> dict[str, Place]:
     def is_held(stop: Stop) -> bool:
         _is_vote(stop)
         is_later = stop.seen["version"] > server.version
-        if is_later and stop.seen["version"] != server.adopts and server.role is Role.LOOKING:
+        # One that is held before its first election votes for nobody, which ends an election with weights.
+        is_void = stop.seen["vote"] and not stop.seen["vote"].round and not server.standing("election")
+        if (stop.seen["version"] != server.adopts if is_later else is_void) and server.role is Role.LOOKING:
             stop.vm.cancel(stop)
         return False
 
@@ -85,6 +87,9 @@ class Ballots:
         others: list[Notification] = []
 
         def arrived() -> Stop | None:
+            counting = self._servers[sender].standing("decision") if sender in self._servers else None
+            if counting and not self._before.servers[sender].finalizing:
+                counting.vm.let_go(counting)  # a quorum that follows one who does not lead decides nothing
             for stop in _waiting(server, sender):
                 if stop.seen["vote"] == expected:
                     return stop

@@ -121,9 +121,7 @@ def _hint(scope: Scope) -> str:
 
 def sends_log(path: Iterable[Taken]) -> bool:
     """True if leaders send their log on disk in this run, where the model leaves both open (`synchronization.plan`)."""
-    return not any(
-        1 in taken.choices for taken in path if taken.instance.name == "leader_process_ackepoch"
-    )
+    return not any(1 in taken.choices for taken in path if taken.instance.name == "leader_process_ackepoch")
 
 
 def _difference(evaluator: Evaluator, company: Company, state: State, behind: Container[int] = ()) -> str:

@@ -83,15 +83,18 @@ class Writer:
                 except FAILED as error:
                     line |= {"ok": None, "error": type(error).__name__}
                     told = f"the client that created {path_of(number)} was told nothing"
-                holders = [sid for sid in servers if self._has(sid, path_of(number), file)]
+                try:
+                    kept = _kept([sid for sid in servers if self._has(sid, path_of(number), file)], servers)
+                except FAILED:
+                    kept = f"in the end a server that serves does not answer in {PATIENCE:.0f} s"
                 print(json.dumps(line), file=file)
-                lines.append(f"{told}; {_kept(holders, servers)}")
+                lines.append(f"{told}; {kept}")
         return lines
 
     def _has(self, sid: int, path: str, file: Any) -> bool:
         """True if a server has a node, once it has all that its leader has."""
         client = self._client(sid)
-        client.sync("/")
+        client.sync_async("/").get(timeout=PATIENCE)
         line = self._line("get", sid, path, f"reader-{sid}", client)
         with suppress(NoNodeError):
             value, stat = client.get(path)

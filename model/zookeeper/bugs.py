@@ -312,6 +312,14 @@ value-mangled
     A follower logs something else than what was proposed.
     | logs-what-was-proposed=no | | Integrity SameZxid
 """
+OUTSIDE = {
+    "ZOOKEEPER-2080": "a deadlock between locks of a server while its election starts anew; the model has no locks",
+    "ZOOKEEPER-2778": "a deadlock between locks of a server that synchronizes; the model has no locks",
+    "ZOOKEEPER-2746": "another server leads than the designated one; the model does so too, and only a test was wrong",
+    "ZOOKEEPER-2819": "/zookeeper/config is out of date after a rolling restart; the model has logs, and no nodes",
+    "ZOOKEEPER-4708": "a leader takes its unresolved address for a new one; the model resolves no names",
+}
+"""Known bugs of reconfiguration that no property can catch, each with the reason."""
 CHANGE = "reconfigurations=1 transactions=0 grain=coarse discovery=coarse"
 """The bounds that this word stands for in a row; those behind it count more."""
 

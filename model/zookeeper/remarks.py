@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 LINES, WIDTH = 2, 76
 """The room for a sentence, as a terminal of 80 columns shows it."""
+OF_CHANGES = ("spares", "change", "change_by")
+"""Options that mean nothing without ``--reconfigurations``."""
 UNLIMITED = ("window", "counter")
 """Options of which a smaller number shows more."""
 
@@ -79,6 +81,7 @@ def _lacking(scope: Scope, bug: Bug) -> list[str]:
     return [
         f"--{name.replace('_', '-')} {needed}"
         for name, needed in vars(shows).items()
+        if shows.reconfigurations or name not in OF_CHANGES
         if isinstance(needed, (int, str))
         and name not in ("release", "reduced")
         and not _covers(name, getattr(scope, name), needed)

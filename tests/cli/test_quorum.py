@@ -151,3 +151,27 @@ def test_only_this_command_imports_z3(tmp_path: Path) -> None:
     subprocess.run(
         [sys.executable, "-c", code], cwd=tmp_path, env=environment, check=True, stdout=subprocess.DEVNULL
     )
+
+
+@pytest.mark.parametrize(
+    ("new", "by", "status", "said"),
+    [
+        ((1, 2, 3, 4), "reconfig", 0, "start server 4 first"),
+        ((1, 2, 3, 4), "restart", 0, "every old quorum has a server of every new one"),
+        ((1, 2), "reconfig", 0, "it cannot do without servers 1 and 2"),
+        ((2, 3, 4), "reconfig", 0, "is safe, unless a server restarts twice"),
+        ((2, 3, 4), "restart", 1, "can leave two leaders"),
+        ((1, 2, 3, 4, 5), "restart", 1, "have no server in common"),
+    ],
+)
+def test_a_change(
+    zabcheck: Callable[..., Any], cfg: Path, new: tuple[int, ...], by: str, status: int, said: str
+) -> None:
+    cfg.write_text(servers(3))
+    Path("new.cfg").write_text("".join(f"server.{n}=zk{n}:2888:3888\n" for n in new))
+    outcome = zabcheck("quorum", cfg, "new.cfg", "--change-by", by, "--json", "change.json")
+    assert outcome.status == status
+    assert said in " ".join(outcome.out.split())
+    smallest = set(json.loads(Path("change.json").read_text())["smallest"])
+    assert len(smallest & {1, 2, 3}) >= 2
+    assert len(smallest & set(new)) > len(new) / 2

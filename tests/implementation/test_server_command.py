@@ -57,12 +57,12 @@ def test_what_cannot_start_says_why(
 
 def test_what_a_server_does_without_is_said(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "zoo.cfg"
-    lines = ["sslQuorum=false", "reconfigEnabled=true", "secureClientPort=7", "maxClientCnxns=0"]
+    lines = ["sslQuorum=false", "localSessionsEnabled=true", "secureClientPort=7", "maxClientCnxns=0"]
     own = [f"dataDir={tmp_path}", "clientPort=1", "clientPortAddress=203.0.113.77"]
     path.write_text("\n".join([*own, *lines]), encoding="ascii")
     assert main(["server", str(path)]) == 2
     said = capsys.readouterr().err.splitlines()
-    assert said[0] == f"zabcheck: {path}: this server does without reconfigEnabled, secureClientPort"
+    assert said[0] == f"zabcheck: {path}: this server does without localSessionsEnabled, secureClientPort"
     assert "cannot listen" in said[1]
 
 

@@ -29,7 +29,7 @@ from zabcheck.reports.quantities import count, duration
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.implementation.debugged.campaign import Campaign
     from zabcheck.implementation.debugged.conformance import Run
@@ -102,7 +102,11 @@ def run(arguments: Sequence[str]) -> int:
         for seed in range(parsed.seed, parsed.seed + parsed.walks):
             yield seed, random_run(every[seed % len(every)], Random(seed), parsed.steps)
 
-    return conduct(parsed, runs, parsed.walks)
+    selections = (
+        evaluator(scope, lambda: None).selection for scope in scopes(release, parsed.reconfigurations)
+    )
+    possible = dict.fromkeys(each.name for selection in selections for each in selection.transitions)
+    return conduct(parsed, runs, parsed.walks, possible=possible)
 
 
 def scopes(release: str, reconfigurations: int) -> list[dict[str, Any]]:
@@ -127,6 +131,7 @@ def conduct(
     runs: Callable[[Callable[[], None]], Iterable[tuple[int, Run]]],
     number: int,
     *,
+    possible: Collection[str] = (),
     is_again: bool = False,
 ) -> int:
     """Let servers take a ``number`` of runs, and deliver what was found.
@@ -147,7 +152,7 @@ def conduct(
         goes_on = is_again or parsed.keep_going
         campaign.take(runs(lambda: listener(None)), goes_on=goes_on, shortens=not is_again)
     redraw("")
-    found = campaign.result(number, () if is_again else shipped("zookeeper").transitions)
+    found = campaign.result(number, possible)
     if found.failed and not found.runs:
         raise UsageError(f"this machine cannot run the servers: {found.failed[0]}")
     brief = replace(brief_of_conformance(found), next=() if is_again else tuple(_next(parsed, found)))

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 def bugs(arguments: Sequence[str]) -> int:
     """Run ``zabcheck bugs``."""
-    from zabcheck.model.zookeeper.bugs import BUGS, named
+    from zabcheck.model.zookeeper.bugs import BUGS, MUTANTS, OUTSIDE, named
     from zabcheck.reports.releases import show_bug, show_bugs
 
     parser = Parser("bugs", "List the known bugs of ZooKeeper, the worst first; or explain one.")
@@ -30,10 +30,17 @@ def bugs(arguments: Sequence[str]) -> int:
     delivery = Delivery(parsed)
     if parsed.bug is None:
         found = [document(bug) for bug in worst_first(BUGS)]
-        delivery.deliver(found, lambda console: show_bugs(console, found), names=names_of(found))
+        delivery.deliver(found, lambda console: show_bugs(console, found, OUTSIDE), names=names_of(found))
         return Status.HOLDS
     bug = named(parsed.bug) or named(f"ZOOKEEPER-{parsed.bug}")
     if bug is None:
+        name = f"ZOOKEEPER-{parsed.bug.removeprefix('ZOOKEEPER-')}"
+        if name in OUTSIDE:
+            raise UsageError(f"{name} is outside the model: {OUTSIDE[name]}")
+        if any(name == mutant.name for mutant in MUTANTS):
+            raise UsageError(
+                f"{name} is a mistake of no release; zabcheck check zookeeper --variant {name} shows it"
+            )
         guess = closest(parsed.bug, [each.name for each in BUGS])
         raise UsageError(
             f"no bug {parsed.bug} is known here{guess or '; zabcheck bugs lists those that are'}"

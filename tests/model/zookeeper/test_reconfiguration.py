@@ -1,0 +1,46 @@
+"""An ensemble that changes: with all bugs fixed every property holds, also within the bounds that show each bug."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from zabcheck.checker import Options, check
+from zabcheck.model.configuration import KINDS
+from zabcheck.model.zookeeper import model
+from zabcheck.model.zookeeper.bugs import BUGS, MUTANTS, Mistake
+
+SMALL = {"release": "fixed", "reconfigurations": 1, "transactions": 0, "crashes": 0}
+SMALL |= {"grain": "coarse", "discovery": "coarse"}
+
+
+@pytest.mark.parametrize(
+    "bounds", [*({"change": kind} for kind in KINDS), {"change": "remove", "change_by": "restart"}], ids=str
+)
+def test_each_kind_of_change_is_safe_and_happens(bounds: dict[str, Any]) -> None:
+    result = check(model, SMALL | bounds, Options(workers=2))
+    assert result.verdict == "holds"
+    assert result.properties["Reconfigured"].verdict == "reached"
+
+
+def test_a_rolling_restart_that_replaces_a_server_can_leave_two_leaders() -> None:
+    result = check(model, SMALL | {"change": "replace", "change_by": "restart"}, Options(("Leadership1",)))
+    assert result.verdict == "violated"
+
+
+def test_both_engines_agree() -> None:
+    scope = SMALL | {"change": "role", "servers": 2, "crashes": 1}
+    native, plain = (check(model, scope, engine=engine) for engine in ("native", "interpreted"))
+    assert (native.verdict, native.states_by_depth) == (plain.verdict, plain.states_by_depth)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "row",
+    [row for row in BUGS + MUTANTS if row.needs.get("change", "replace") != "replace"],
+    ids=lambda row: row.name,
+)
+def test_the_mistake_is_the_cause(row: Mistake) -> None:
+    result = check(model, {"release": "fixed", **row.needs}, Options(row.caught_by, workers=2))
+    assert result.verdict == "holds"

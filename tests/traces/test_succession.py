@@ -1,0 +1,31 @@
+"""The quorums that a zxid needs in an ensemble that changed."""
+
+from __future__ import annotations
+
+import pytest
+
+from zabcheck.model.configuration import Configuration
+from zabcheck.model.quorums import Majority
+from zabcheck.model.transaction import Zxid
+from zabcheck.traces.succession import Succession
+
+OLD = Configuration(Majority(frozenset({1, 2, 3})), version=Zxid(1, 0))
+NEW = Configuration(Majority(frozenset({2, 3, 4})), version=Zxid(1, 5))
+
+
+@pytest.mark.parametrize(
+    ("zxid", "is_committed", "old_suffices", "new_suffices"),
+    [
+        (Zxid(1, 4), True, True, False),
+        (Zxid(1, 5), True, False, False),
+        (Zxid(1, 6), False, False, True),
+        (Zxid(2, 1), True, False, True),
+        (Zxid(2, 1), False, True, True),
+    ],
+)
+def test_quorums(zxid: Zxid, is_committed: bool, old_suffices: bool, new_suffices: bool) -> None:
+    committed = frozenset({OLD.version, (NEW if is_committed else OLD).version})
+    quorums = Succession((OLD, NEW), committed).quorums_for(zxid)
+    assert (quorums.contains_quorum({1, 2}), quorums.contains_quorum({3, 4})) == (old_suffices, new_suffices)
+    assert quorums.contains_quorum({2, 3})
+    assert not quorums.contains_quorum({1, 4})
