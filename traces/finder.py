@@ -171,8 +171,8 @@ def _sort(found: Found, source: Source, disks: list[Source], logs: list[ServerLo
         found.captures.append(source)
     elif CONFIGURATION.search(base) and SERVER_LINE.search(head):
         found.configurations.append(source)
-    elif CONFIGURATION.search(base) and b"dynamicConfigFile" in head:
-        return  # the file that it names is found by itself
+    elif (CONFIGURATION.search(base) and b"dynamicConfigFile" in head) or base.endswith(".cfg.bak"):
+        return  # the members are in zoo.cfg.dynamic.*
     elif head.startswith(CONSOLE) or LOGGING.match(base) or (not head and base.endswith(".out")):
         return
     elif re.match(rb"\s*\[\s*\{", head) and b"\n" not in head.strip() and TEXTS.search(head):

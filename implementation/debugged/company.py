@@ -224,6 +224,9 @@ class Company:
         for server in self.servers.values():
             server.vm.close()
         self._ensemble.is_free = True
+        if self.scope.reconfigurations:  # those that are down would bring back a change that the others lack
+            with suppress(ServerError):
+                self._ensemble.settle(SETTLES / 4)
         self._ensemble.start()
         with suppress(ServerError):  # a server that finds no leader is a result
             self._ensemble.settle(SETTLES / 4 if self.scope.reconfigurations else SETTLES)

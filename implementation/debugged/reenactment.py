@@ -93,15 +93,20 @@ def take(
                 steps += 1
             evaluator.pause()
         if looks_after and not wrong:
-            end = evaluator.view(states[-1]).servers
-            clients = company.aftermath(
-                [sid for sid, me in end.items() if me.is_leading and me.phase is not Phase.BROADCAST]
-            )
+            clients = company.aftermath(list(_candidates(evaluator.view(states[-1]))))
     finally:
         company.close()
     return Reenactment(
         steps, wrong, clients=tuple(clients), by=f"unmodified servers of ZooKeeper {release_in(jars)}"
     )
+
+
+def _candidates(end: ModelState) -> Iterator[int]:
+    """The leaders that do not serve yet and are to give up; one that decides on a change with its quorum goes on."""
+    for sid, me in end.servers.items():
+        coming = frozenset(other.sid for other in end.servers.values() if sid in (other.sid, other.leader))
+        if me.is_leading and me.phase is not Phase.BROADCAST and not (me.membership and me.is_quorum(coming)):
+            yield sid
 
 
 def _seed(scope: Scope, folder: Path) -> None:

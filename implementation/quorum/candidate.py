@@ -46,7 +46,7 @@ class ElectionCandidate:
         election.look(self._me, self._out)  # its role may have ended with the event before this one
         self._diary.compare(self._me)
         self._diary.heard(self._me, sender, notification)
-        if self._me.role is Role.LOOKING:
+        if self._me.role is Role.LOOKING and sender in self._me.voters:  # others may answer without end
             self._patience.heard_vote(time.monotonic())
         election.on_notification(self._me, sender, notification, self._out)
 
