@@ -13,3 +13,5 @@ class Layout:
     """by set, the number of fields that it is kept in, if that is more than one (`parts`)"""
     watched: dict[int, frozenset[int]] = field(default_factory=dict)
     """by instance of a step property, all fields that it reads in any state; other writes need not be shown to it"""
+    blocks: tuple[int, ...] = ()
+    """by record of the state, the block that it shares with others (`blocks`); empty until that is chosen"""

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import replace
+from functools import reduce
+from operator import xor
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
@@ -86,6 +88,8 @@ class Teacher(Numbering):
         self._images = [
             [self.shape.fields[i].key for i in self.shape.permutation(mapping)] for mapping in mappings
         ]
+        self._hashes: dict[tuple[int, int], int] = {}
+        """by field and value, its hashes under all permutations, side by side"""
         self._tables: dict[int, int] = {}
         self._effects: dict[Any, int] = {}
         self._entries: dict[tuple[int, int], int] = {}
@@ -104,7 +108,7 @@ class Teacher(Numbering):
         parts = self.parted.outgrown
         if not parts and self._to_watch == self._watched:
             return None
-        return replace(self.layout, parts=parts or self.layout.parts, watched=self._to_watch)
+        return replace(self.layout, parts=parts or self.layout.parts, watched=self._to_watch, blocks=())
 
     # -- what the core is taught --
 
@@ -112,6 +116,10 @@ class Teacher(Numbering):
         """Teach the core, which must be new, what an earlier run learned."""
         for word, *rest in journal[1:]:
             getattr(self, f"_add_{word}")(*rest)
+
+    def succeed(self, earlier: Teacher) -> None:
+        """Count on from a teacher whose journal this one was taught."""
+        self.evaluations, self.learned, self._samples = earlier.evaluations, earlier.learned, earlier._samples
 
     def ids_of(self, state: Exact) -> Ids:
         """The numbers of a state's values."""
@@ -122,11 +130,9 @@ class Teacher(Numbering):
         return self.parted.gather(super().state_of(ids))
 
     def fingerprint(self, ids: Ids) -> int:
-        """The number by which the core tells a state from others."""
-        result = 0
-        for slot, identity in enumerate(ids):
-            result ^= self.parted.hash_of(self._images[0][slot], slot, self.values[slot][identity], {})
-        return result
+        """The number by which the core tells a state from others; with symmetry, its orbit from others."""
+        sums = reduce(xor, (self._hashes[value] for value in enumerate(ids)))
+        return min(sums >> 128 * place & (1 << 128) - 1 for place in range(len(self._mappings)))
 
     def _add_members(self, family: int, members: frozenset[Any], number: int) -> None:
         self.journal.append(("members", family, members, number))
@@ -139,7 +145,7 @@ class Teacher(Numbering):
                 self.parted.hash_of(keys[slot], slot, value, mapping).to_bytes(16, "little")
                 for keys, mapping in zip(self._images, self._mappings, strict=True)
             )
-            self.core.add_value(slot, hashes)
+            self._hashes[slot, self.core.add_value(slot, hashes)] = int.from_bytes(hashes, "little")
         return super()._add_value(slot, value)
 
     def _add_view(self, index: int, function: str, args: Exact) -> int:
@@ -164,14 +170,17 @@ class Teacher(Numbering):
         self._entries[table, identity] = after
         self.core.set_map(table, identity, after)
 
-    def _add_op(self, block: int, *writes: int) -> int:
-        self.journal.append(("op", block, *writes))
-        op = self._ops[block, *writes] = self.core.add_op(block, writes)
-        return op
-
-    def _add_leaf(self, *ops: int) -> int:
-        self.journal.append(("leaf", *ops))
-        leaf = self._leaves[ops] = self.core.add_leaf(ops)
+    def _add_leaf(self, *writes: tuple[int, int, int]) -> int:
+        """The core has the writes to each block as one operation; the journal fits any choice of blocks."""
+        self.journal.append(("leaf", *writes))
+        by_block: dict[int, tuple[int, ...]] = {}
+        for write in writes:
+            block = self._blocks[write[0]]
+            by_block[block] = by_block.get(block, ()) + write
+        for block, op in by_block.items():
+            if op not in self._ops:
+                self._ops[op] = self.core.add_op(block, op)
+        leaf = self._leaves[writes] = self.core.add_leaf([self._ops[op] for op in by_block.values()])
         return leaf
 
     def _add_outcome(self, tree: int, path: Path, outcome: int) -> None:
@@ -271,8 +280,7 @@ class Teacher(Numbering):
     def _leaf(self, ids: Ids, declared: Declared) -> int:
         """The number of the leaf with the writes of the step just made."""
         tree = self._tree
-        by_block: dict[int, list[int]] = {}
-        changes = set()
+        writes, changes = [], set()
         for index in sorted({*tree.sets, *tree.applied}):
             if index in tree.sets:
                 identity = self.number(index, tree.sets[index])
@@ -285,14 +293,10 @@ class Teacher(Numbering):
                 identity = self._entries[table, ids[index]]
             if identity != ids[index]:
                 changes.add((index, identity))
-            by_block.setdefault(self._blocks[index], []).extend(write)
+            writes.append(write)
         self._changes.add(frozenset(changes))
-        ops = []
-        for block, writes in by_block.items():
-            op = self._ops.get((block, *writes))
-            ops.append(self._add_op(block, *writes) if op is None else op)
-        leaf = self._leaves.get(tuple(ops))
-        return self._add_leaf(*ops) if leaf is None else leaf
+        leaf = self._leaves.get(tuple(writes))
+        return self._add_leaf(*writes) if leaf is None else leaf
 
     def _effect(self, index: int, chain: list[Operation], identity: int, declared: Declared) -> int:
         """The table of a chain of operations on a field, with an entry for the value ``identity``."""

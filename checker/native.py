@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import math
 import time
 from contextlib import suppress
@@ -16,17 +17,22 @@ from zabcheck.checker.native_graph import NativeGraph
 from zabcheck.checker.payoff import Payoff
 from zabcheck.checker.result import Progress
 from zabcheck.checker.search import REPORT_EVERY, Found, Problem, Stop, Tally, current_memory
+from zabcheck.checker.symmetry import group
 from zabcheck.checker.taught_core import TaughtCore
 from zabcheck.checker.trace import ReplayError
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
     from zabcheck.checker.evaluate import State, Taken
+    from zabcheck.checker.layout import Layout
     from zabcheck.checker.tracking import Ids
 
 CHECKPOINT_EVERY, PAUSE = 180.0, 0.02
 """Seconds between checkpoints, and the most of the time that goes into writing them."""
+MANY = 100_000
+"""States below which a limit was too tight for advice."""
 
 
 class PlainIsCheaper(Exception):  # noqa: N818 - a request, not an error
@@ -70,7 +76,7 @@ class NativeSearch:
             try:
                 self._begin()
                 while self._explore():
-                    self._take_up(TaughtCore(self.problem, self.teacher.outgrown))
+                    self._take_up(self.taught.anew(self.teacher.outgrown))
                     self._start([], 0)
             except PlainIsCheaper:
                 self._forget()
@@ -100,7 +106,7 @@ class NativeSearch:
 
     def _begin(self) -> None:
         options = self.problem.options
-        if not options.checkpoint and (place := self.taught.place):
+        if not (options.checkpoint or self.taught.spread) and (place := self.taught.place):
             self._kept = saved.kept_search(place, options.store)
         if options.resume:
             self._go_on(options.resume)
@@ -122,11 +128,10 @@ class NativeSearch:
 
     def _go_on(self, path: Path) -> None:
         """Take up a search that was saved."""
-        checkpoint = saved.Checkpoint(path, self.problem, self.taught.key[0])
+        checkpoint = saved.Checkpoint(path, self.taught.key[0], self.problem)
         meta = checkpoint.meta
         self._take_up(taught := TaughtCore(self.problem, meta["journal"][0][1]))
-        taught.begin(meta["journal"])
-        checkpoint.load_into(self.core, taught.memory_limit)
+        taught.restore(path, checkpoint)
         self.levels, self.hits = meta["levels"], meta["hits"]
         self.teacher.evaluations = meta["evaluations"]
         self._drop_decided()
@@ -156,7 +161,17 @@ class NativeSearch:
                 break
             self.levels.append(found)
             self._drop_decided()
+            if not self.problem.is_settled(self.hits) and (layout := self.taught.better_blocks(self.levels)):
+                self._regroup(layout)
         return False
+
+    def _regroup(self, layout: Layout) -> None:
+        """Begin anew with other blocks, and with all that was learned."""
+        taught, journal = self.taught.anew(layout), self.teacher.journal
+        taught.teacher.succeed(self.teacher)
+        self._take_up(taught)
+        gc.collect()  # the earlier core
+        self._start(journal, 0)
 
     def _expand_level(self) -> None:
         limits = self.problem.options.limits
@@ -214,6 +229,8 @@ class NativeSearch:
                     )
             starts.append(total)
             total += core.next_level()
+        if taught.spread:
+            return taught.first_way(taught.spread.ways_to(self._fingerprint(ids)))
         position = core.find(ids)
         if position < 0:
             raise ReplayError("the state that decides a property was not found again; please report this")
@@ -237,11 +254,11 @@ class NativeSearch:
 
     def _checkpoint(self, path: Path) -> None:
         began = time.monotonic()
+        if self.taught.spread:
+            self.taught.spread.ask("exchange")
         self._collect(len(self.levels))
-        saved.write_checkpoint(
+        self.taught.save(
             path,
-            self.taught.key[0],
-            self.core,
             {
                 "store": self.problem.options.store,
                 "journal": self.teacher.journal,
@@ -290,8 +307,24 @@ class NativeSearch:
             checked=self.teacher.checked,
         )
         self.taught.count(tally)
+        if states > MANY and any(limit in self.reason for limit in ("memory", "seconds")):
+            tally.notes = (f"what would help: {'; '.join(self._remedies())}",)
+        if spread := self.taught.spread:
+            most = max(spread.ask("peak_memory")) >> 20
+            tally.notes += (f"{spread.ranks} ranks shared the states, in at most {most:,} MiB each",)
+            tally.workers *= spread.ranks
         tally.advice = self.payoff.advice
         return tally
+
+    def _remedies(self) -> Iterator[str]:
+        """The ways to get further in the same memory or time, each with its gain."""
+        problem, options = self.problem, self.problem.options
+        if options.store == "exact":
+            yield "--store fingerprint takes half the memory or less"
+        with suppress(UsageError):
+            if not options.symmetry and (times := len(group(problem.evaluator, symmetry=True))) > 1:
+                yield f"--symmetry leaves up to {times} times fewer states"
+        yield "N machines hold N times as many (mpirun -n N zabcheck check)"
 
     def _moving(self) -> set[int]:
         """The fields with several values, and with symmetry those in whose place they could be."""
@@ -301,11 +334,12 @@ class NativeSearch:
         return {place[index] for place in places for index in moving}
 
     def _collision_bound(self, states: int) -> float:
-        """At most this is the probability that two states share a fingerprint of 128 bits.
+        """At most this is the probability that two states share as much of a fingerprint as is stored.
 
         An orbit's fingerprint is the least of several, and those are a little denser near zero.
         """
-        return len(self.taught.mappings) * states * (states - 1) / 2.0**129
+        alike = max(len(self.taught.mappings) / 2.0**128, 0.5 ** self.core.statistics()["bits"])
+        return alike * states * (states - 1) / 2
 
     def _found(self, name: str) -> Found:
         depth, ids = self.hits[name]

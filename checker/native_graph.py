@@ -36,7 +36,9 @@ class NativeGraph:
         if states > MOST_STATES:
             raise self._too_large
         try:
-            self._graph = _core.Graph(search.core, self._roles(), states, self._taught.memory_limit)
+            self._graph = _core.Graph(
+                search.taught.own_core, self._roles(), states, self._taught.memory_limit
+            )
         except MemoryError:
             raise self._too_large from None
         self.avoids, self.component = self._graph.avoids, self._graph.component

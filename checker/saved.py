@@ -31,14 +31,13 @@ if TYPE_CHECKING:
     from zabcheck.checker._core import Core
     from zabcheck.checker.search import Problem
 
-MAGIC = b"zabcheck checkpoint 3\n"
+MAGIC = b"zabcheck checkpoint 4\n"
 KEPT_TABLES = 64
 """Files of learned tables that the cache holds; the oldest go first."""
 
 KEPT_SEARCHES = 4
 """Searches that the cache holds, those included that were being written when the process was killed."""
 
-PIECE = 1 << 22
 UNREADABLE = (
     pickle.UnpicklingError,
     EOFError,
@@ -231,8 +230,7 @@ def write_checkpoint(path: Path, digest: str, core: Core, progress: dict[str, An
     def write(file: io.BufferedRandom) -> None:
         file.write(MAGIC + bytes(32))
         pickle.dump({"key": digest, "core": core.dump(), **progress}, file, protocol=5)
-        file.flush()
-        core.write_keys(file.fileno())
+        file.write(core.slots())
         file.seek(len(MAGIC) + 32)
         check = hashlib.file_digest(file, "sha256").digest()
         file.seek(len(MAGIC))
@@ -245,9 +243,9 @@ def write_checkpoint(path: Path, digest: str, core: Core, progress: dict[str, An
 
 
 class Checkpoint:
-    """A checkpoint that has been read and found whole."""
+    """A checkpoint that has been read and found whole; without a ``problem``, the share of a rank."""
 
-    def __init__(self, path: Path, problem: Problem, digest: str) -> None:
+    def __init__(self, path: Path, digest: str, problem: Problem | None = None) -> None:
         self._path = path
         try:
             with path.open("rb") as file:
@@ -261,27 +259,25 @@ class Checkpoint:
         except OSError as error:
             raise CheckpointError(f"cannot read the checkpoint {path}: {error.strerror}") from error
 
-    def _load(self, file: IO[bytes], problem: Problem, digest: str) -> dict[str, Any]:
+    def _load(self, file: IO[bytes], problem: Problem | None, digest: str) -> dict[str, Any]:
         other = CheckpointError(
             f"the checkpoint {self._path} is of another model, scope, set of properties or version; "
             "resume it with the options it was made with"
         )
         try:
-            meta: dict[str, Any] = _Unpickler(file, set(_own_modules(problem))).load()
+            meta: dict[str, Any] = _Unpickler(file, set(_own_modules(problem) if problem else ())).load()
         except UNREADABLE as error:
             raise other from error
-        if meta["key"] != digest or meta["store"] != problem.options.store:
+        if meta["key"] != digest or (problem and meta["store"] != problem.options.store):
             raise other
         return meta
 
     def load_into(self, core: Core, memory_limit: int) -> None:
         """Give a core, already taught, the search that was saved."""
         try:
-            core.load(self.meta["core"], memory_limit)
-            item = 8 * core.statistics()["words"]
+            core.load(self.meta.pop("core"), memory_limit)
             with self._path.open("rb") as file:
                 file.seek(self._keys_at)
-                while piece := file.read(PIECE // item * item):
-                    core.load_keys(piece)
+                file.readinto(core.slots())
         except ValueError as error:
             raise CheckpointError(f"the checkpoint {self._path} cannot be resumed: {error}") from error

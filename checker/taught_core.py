@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
-from functools import cached_property
+import secrets
+from dataclasses import replace
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import _core, saved
-from zabcheck.checker.errors import UsageError
+from zabcheck.checker import _core, blocks, saved
+from zabcheck.checker.errors import CheckpointError, UsageError
 from zabcheck.checker.evaluate import Taken
 from zabcheck.checker.layout import Layout
 from zabcheck.checker.learning import Teacher
 from zabcheck.checker.memory import MemoryBudget
 from zabcheck.checker.model import Kind
 from zabcheck.checker.parts import Parted
+from zabcheck.checker.ranks import World
+from zabcheck.checker.spread_core import MARK, SpreadCore
 from zabcheck.checker.symmetry import group, require_alike
 from zabcheck.checker.trace import ReplayError
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
+    from pathlib import Path
 
     from zabcheck.checker.evaluate import State
     from zabcheck.checker.search import Problem, Tally
@@ -30,7 +35,9 @@ KINDS = {Kind.INVARIANT: 0, Kind.STEP: 0, Kind.GOAL: 1, Kind.FINAL: 2, Kind.RECO
 class TaughtCore:
     """A core with its teacher, for one problem."""
 
-    def __init__(self, problem: Problem, layout: Layout | None = None) -> None:
+    def __init__(
+        self, problem: Problem, layout: Layout | None = None, budget: MemoryBudget | None = None
+    ) -> None:
         layout = layout or Layout()
         self.problem = problem
         options = problem.options
@@ -38,11 +45,14 @@ class TaughtCore:
         if options.store == "exact" and options.symmetry:
             raise UsageError("--symmetry stores fingerprints of orbits; leave out --store exact")
         shape = Parted(problem.shape, layout.parts, self.mappings)
-        blocks: dict[Any, int] = {}
-        block_of = [blocks.setdefault(f.block, len(blocks)) for f in shape.fields]
+        records: dict[Any, int] = {}
+        self._record_of = [records.setdefault(f.block, len(records)) for f in shape.fields]
+        block_of = [layout.blocks[record] if layout.blocks else record for record in self._record_of]
         selection = problem.selection
+        world = None if problem.walking else World.current
+        make: Any = partial(SpreadCore, world) if world else _core.Core
         try:
-            self.core = _core.Core(
+            core = make(
                 block_of,
                 len(selection.transitions),
                 [KINDS[prop.kind] for prop, _ in selection.predicates + selection.steps],
@@ -54,8 +64,17 @@ class TaughtCore:
             )
         except OverflowError as error:
             raise UsageError(f"{error}; choose smaller bounds, or --engine interpreted") from error
+        self.core: _core.Core = core
+        self.spread: SpreadCore | None = core if world else None
+        """the same, if it is spread over several ranks"""
+        self.own_core: _core.Core = core.own if world else core
+        """the part of it that is in this process"""
         self.teacher = Teacher(problem.evaluator, shape, self.core, self.mappings, block_of, layout)
-        self._budget = MemoryBudget(options.limits.memory)
+        self._budget = budget or MemoryBudget(options.limits.memory)
+
+    def anew(self, layout: Layout | None) -> TaughtCore:
+        """A core to take the place of this one, within the same memory."""
+        return TaughtCore(self.problem, layout, self._budget)
 
     @cached_property
     def key(self) -> tuple[str, bool]:
@@ -79,6 +98,21 @@ class TaughtCore:
             return self, [], 0
         journal, states = saved.load_tables(self.problem, self.place)
         return TaughtCore(self.problem, journal[0][1]) if journal else self, journal, states
+
+    def better_blocks(self, levels: list[int]) -> Layout | None:
+        """The layout with which a search is quicker even if it begins anew; asked between two levels."""
+        layout, apart = self.teacher.layout, tuple(range(max(self._record_of) + 1))
+        statistics = self.core.statistics()
+        states = statistics["states"]
+        if layout.blocks:
+            is_wrong = layout.blocks != apart and blocks.is_wasteful(statistics["rows"], states)
+            return replace(layout, blocks=apart) if is_wrong else None
+        if not (states - levels[-1] < blocks.AFTER <= states and levels[-1] > blocks.STEEP * levels[-2]):
+            return None
+        sample = memoryview(self.core.sample(blocks.SAMPLE)).cast("I")
+        columns = [sample[record :: len(apart)].tolist() for record in apart]
+        chosen = blocks.joined(columns, self._record_of[self.problem.shape.failed])
+        return replace(layout, blocks=chosen) if chosen != apart else None
 
     def keep(self, states: int) -> None:
         """Keep what was learned for the next run."""
@@ -149,6 +183,45 @@ class TaughtCore:
         tally.terminal, tally.deadlocks = statistics["terminal"], statistics["deadlocks"]
         for instance, count in zip(self.problem.selection.transitions, self.core.fired(), strict=True):
             tally.fired[instance.name] += count
+
+    def first_way(self, ways: list[set[int]]) -> tuple[State, list[Taken]]:
+        """The path through marked states that takes the first step wherever there are several, as one core does."""
+        evaluator, teacher = self.problem.evaluator, self.teacher
+
+        def is_in(state: State, marks: set[int]) -> bool:
+            return teacher.fingerprint(teacher.ids_of(state)) & MARK in marks
+
+        root = state = next(state for state in evaluator.initial if is_in(state, ways[0]))
+        path = []
+        for marks in ways[1:]:
+            taken, state = next(
+                (Taken(instance, choices), after)
+                for instance in self.problem.selection.transitions
+                for choices, after in evaluator.successors(state, instance)
+                if is_in(after, marks)
+            )
+            path.append(taken)
+        return root, path
+
+    def save(self, path: Path, progress: dict[str, Any]) -> None:
+        """Write a checkpoint: the shares of other ranks first, under new names, so that one is whole at any time."""
+        stamp, spread = secrets.token_hex(4), self.spread
+        if spread:
+            spread.ask("save", path, stamp)
+        shares = {"stamp": stamp, "ranks": spread.ranks if spread else 1}
+        saved.write_checkpoint(path, self.key[0], self.own_core, progress | shares)
+        if spread:
+            spread.ask("drop_earlier", path, stamp)
+
+    def restore(self, path: Path, checkpoint: saved.Checkpoint) -> None:
+        """Take up what `save` wrote."""
+        meta, spread = checkpoint.meta, self.spread
+        if meta["ranks"] != (spread.ranks if spread else 1):
+            raise CheckpointError(f"the checkpoint {path} has to be resumed with mpirun -n {meta['ranks']}")
+        self.begin(meta["journal"])
+        checkpoint.load_into(self.own_core, self.memory_limit)
+        if spread:
+            spread.ask("restore", path, meta["stamp"], self.memory_limit)
 
     def path(self, root: int, steps: list[tuple[int, int]]) -> tuple[State, list[Taken]]:
         """A path of the core, as (instance, n-th of its enabled branches), for replaying."""

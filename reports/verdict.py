@@ -8,6 +8,7 @@ from rich.text import Text
 
 from zabcheck.reports.brief import Brief, unfinished
 from zabcheck.reports.console import say
+from zabcheck.reports.estimate import states_left
 from zabcheck.reports.legible import bounded
 from zabcheck.reports.quantities import count, duration, listed
 from zabcheck.reports.trace import clause_of, show_story
@@ -36,7 +37,11 @@ def brief_of(result: CheckResult, walks: str = "") -> Brief:
         claim_of(result),
         known,
         (lambda console: _show_stories(console, result, run)) if run else None,
-        (*_open(result, tuple(each for each in result.remarks if each not in known)), *result.notes),
+        (
+            *_open(result, tuple(each for each in result.remarks if each not in known)),
+            *_rest(result),
+            *result.notes,
+        ),
         _size(result, walks),
     )
 
@@ -109,6 +114,18 @@ def _open(result: CheckResult, remarks: tuple[str, ...]) -> tuple[str, ...]:
     if result.verdict != "holds" or not unreached:
         return remarks
     return (*remarks, f"never seen within these bounds: {listed(unreached)}")
+
+
+def _rest(result: CheckResult) -> tuple[str, ...]:
+    """The size of the whole, as far as its levels tell, to stand before the advice on a search that met a limit."""
+    levels = result.states_by_depth[:-1]
+    if len(levels) < 2 or not any(note.startswith("what would help") for note in result.notes):
+        return ()
+    if (left := states_left(levels)) is not None:
+        times = max(1, (sum(levels) + left) / result.distinct_states)
+        return (f"levels shrink: the whole has about {times:.1f} times these states",)
+    growth = levels[-1] / levels[-2]
+    return (f"levels still grow ×{growth:.2f}: expect at least twice these states",) if growth > 1 else ()
 
 
 def _size(result: CheckResult, walks: str) -> str:

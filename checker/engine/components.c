@@ -229,7 +229,7 @@ u32 graph_least(Graph *graph, u32 from, u32 to) {
         bool reaches = (graph->marks[state] & MARK_REACHES) != 0;
         if (!(graph->marks[state] & MARK_WHEN) || reaches == graph->recovery) continue;
         graph_rows(graph, state, graph->row_of);
-        Hash hash = fingerprint_of(graph->core, graph->row_of);
+        Hash hash = fingerprint_of(graph->core, graph->row_of, NULL);
         if (least != NO_ID && !hash_less(hash, best)) continue;
         least = state;
         best = hash;

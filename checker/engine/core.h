@@ -3,7 +3,8 @@
  * A state is a row number per block; a row is a value id per component; Python gives values their ids. What a
  * transition or predicate does is a tree of reads, learned path by path (learned.c). Rows and the effect of a
  * write on a row are computed here once and remembered (rows.c). seen.c holds the states found, explore.c runs
- * the levels with the help of what worker.h names, simulate.c random walks, module.c is the Python type.
+ * the levels with the help of what worker.h names, exchange.c shares them among ranks, simulate.c takes random walks,
+ * module.c is the Python type.
  *
  * Threads: while workers run, everything but the seen table, their own structs and atomics is read-only. What a
  * worker does not know it puts on its list of misses; the lists are worked off by one thread between phases.
@@ -78,7 +79,7 @@ static inline void mask_or(u64 *to, const u64 *from, u32 words) {
 }
 
 static inline Hash hash_xor(Hash a, Hash b) { return (Hash){a.lo ^ b.lo, a.hi ^ b.hi}; }
-static inline bool hash_less(Hash a, Hash b) { return a.hi != b.hi ? a.hi < b.hi : a.lo < b.lo; }
+static inline bool hash_less(Hash a, Hash b) { return (a.hi < b.hi) | ((a.hi == b.hi) & (a.lo < b.lo)); }
 static inline bool hash_equal(Hash a, Hash b) { return a.lo == b.lo && a.hi == b.hi; }
 
 /* A place in a tree: unknown, an outcome, a node that reads, a node that goes on every way, or a leaf. */
@@ -107,10 +108,10 @@ typedef struct {
 /* Reads one slot and goes on by its value, or, as a choice, goes on every way. One cache line while it is small. */
 typedef struct {
     Edge *edges;    /* first, or a larger table with one edge more, whose key counts them */
-    const u32 *map; /* Map.to of the projection, or NULL for the whole value */
+    const u32 *map; /* Map.to of the projection, or a 1 for the whole value: no branch tells them apart */
     u32 mask, slot; /* slot: of a choice, the number of its options */
     u16 block, offset;
-    u32 shift;
+    u32 mapped; /* all ones with a projection, or 0 */
     Edge first[INLINE_EDGES];
 } Node;
 
@@ -153,6 +154,11 @@ typedef struct {
     u32 first, count; /* in Core.leaf_ops */
 } Leaf;
 
+typedef struct {
+    u8 *items;
+    size_t count, size;
+} Buffer;
+
 /* A row's record: its hash per permutation, the mask of the instances rooted here that it does not settle, its ids. */
 typedef struct {
     u32 components, count, size;
@@ -165,12 +171,13 @@ typedef struct {
     u32 roots;
     u32 *root;  /* the trees rooted here */
     Ref *entry; /* per row and root: the place in the tree to which the row alone leads */
+    u32 told;        /* rows that the other ranks know */
+    Buffer *foreign; /* by rank, the numbers here of its rows */
 } Block;
 
 typedef struct {
     u64 key;       /* (row << 32 | op) + 1 */
     u32 row, mask; /* mask: which instances may behave differently; index into Core.masks */
-    Hash change;   /* of the state's hash, for the first permutation */
 } Memo;
 
 typedef struct {
@@ -184,8 +191,7 @@ typedef struct {
 typedef struct Seen {
     u64 *slots;
     size_t count, limit, capacity; /* in slots */
-    size_t reserved;               /* bytes mapped */
-    u32 words;
+    u32 words, told;               /* of a slot; bits of a key that its place tells, if the table is compact */
 } Seen;
 
 /* A piece of the frontier. A state in it is its row numbers, in 16 bits each while all of them fit, then the mask of
@@ -210,11 +216,6 @@ typedef struct {
     Hash fingerprint;
 } Hit;
 
-typedef struct {
-    u8 *items;
-    size_t count, size;
-} Buffer;
-
 /* Trees to follow, many at once: a step of one waits for memory that the steps of the others do not need. */
 typedef struct {
     const u32 *const *row_at; /* of the state */
@@ -223,16 +224,17 @@ typedef struct {
 } Step;
 
 typedef struct {
-    Step *steps; /* of the walks that have not arrived yet */
-    u32 count, moving;
-    u32 *instance; /* per walk */
+    u32 count;
+    Step *steps;       /* of the walks that have not arrived yet */
+    const Ref **entry; /* per walk, as are the next: where it begins */
+    u32 *instance;
     Ref *reached;
 } Walks;
 
 struct Core;
 
-#define RING 64
-#define BATCH 32 /* states expanded together, and successors settled together */
+#define RING (2 * BATCH)
+#define BATCH 64 /* states expanded together, and successors settled together */
 
 /* A successor: its key, the instances to look at, its rows; and where it comes from, for the parent log. */
 typedef struct {
@@ -240,6 +242,7 @@ typedef struct {
     u32 *rows;
     u64 parent;
     u32 instance, branch;
+    u32 fixed; /* the permutations that leave it as it is */
 } Pending;
 
 /* An entry in the log of parents, for one state: the place of the one before it in its level, and the step between them. */
@@ -254,7 +257,6 @@ typedef struct Worker {
     struct {
         u32 *rows;
         const u32 **row_at;
-        Hash *hash;   /* per permutation */
         u64 *enabled; /* transitions that are enabled or not known yet */
     } batch, loaded;  /* the states being expanded together; the one of them at hand */
     u32 first_walk[BATCH + 1];
@@ -264,12 +266,10 @@ typedef struct Worker {
     u32 settled[BATCH]; /* their first walks */
     Pending pending[RING]; /* successors on their way to the seen table */
     u64 *pending_memory;
-    u32 ring_first, ring_count;
+    u32 ring_first, ring_count, ring_keyed; /* keyed: the first so many have their keys */
     Pending *made; /* the one under way */
-    Hash *next_hash;
-    u64 *key;
     Chunk *output;
-    Buffer misses;
+    Buffer misses, *outbox; /* outbox: by rank */
     u64 *fired;
     u64 new_states, generated, terminal, deadlocks, credit;
     u64 orbit_states;
@@ -294,6 +294,7 @@ enum { STORE_FINGERPRINT, STORE_EXACT };
 typedef struct Core {
     u32 components, blocks, quads, transitions, predicates, permutations, workers; /* quads: of a row array */
     u32 transition_words, predicate_words, words; /* of masks: transitions, predicates, both */
+    u32 rank, ranks;
     int store;
     bool symmetric;
     u32 failed_block;
@@ -327,6 +328,7 @@ typedef struct Core {
     u64 *all;    /* a mask of all ones */
 
     Seen seen;
+    u32 key_words;
     u32 *width, *word, *shift; /* exact keys: where a block's row number goes */
 
     Unit *units;
@@ -337,17 +339,18 @@ typedef struct Core {
     atomic_int stop;
     atomic_ullong granted; /* insertions handed out to workers */
     u64 fill_limit;
-    atomic_ullong done;    /* states expanded in this level */
     double deadline;
 
     Worker *worker;
     Buffer pending; /* misses under work */
     size_t pending_at;
-    FILE *parents;
+    FILE *parents, *trail; /* for the way back: the origin of each state; with several ranks, every step */
     u64 parent_position;
     bool parents_failed;
     bool out_of_memory; /* and states were lost */
 
+    u8 *slab; /* the latest one, which begins with the address of the one before */
+    size_t slab_used;
     u64 allocated, memory_limit;
 } Core;
 
@@ -358,19 +361,24 @@ void core_number(u32 number, u32 most, const char *what);
 void *own_lines(size_t count, size_t item);
 void *core_resize(Core *core, void *old, size_t before, size_t after);
 void *resize_lines(Core *core, void *old, size_t before, size_t after);
+void *core_packed(Core *core, size_t bytes);
+void core_free_packed(Core *core);
 void core_free(Core *core, void *memory, size_t size);
 void *buffer_push(Core *core, Buffer *buffer, size_t item);
 double now(void);
 void core_lock(void);
 void core_unlock(void);
+void in_threads(u32 count, void (*task)(void *argument, u32 thread), void *argument);
 
 /* seen.c */
-bool seen_open(Core *core, u32 words, size_t capacity);
-bool seen_open_for(Core *core, u32 words, size_t states);
-void seen_close(Core *core);
+size_t seen_end(const Seen *seen);
+size_t seen_bytes(const Seen *seen);
+bool seen_open(Core *core, size_t capacity);
+bool seen_open_for(Core *core, size_t states);
+void seen_close(Core *core, Seen *seen);
 bool seen_grow(Core *core);
 bool seen_has_room(Core *core, size_t more);
-bool seen_insert(Core *core, const u64 *key);
+bool seen_insert_whole(const Seen *seen, const u64 *key);
 static inline u64 seen_home(const Seen *seen, u64 word) {
     return (u64)(((unsigned __int128)word * seen->capacity) >> 64);
 }
@@ -379,14 +387,31 @@ static inline void seen_prefetch(const Seen *seen, u64 word) {
     __builtin_prefetch(slot, 1, 1);
     __builtin_prefetch(slot + 8, 1, 1);
 }
+/* Adds a key unless it is there; says whether it was new. */
+static inline bool seen_insert(const Seen *seen, const u64 *key) {
+    if (!seen->told) return seen_insert_whole(seen, key);
+    u64 word = key[0] << seen->told | (key[1] & ((1u << seen->told) - 1));
+    word += !word;
+    for (u64 *slot = seen->slots + seen_home(seen, key[0]);; slot++) {
+        u64 found = __atomic_load_n(slot, __ATOMIC_RELAXED);
+        if (!found && __atomic_compare_exchange_n(slot, &found, word, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+            return true;
+        if (found == word) return false;
+    }
+}
 
 /* keys.c */
 /* More words than a key can have: no row number takes more than 31 bits. */
 static inline u32 key_room(const Core *core) { return core->blocks / 2 + 2; }
-bool keys_layout(Core *core);
+void keys_layout(Core *core);
 bool keys_repack(Core *core);
-void key_of(Core *core, const u32 *rows, const Hash *hash, u64 *key);
-Hash fingerprint_of(Core *core, const u32 *rows);
+void key_pack(const Core *core, const u32 *rows, u64 *key);
+static inline void key_of(const Core *core, const u32 *rows, Hash fingerprint, u64 *key) {
+    key[0] = fingerprint.lo + !fingerprint.lo;
+    key[1] = fingerprint.hi + !fingerprint.hi;
+    if (core->store == STORE_EXACT) key_pack(core, rows, key);
+}
+Hash fingerprint_of(const Core *core, const u32 *rows, u32 *fixed);
 
 /* learned.c */
 int tree_learn(Core *core, u32 tree, const int64_t *path, size_t steps, Ref outcome);
@@ -397,10 +422,9 @@ u32 core_add_op(Core *core, u32 block, const u32 *writes, u32 count);
 u32 core_add_leaf(Core *core, const u32 *ops, u32 count);
 u32 core_add_value(Core *core, u32 component, const Hash *hashes);
 
-static inline u32 edge_home(const Node *node, u32 key) { return key * 0x9e3779b1u >> node->shift; }
 /* The edge of a key; of 0, which stands for a projection that is not known yet, there is none. */
 static inline Ref node_edge(const Node *node, u32 key) {
-    for (u32 i = edge_home(node, key);; i++) {
+    for (u32 i = key, step = 1;; i += step++) {
         Edge edge = node->edges[i & node->mask];
         if (edge.key == key || !edge.key) return edge.to;
     }
@@ -408,11 +432,10 @@ static inline Ref node_edge(const Node *node, u32 key) {
 static inline Ref node_follow(const Node *node, u32 id) { return node_edge(node, id + 1); }
 static inline u32 map_get(const Map *map, u32 id) { return map->to[id] - 1; }
 
-/* Follows a node, given pointers to the state's rows. */
-static inline Ref node_read(const Node *node, const u32 *const *row_at) {
-    u32 id = row_at[node->block][node->offset], plain = id + 1;
-    const u32 *key = node->map ? node->map + id : &plain; /* a pointer, for want of a branch */
-    return node_edge(node, *key);
+/* The key that a node reads, given pointers to the state's rows. */
+static inline u32 node_key(const Node *node, const u32 *const *row_at) {
+    u32 id = row_at[node->block][node->offset];
+    return node->map[id & node->mapped] + (id & ~node->mapped);
 }
 
 /* rows.c */
@@ -427,9 +450,6 @@ static inline u32 *row_ids(const Block *block, u32 row) {
 /* The same, given a pointer to the ids: what comes before them is alike in all blocks. */
 static inline const u64 *live_before(const Core *core, const u32 *ids) {
     return (const u64 *)(const void *)ids - core->words;
-}
-static inline const Hash *hash_before(const Core *core, const u32 *ids) {
-    return (const Hash *)(const void *)live_before(core, ids) - core->permutations;
 }
 /* Two words of a mask, less the instances that the rows of a state settle by themselves. */
 static inline void unsettled(const Core *core, const u32 *const *row_at, u32 word, u64 *bits) {
@@ -464,6 +484,7 @@ void core_root(Core *core);
 
 /* worker.c, successors.c, frontier.c, explore.c */
 size_t miss_size(const Core *core);
+u64 new_states(const Core *core);
 void gather_misses(Core *core);
 void worker_open(Core *core, Worker *worker);
 void worker_close(Core *core, Worker *worker);
@@ -484,6 +505,13 @@ void units_for_level(Core *core);
 void state_rows(const Core *core, const Chunk *chunk, u32 index, u32 *rows);
 void frontier_append(Worker *worker, const u32 *rows, const u64 *transitions);
 void frontier_clear(Core *core);
+
+/* exchange.c */
+size_t letter_size(const Core *core);
+u32 owner_of(const Core *core, Hash fingerprint);
+bool send_away(Worker *worker);
+void receive_rows(Core *core, u32 sender, u32 block, const u32 *ids, size_t count);
+void receive_states(Core *core, u32 sender, const u8 *letters, size_t count);
 
 /* simulate.c */
 typedef struct {

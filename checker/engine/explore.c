@@ -1,8 +1,6 @@
 /* The breadth-first search: phases in which workers expand units, and between them what to do about things not known. */
 #include "worker.h"
 
-#include <pthread.h>
-
 #define CREDIT 4096
 #define LOOK 16384 /* successors between two looks at the clock */
 
@@ -25,9 +23,9 @@ static void look_at_the_clock(Core *core) {
     if (now() > core->deadline) atomic_compare_exchange_strong(&core->stop, &none, STOP_TIME);
 }
 
-static void *work(void *argument) {
-    Worker *worker = argument;
-    Core *core = worker->core;
+static void work(void *argument, u32 thread) {
+    Core *core = argument;
+    Worker *worker = &core->worker[thread];
     u64 looked = worker->generated;
     for (;;) {
         if (atomic_load_explicit(&core->stop, memory_order_relaxed)) break;
@@ -51,7 +49,6 @@ static void *work(void *argument) {
         }
         unit->from = from;
         u32 states = from - first;
-        atomic_fetch_add(&core->done, states);
         u32 consumed = atomic_fetch_add(&unit->chunk->consumed, states) + states;
         if (consumed == total) {
             core_lock();
@@ -62,7 +59,6 @@ static void *work(void *argument) {
         if (worker == core->worker) look_at_the_clock(core);
     }
     worker_flush(worker);
-    return NULL;
 }
 
 void gather_misses(Core *core) {
@@ -76,7 +72,7 @@ void gather_misses(Core *core) {
     }
 }
 
-static u64 new_states(const Core *core) {
+u64 new_states(const Core *core) {
     u64 total = 0;
     for (u32 w = 0; w < core->workers; w++) total += core->worker[w].new_states;
     return total;
@@ -110,24 +106,15 @@ int explore(Core *core, double seconds) {
     u64 state_limit = core->fill_limit;
     for (;;) {
         rows_refresh(core);
-        u32 workers = core->unit_count < 8 * core->workers || core->parents ? 1 : core->workers;
+        u32 workers = core->unit_count < 8 * core->workers || core->parents || core->trail ? 1 : core->workers;
         int why = STOP_NONE;
         if (!ensure_room(core, state_limit, workers, &why)) return why;
         for (u32 w = 0; w < core->workers; w++) core->worker[w].credit = 0;
         atomic_store(&core->stop, STOP_NONE);
         core->worker[0].alone = workers == 1;
-        if (workers == 1) {
-            work(&core->worker[0]);
-        } else {
-            pthread_t thread[workers];
-            u64 before = new_states(core);
-            u32 started = 1;
-            for (; started < workers; started++)
-                if (pthread_create(&thread[started], NULL, work, &core->worker[started])) break;
-            work(&core->worker[0]);
-            for (u32 w = 1; w < started; w++) pthread_join(thread[w], NULL);
-            core->seen.count += new_states(core) - before;
-        }
+        u64 before = new_states(core);
+        in_threads(workers, work, core);
+        if (workers > 1) core->seen.count += new_states(core) - before;
         units_compact(core);
         gather_misses(core);
         if (core->pending.count) return STOP_MISSES;

@@ -1,12 +1,16 @@
 /* The frontier: the states of this level and of the next, in chunks, and the units of work into which a level falls. */
+#define _GNU_SOURCE
 #include "worker.h"
 
+#include <sys/mman.h>
+
 #define UNIT 256
+#define SPARE 4 /* chunks of a worker that are kept from one level to the next */
 #define CHUNK_BYTES ((size_t)256 << 10)
 
 size_t chunk_bytes(const Core *core) {
     size_t state = core->blocks * sizeof(u32) + core->transition_words * sizeof(u64);
-    return sizeof(Chunk) + (state > CHUNK_BYTES ? state : CHUNK_BYTES);
+    return sizeof(Chunk) + state > CHUNK_BYTES ? sizeof(Chunk) + state : CHUNK_BYTES;
 }
 
 static void chunk_format(const Core *core, Chunk *chunk, bool wide) {
@@ -37,7 +41,9 @@ static Chunk *chunk_take(Core *core, bool wide) {
     if (chunk)
         core->free_chunks = chunk->next;
     else {
-        chunk = core_resize(core, NULL, 0, chunk_bytes(core));
+        chunk = mmap(NULL, chunk_bytes(core), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        if (chunk == MAP_FAILED) core_exhausted(chunk_bytes(core));
+        core->allocated += chunk_bytes(core);
         chunk->made = core->made_chunks;
         core->made_chunks = chunk;
     }
@@ -78,12 +84,31 @@ void frontier_append(Worker *worker, const u32 *rows, const u64 *transitions) {
     memcpy((u8 *)state_mask(core, chunk, chunk->count++), transitions, core->transition_words * sizeof(u64));
 }
 
-void frontier_clear(Core *core) {
-    while (core->made_chunks) {
-        Chunk *chunk = core->made_chunks;
-        core->made_chunks = chunk->made;
-        core_free(core, chunk, chunk_bytes(core));
+/* Gives the memory of a chunk back to the system, and takes it off the list of those made. */
+static void chunk_free(Core *core, Chunk **link) {
+    Chunk *chunk = *link;
+    *link = chunk->made;
+    munmap(chunk, chunk_bytes(core));
+    core->allocated -= chunk_bytes(core);
+}
+
+/* Levels shrink while the seen table still grows: it gets what they no longer need. */
+static void frontier_trim(Core *core) {
+    u32 kept = 0;
+    core->free_chunks = NULL;
+    for (Chunk **link = &core->made_chunks, *chunk; (chunk = *link);) {
+        bool is_free = atomic_load(&chunk->consumed) == chunk->count;
+        if (is_free && kept++ >= SPARE * core->workers) {
+            chunk_free(core, link);
+            continue;
+        }
+        if (is_free) chunk->next = core->free_chunks, core->free_chunks = chunk;
+        link = &chunk->made;
     }
+}
+
+void frontier_clear(Core *core) {
+    while (core->made_chunks) chunk_free(core, &core->made_chunks);
     core->current = core->following = core->following_tail = core->free_chunks = NULL;
     core->current_count = core->previous_count = 0;
     core->unit_count = 0;
@@ -105,10 +130,10 @@ void units_for_level(Core *core) {
         for (u32 from = 0; from < chunk->count; from += UNIT)
             unit_add(core, (Unit){chunk, from, from + UNIT < chunk->count ? from + UNIT : chunk->count});
     atomic_store(&core->unit_next, 0);
-    atomic_store(&core->done, 0);
 }
 
 void next_level(Core *core) {
+    frontier_trim(core);
     core->previous_count = core->current_count;
     core->current = core->following; /* the chunks of the old level are on the free list */
     core->following = core->following_tail = NULL;

@@ -18,7 +18,7 @@ bool graph_fits(const Graph *graph, size_t bytes) {
 
 /* False when even the states do not fit. The table of the search is given up. */
 bool graph_open(Graph *graph, Core *core, const u32 *roles, u32 states) {
-    seen_close(core);
+    seen_close(core, &core->seen);
     frontier_clear(core);
     *graph = (Graph){.core = core, .room = states, .wide = core->symmetric, .capacity = (u64)states * 3 / 2 + 64};
     for (u32 b = 0; b < core->blocks; b++) {
@@ -73,7 +73,7 @@ static void put_rows(Graph *graph, u32 state, const u32 *rows) {
 /* True if a state is the one made; with symmetry, if it is of the same orbit. */
 static bool is_state(Graph *graph, u32 state, const Made *made) {
     graph_rows(graph, state, graph->row_of);
-    if (graph->core->symmetric) return hash_equal(fingerprint_of(graph->core, graph->row_of), made->hash);
+    if (graph->core->symmetric) return hash_equal(fingerprint_of(graph->core, graph->row_of, NULL), made->hash);
     return !memcmp(graph->row_of, made->rows, graph->core->blocks * sizeof(u32));
 }
 
@@ -105,12 +105,10 @@ static Made *made_at(const Graph *graph, size_t index) {
     return (Made *)(void *)(graph->made.items + index * made_size(graph->core));
 }
 
-static void make(Graph *graph, u32 instance, const u32 *rows, const Hash *hash) {
+static void make(Graph *graph, u32 instance, const u32 *rows) {
     Core *core = graph->core;
     Made *made = buffer_push(core, &graph->made, made_size(core));
-    made->hash = hash[0];
-    for (u32 p = 1; p < core->permutations; p++)
-        if (hash_less(hash[p], made->hash)) made->hash = hash[p];
+    made->hash = fingerprint_of(core, rows, NULL);
     made->instance = instance;
     memcpy(made->rows, rows, core->blocks * sizeof(u32));
     __builtin_prefetch(&graph->index[home(graph, made)]);
@@ -120,7 +118,7 @@ static void collect(Worker *worker, const Leaf *leaf) {
     if (!successor(worker, leaf))
         worker->knows = false;
     else if (!same_rows(worker->made->rows, worker->loaded.rows, worker->core->quads))
-        make(worker->context, worker->instance, worker->made->rows, worker->next_hash);
+        make(worker->context, worker->instance, worker->made->rows);
 }
 
 static bool push_edge(Graph *graph, u32 target, u32 instance) {
@@ -184,11 +182,7 @@ int graph_grow(Graph *graph, const u32 *initial, u32 initials, double seconds) {
     worker->alone = true;
     worker->context = graph;
     if (!graph->count) {
-        for (u32 i = 0; i < initials; i++) {
-            const u32 *rows = initial + (size_t)i * core->blocks;
-            worker_load(worker, rows);
-            make(graph, 0, rows, worker->loaded.hash);
-        }
+        for (u32 i = 0; i < initials; i++) make(graph, 0, initial + (size_t)i * core->blocks);
         if (settle(graph, NO_ID)) return STOP_FULL;
     }
     for (size_t done = 0; graph->expanded < graph->count; graph->expanded++) {

@@ -10,15 +10,30 @@
 #define BITS 63 /* of each word; the lowest bit of a stored word is 1 so that it is never 0 */
 #define WORD_MASK (((u64)1 << BITS) - 1)
 
-Hash fingerprint_of(Core *core, const u32 *rows) {
-    Hash least = {0, 0};
-    for (u32 p = 0; p < core->permutations; p++) {
-        Hash hash = {0, 0};
-        for (u32 b = 0; b < core->blocks; b++)
-            hash = hash_xor(hash, row_hash(&core->block[b], rows[b])[p]);
-        if (!p || hash_less(hash, least)) least = hash;
+/* The least hash of a state under all permutations; `fixed`, if given, counts those that leave the state as it is. */
+Hash fingerprint_of(const Core *core, const u32 *rows, u32 *fixed) {
+    u32 n = core->permutations, least = 0, same = 1;
+    if (fixed) *fixed = 1;
+    if (n == 1) {
+        Hash sum = {0, 0};
+        for (u32 b = 0; b < core->blocks; b++) sum = hash_xor(sum, *row_hash(&core->block[b], rows[b]));
+        return sum;
     }
-    return least;
+    Hash hash[n];
+    for (u32 p = 0; p < n; p += 2) { /* a product of factorials is even */
+        Hash first = {0, 0}, second = {0, 0};
+        for (u32 b = 0; b < core->blocks; b++) {
+            const Hash *own = row_hash(&core->block[b], rows[b]) + p;
+            first = hash_xor(first, own[0]), second = hash_xor(second, own[1]);
+        }
+        hash[p] = first, hash[p + 1] = second;
+    }
+    for (u32 p = 1; p < n; p++) {
+        least = hash_less(hash[p], hash[least]) ? p : least;
+        same += hash_equal(hash[p], hash[0]);
+    }
+    if (fixed) *fixed = same;
+    return hash[least];
 }
 
 static u64 scramble(u64 x, u64 salt) {
@@ -42,14 +57,14 @@ static void unmix(u64 *key, u32 words) {
         for (u32 i = 0; i < words; i++) key[i] ^= scramble(key[(i + 1) % words], round * 64 + i + 1);
 }
 
-static void pack(const Core *core, const u32 *rows, u64 *key) {
-    for (u32 i = 0; i < core->seen.words; i++) key[i] = 0;
+void key_pack(const Core *core, const u32 *rows, u64 *key) {
+    for (u32 i = 0; i < core->key_words; i++) key[i] = 0;
     for (u32 b = 0; b < core->blocks; b++) {
         u32 word = core->word[b], shift = core->shift[b];
         key[word] |= (u64)rows[b] << shift & WORD_MASK;
         if (shift + core->width[b] > BITS) key[word + 1] |= (u64)rows[b] >> (BITS - shift);
     }
-    mix(key, core->seen.words);
+    mix(key, core->key_words);
 }
 
 static void unpack(const Core *core, u64 *key, u32 words, const u32 *width, const u32 *word, const u32 *shift,
@@ -60,18 +75,6 @@ static void unpack(const Core *core, u64 *key, u32 words, const u32 *width, cons
         if (shift[b] + width[b] > BITS) bits |= key[word[b] + 1] << (BITS - shift[b]);
         rows[b] = (u32)(bits & (((u64)1 << width[b]) - 1));
     }
-}
-
-void key_of(Core *core, const u32 *rows, const Hash *hash, u64 *key) {
-    if (core->store == STORE_EXACT) {
-        pack(core, rows, key);
-        return;
-    }
-    Hash least = hash[0];
-    for (u32 p = 1; p < core->permutations; p++)
-        if (hash_less(hash[p], least)) least = hash[p];
-    key[0] = least.lo ? least.lo : 1;
-    key[1] = least.hi ? least.hi : 1;
 }
 
 static u32 bits_for(u32 rows) {
@@ -91,11 +94,9 @@ static bool place_blocks(Core *core, u32 words) {
     return at <= (u64)words * BITS;
 }
 
-bool keys_layout(Core *core) {
-    if (core->store != STORE_EXACT) {
-        core->seen.words = 2;
-        return true;
-    }
+void keys_layout(Core *core) {
+    core->key_words = 2;
+    if (core->store != STORE_EXACT) return;
     for (u32 b = 0; b < core->blocks; b++) core->width[b] = bits_for(core->block[b].count);
     u32 words = 2;
     u32 spare = core->blocks / 16 + 1; /* or a block would outgrow its bits again at once */
@@ -122,8 +123,7 @@ bool keys_layout(Core *core) {
         }
     }
     place_blocks(core, words);
-    core->seen.words = words;
-    return true;
+    core->key_words = words;
 }
 
 /* A block has outgrown its bits: lay the keys out anew and store every state again. */
@@ -135,26 +135,23 @@ bool keys_repack(Core *core) {
     memcpy(word, core->word, blocks);
     memcpy(shift, core->shift, blocks);
     keys_layout(core);
-    u32 words = core->seen.words;
+    u32 words = core->key_words;
     u64 *key = malloc((words + old.words) * sizeof(u64));
-    size_t end = old.capacity + old.capacity / 64 + 8192;
-    bool opened = seen_open(core, words, old.capacity);
+    size_t end = seen_end(&old);
+    bool opened = seen_open(core, old.capacity);
     if (opened) {
         for (size_t at = 0; at < end; at++) {
             u64 *slot = old.slots + at * old.words;
             if (!slot[0]) continue;
             memcpy(key + words, slot, old.words * sizeof(u64));
             unpack(core, key + words, old.words, width, word, shift, rows);
-            pack(core, rows, key);
-            seen_insert(core, key);
+            key_pack(core, rows, key);
+            seen_insert(&core->seen, key);
         }
         core->seen.count = old.count;
-        Seen fresh = core->seen;
-        core->seen = old;
-        seen_close(core);
-        core->seen = fresh;
+        seen_close(core, &old);
     } else {
-        core->seen = old;
+        core->key_words = old.words;
         memcpy(core->width, width, blocks);
         memcpy(core->word, word, blocks);
         memcpy(core->shift, shift, blocks);

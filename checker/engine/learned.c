@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#define SPARSE 8 /* places for an edge, at most */
+
 /* Makes room for one more element of a growable array. */
 static void *room(Core *core, void *array, u32 count, u32 *size, size_t item) {
     if (count < *size) return array;
@@ -19,10 +21,11 @@ static void map_cover(Core *core, u32 index) {
     u32 values = core->component[map->component].count, size = map->size ? map->size : 16;
     if (values <= map->size) return;
     while (size < values) size *= 2;
-    map->to = core_resize(core, map->to, map->size * sizeof(u32), size * sizeof(u32));
+    u32 *to = core_packed(core, size * sizeof(u32));
+    map->to = map->size ? memcpy(to, map->to, map->size * sizeof(u32)) : to;
     map->size = size;
     for (u32 n = 0; n < core->nodes; n++)
-        if (core->node[n].map && core->slot[core->node[n].slot].map == index + 1) core->node[n].map = map->to;
+        if (core->node[n].mapped && core->slot[core->node[n].slot].map == index + 1) core->node[n].map = map->to;
 }
 
 u32 core_add_value(Core *core, u32 component, const Hash *hashes) {
@@ -83,20 +86,22 @@ static u32 new_node(Core *core, u32 slot, bool choice) {
             if (core->node[i].mask < INLINE_EDGES) core->node[i].edges = core->node[i].first;
     }
     Node *node = &core->node[core->nodes];
-    *node = (Node){.slot = slot, .mask = INLINE_EDGES - 1, .shift = 30};
+    *node = (Node){.slot = slot, .mask = INLINE_EDGES - 1};
     if (!choice) {
         const Slot *s = &core->slot[slot];
         node->block = (u16)s->block;
         node->offset = (u16)s->offset;
-        node->map = s->map ? core->map[s->map - 1].to : NULL;
+        static const u32 one = 1;
+        node->map = s->map ? core->map[s->map - 1].to : &one;
+        node->mapped = s->map ? UINT32_MAX : 0;
     }
     node->edges = node->first;
     return core->nodes++;
 }
 
 static void edge_put(Node *node, u32 id, Ref to) {
-    u32 i = edge_home(node, id + 1);
-    while (node->edges[i & node->mask].key && node->edges[i & node->mask].key != id + 1) i++;
+    u32 i = id + 1, step = 1;
+    while (node->edges[i & node->mask].key) i += step++;
     node->edges[i & node->mask] = (Edge){id + 1, to};
 }
 
@@ -107,22 +112,22 @@ static u32 edge_count(const Node *node) {
     return count;
 }
 
+/* Ids are small numbers: a table that may be mostly empty has nearly each edge at its id, and no branch is guessed. */
 static void edge_add(Core *core, u32 index, u32 id, Ref to) {
     Node *node = &core->node[index];
-    u32 count = edge_count(node);
-    if ((count + 1) * (u64)4 > (node->mask + (u64)1) * 3) {
-        core_number(count, MOST_ROWS / 2, "values of one field that are told apart");
+    u32 count = edge_count(node) + 1;
+    while (count * (u64)4 > (node->mask + (u64)1) * 3 ||
+           (node->edges[(id + 1) & node->mask].key && node->mask < (u64)SPARSE * count)) {
+        core_number(count, MOST_ROWS / SPARSE, "values of one field that are told apart");
         Edge *old = node->edges;
         size_t size = (size_t)node->mask + 1;
         node->mask = (u32)(size * 2 - 1);
-        node->shift--;
-        node->edges = core_resize(core, NULL, 0, (size * 2 + 1) * sizeof(Edge));
+        node->edges = core_packed(core, (size * 2 + 1) * sizeof(Edge));
         for (size_t i = 0; i < size; i++)
             if (old[i].key) edge_put(node, old[i].key - 1, old[i].to);
-        if (old != node->first) core_free(core, old, (size + 1) * sizeof(Edge));
     }
     edge_put(node, id, to);
-    if (node->edges != node->first) node->edges[node->mask + 1].key = count + 1;
+    if (node->edges != node->first) node->edges[node->mask + 1].key = count;
 }
 
 /* An instance reads a slot on the way to having nothing to do: rows that differ there make it necessary to look at

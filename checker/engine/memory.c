@@ -1,4 +1,4 @@
-/* Memory with a running total, so that a budget can be kept; growable buffers; the clock. */
+/* Memory with a running total, so that a budget can be kept; growable buffers; threads; the clock. */
 #define _POSIX_C_SOURCE 200809L
 #include "core.h"
 
@@ -6,10 +6,34 @@
 #include <stdlib.h>
 #include <time.h>
 
+#define SLAB ((size_t)64 << 10)
+
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
 void core_lock(void) { pthread_mutex_lock(&lock); }
 void core_unlock(void) { pthread_mutex_unlock(&lock); }
+
+typedef struct {
+    void (*task)(void *argument, u32 thread);
+    void *argument;
+    atomic_uint begun;
+} Team;
+
+static void *member(void *argument) {
+    Team *team = argument;
+    team->task(team->argument, atomic_fetch_add(&team->begun, 1));
+    return NULL;
+}
+
+/* Runs a task in so many threads, or as many as can be made, and waits for all; the caller is thread 0. */
+void in_threads(u32 count, void (*task)(void *argument, u32 thread), void *argument) {
+    Team team = {task, argument, 1};
+    pthread_t thread[count];
+    u32 started = 1;
+    while (started < count && !pthread_create(&thread[started], NULL, member, &team)) started++;
+    task(argument, 0);
+    while (--started) pthread_join(thread[started], NULL);
+}
 
 /* Tables are small beside the seen set; if even they do not fit, nothing does. */
 void core_exhausted(size_t bytes) {
@@ -52,6 +76,23 @@ void *resize_lines(Core *core, void *old, size_t before, size_t after) {
     free(old);
     core->allocated += after - before;
     return memory;
+}
+
+/* Zeroed memory that lasts as long as the core. Thousands of small tables lie on a few pages so, and not among Python's
+ * objects, where each would cost a translation of its address. */
+void *core_packed(Core *core, size_t bytes) {
+    if (!core->slab || core->slab_used + bytes > SLAB) {
+        u8 *slab = core_resize(core, NULL, 0, sizeof slab + (bytes > SLAB ? bytes : SLAB));
+        memcpy(slab, &core->slab, sizeof slab);
+        core->slab = slab;
+        core->slab_used = 0;
+    }
+    core->slab_used += bytes;
+    return core->slab + sizeof core->slab + core->slab_used - bytes;
+}
+
+void core_free_packed(Core *core) {
+    for (u8 *slab; (slab = core->slab); free(slab)) memcpy(&core->slab, slab, sizeof slab);
 }
 
 void core_free(Core *core, void *memory, size_t size) {

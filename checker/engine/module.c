@@ -5,7 +5,6 @@
 #include "graph.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 /* ---- arguments ---- */
 
@@ -68,7 +67,7 @@ static bool can_hold(size_t count, size_t most, const char *what) {
 
 static void destroy(Core *core) {
     frontier_clear(core);
-    seen_close(core);
+    seen_close(core, &core->seen);
     if (core->worker)
         for (u32 w = 0; w < core->workers; w++) worker_close(core, &core->worker[w]);
     for (u32 c = 0; core->component && c < core->components; c++) {
@@ -77,12 +76,13 @@ static void destroy(Core *core) {
     for (u32 b = 0; core->block && b < core->blocks; b++) {
         Block *block = &core->block[b];
         free(block->member), free(block->records), free(block->index), free(block->root), free(block->entry);
+        for (u32 r = 0; block->foreign && r < core->ranks; r++) free(block->foreign[r].items);
+        free(block->foreign);
     }
-    for (u32 m = 0; m < core->maps; m++) free(core->map[m].to);
-    for (u32 n = 0; n < core->nodes; n++)
-        if (core->node[n].edges != core->node[n].first) free(core->node[n].edges);
+    core_free_packed(core);
     for (u32 o = 0; o < core->ops; o++) free(core->op[o].writes);
     if (core->parents) fclose(core->parents);
+    if (core->trail) fclose(core->trail);
     free(core->component), free(core->block), free(core->slot), free(core->map), free(core->node), free(core->op);
     free(core->leaf), free(core->leaf_ops), free(core->tree), free(core->memo), free(core->masks);
     free(core->mask_index), free(core->all), free(core->goal), free(core->final), free(core->active), free(core->width);
@@ -98,12 +98,12 @@ static void Core_dealloc(Object *self) {
 
 static int Core_init(Object *self, PyObject *args, PyObject *kwargs) {
     static char *names[] = {"block_of", "transitions", "kinds", "permutations", "workers", "exact", "symmetric",
-                            "failed", NULL};
+                            "failed", "rank", "ranks", NULL};
     PyObject *block_of, *kinds;
-    unsigned transitions, permutations, workers, failed;
+    unsigned transitions, permutations, workers, failed, rank = 0, ranks = 1;
     int exact, symmetric;
-    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "OIOIIppI", names, &block_of, &transitions, &kinds, &permutations,
-                                     &workers, &exact, &symmetric, &failed))
+    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "OIOIIppI|II", names, &block_of, &transitions, &kinds, &permutations,
+                                     &workers, &exact, &symmetric, &failed, &rank, &ranks))
         return -1;
     Core *core = &self->core;
     destroy(core);
@@ -124,6 +124,7 @@ static int Core_init(Object *self, PyObject *args, PyObject *kwargs) {
     core->words = core->transition_words + core->predicate_words;
     core->store = exact ? STORE_EXACT : STORE_FINGERPRINT;
     core->symmetric = symmetric;
+    core->rank = rank, core->ranks = ranks;
     core->memory_limit = UINT64_MAX;
     for (u32 c = 0; c < core->components; c++)
         if (blocks[c] >= core->blocks) core->blocks = blocks[c] + 1;
@@ -146,6 +147,7 @@ static int Core_init(Object *self, PyObject *args, PyObject *kwargs) {
     bool fits = true;
     for (u32 b = 0; b < core->blocks; b++) {
         block_layout(core, &core->block[b]);
+        core->block[b].foreign = core_resize(core, NULL, 0, ranks * sizeof(Buffer));
         fits = fits && can_hold(core->block[b].components, MOST_FIELDS, "fields in one record");
     }
     core->failed_block = blocks[failed];
@@ -291,16 +293,17 @@ static PyObject *Core_start(Object *self, PyObject *args) {
     if (!PyArg_ParseTuple(args, "KKp", &expected, &memory_limit, &parents)) return NULL;
     Core *core = &self->core;
     frontier_clear(core);
-    seen_close(core);
+    seen_close(core, &core->seen);
     core->out_of_memory = core->parents_failed = false;
     core->memory_limit = memory_limit;
-    if (core->parents) fclose(core->parents);
-    core->parents = parents ? tmpfile() : NULL;
-    if (parents && !core->parents) return PyErr_SetFromErrno(PyExc_OSError);
+    FILE **log = core->ranks > 1 ? &core->trail : &core->parents;
+    if (*log) fclose(*log);
+    *log = parents ? tmpfile() : NULL;
+    if (parents && !*log) return PyErr_SetFromErrno(PyExc_OSError);
     if (!core->rooted) core_root(core);
     keys_layout(core);
     open_workers(core);
-    if (!seen_open_for(core, core->seen.words, expected)) return PyErr_NoMemory();
+    if (!seen_open_for(core, expected)) return PyErr_NoMemory();
     rows_refresh(core);
     Worker *worker = &core->worker[0];
     worker->alone = true;
@@ -423,10 +426,12 @@ static Counters counters(const Core *core) {
 static PyObject *Core_statistics(Object *self, PyObject *Py_UNUSED(unused)) {
     const Core *core = &self->core;
     Counters sum = counters(core);
-    return Py_BuildValue("{s:K,s:K,s:K,s:K,s:K,s:K,s:I,s:K}", "states", (u64)core->seen.count, "generated",
+    u64 rows = 0;
+    for (u32 b = 0; b < core->blocks; b++) rows += core->block[b].count;
+    return Py_BuildValue("{s:K,s:K,s:K,s:K,s:K,s:K,s:I,s:K,s:K}", "states", (u64)core->seen.count, "generated",
                          sum.generated, "terminal", sum.terminal, "deadlocks", sum.deadlocks, "orbit_states",
-                         sum.orbit_states, "following", sum.new_states, "words", core->seen.words, "allocated",
-                         core->allocated);
+                         sum.orbit_states, "following", sum.new_states, "bits",
+                         64 * core->seen.words + core->seen.told, "allocated", core->allocated, "rows", rows);
 }
 
 /* The path to a state of the search with parents: (which initial state, [(instance, branch)]). `level` counts from
@@ -463,12 +468,12 @@ static PyObject *Core_find(Object *self, PyObject *ids) {
     Core *core = &self->core;
     u32 *rows = rows_of_ids(core, ids);
     if (!rows) return NULL;
-    Hash wanted = fingerprint_of(core, rows);
+    Hash wanted = fingerprint_of(core, rows, NULL);
     long long position = 0, found = -1;
     for (Chunk *chunk = core->current; chunk && found < 0; chunk = chunk->next)
         for (u32 i = 0; i < chunk->count; i++, position++) {
             state_rows(core, chunk, i, rows);
-            if (hash_equal(fingerprint_of(core, rows), wanted)) {
+            if (hash_equal(fingerprint_of(core, rows, NULL), wanted)) {
                 found = position;
                 break;
             }
@@ -477,7 +482,29 @@ static PyObject *Core_find(Object *self, PyObject *ids) {
     return PyLong_FromLongLong(found);
 }
 
+/* The rows of at most so many states, from all over the level about to be expanded. */
+static PyObject *Core_sample(Object *self, PyObject *args) {
+    unsigned most;
+    if (!PyArg_ParseTuple(args, "I", &most)) return NULL;
+    const Core *core = &self->core;
+    u64 every = core->current_count / (most + (u64)1) + 1, position = 0;
+    PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(core->current_count / every * core->blocks * sizeof(u32)));
+    for (const Chunk *chunk = core->current; bytes && chunk; chunk = chunk->next)
+        for (u32 i = 0; i < chunk->count; i++)
+            if (++position % every == 0)
+                state_rows(core, chunk, i, (u32 *)(void *)PyBytes_AsString(bytes) + (position / every - 1) * core->blocks);
+    return bytes;
+}
+
 /* ---- checkpoints ---- */
+
+/* The value ids of the rows of a block from one on, as bytes. */
+PyObject *rows_from(const Block *block, u32 first) {
+    size_t row = block->components * sizeof(u32);
+    PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)((block->count - first) * row));
+    for (u32 r = first; bytes && r < block->count; r++) memcpy(PyBytes_AsString(bytes) + (r - first) * row, row_ids(block, r), row);
+    return bytes;
+}
 
 /* All of a search but its keys, as `load` takes it: rows by block, what is left of the level, what was found of the
  * next, what was not known, the layout of exact keys, their words and number, and the counters. */
@@ -485,13 +512,7 @@ static PyObject *Core_dump(Object *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
     if (core->out_of_memory) return PyErr_NoMemory(); /* and states are missing */
     PyObject *blocks = PyList_New(core->blocks);
-    for (u32 b = 0; blocks && b < core->blocks; b++) {
-        Block *block = &core->block[b];
-        size_t row = block->components * sizeof(u32);
-        PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(block->count * row));
-        for (u32 r = 0; bytes && r < block->count; r++) memcpy(PyBytes_AsString(bytes) + r * row, row_ids(block, r), row);
-        PyList_SetItem(blocks, b, bytes);
-    }
+    for (u32 b = 0; blocks && b < core->blocks; b++) PyList_SetItem(blocks, b, rows_from(&core->block[b], 0));
     size_t row = core->blocks * sizeof(u32);
     PyObject *lists[2];
     u64 counts[2] = {0, 0};
@@ -517,36 +538,14 @@ static PyObject *Core_dump(Object *self, PyObject *Py_UNUSED(unused)) {
     for (u32 b = 0; layout && b < core->blocks; b++)
         append(&layout, Py_BuildValue("III", core->width[b], core->word[b], core->shift[b]));
     Counters sum = counters(core);
-    return Py_BuildValue("NNNNNIKN(KKKKK)", blocks, lists[0], lists[1], misses, layout, core->seen.words,
-                         (u64)core->seen.count, Core_fired(self, NULL), sum.generated, sum.terminal, sum.deadlocks,
-                         sum.orbit_states, core->current_count);
+    return Py_BuildValue("NNNNNIKKN(KKKKK)", blocks, lists[0], lists[1], misses, layout, core->key_words,
+                         (u64)core->seen.count, (u64)core->seen.capacity, Core_fired(self, NULL), sum.generated,
+                         sum.terminal, sum.deadlocks, sum.orbit_states, core->current_count);
 }
 
-/* Writes the keys of all states to a file descriptor. */
-static PyObject *Core_write_keys(Object *self, PyObject *args) {
-    int fd;
-    if (!PyArg_ParseTuple(args, "i", &fd)) return NULL;
-    Core *core = &self->core;
-    size_t item = core->seen.words * sizeof(u64), held = 0, piece = 4096;
-    u8 *buffer = malloc(piece * item);
-    size_t end = core->seen.capacity + core->seen.capacity / 64 + 8192;
-    bool failed = false;
-    for (size_t at = 0; at <= end && !failed; at++) {
-        if (at < end && core->seen.slots[at * core->seen.words])
-            memcpy(buffer + held++ * item, core->seen.slots + at * core->seen.words, item);
-        if (held == piece || at == end) {
-            size_t bytes = held * item, done = 0;
-            while (done < bytes && !failed) {
-                ssize_t written = write(fd, buffer + done, bytes - done);
-                failed = written < 0;
-                done += failed ? 0 : (size_t)written;
-            }
-            held = 0;
-        }
-    }
-    free(buffer);
-    if (failed) return PyErr_SetFromErrno(PyExc_OSError);
-    Py_RETURN_NONE;
+/* The memory of the seen table, to be written to a file or read from one; valid until the search goes on. */
+static PyObject *Core_slots(Object *self, PyObject *Py_UNUSED(unused)) {
+    return PyMemoryView_FromMemory((char *)self->core.seen.slots, (Py_ssize_t)seen_bytes(&self->core.seen), PyBUF_WRITE);
 }
 
 /* Puts the misses of a checkpoint back; false when they make no sense. */
@@ -563,14 +562,15 @@ static bool take_misses(Core *core, const Py_buffer *misses) {
     return (size_t)misses->len % item == 0;
 }
 
-/* Takes up a search that was dumped, with its rows in their old order. The keys follow through load_keys. */
+/* Takes up a search that was dumped, with its rows in their old order. The keys follow through slots. */
 static PyObject *Core_load(Object *self, PyObject *args) {
     PyObject *blocks, *layout, *fired;
     Py_buffer current, following, misses;
-    unsigned long long memory_limit, expected, generated, terminal, deadlocks, orbit_states, level;
+    unsigned long long memory_limit, states, capacity, generated, terminal, deadlocks, orbit_states, level;
     unsigned words;
-    if (!PyArg_ParseTuple(args, "(Oy*y*y*OIKO(KKKKK))K", &blocks, &current, &following, &misses, &layout, &words,
-                          &expected, &fired, &generated, &terminal, &deadlocks, &orbit_states, &level, &memory_limit))
+    if (!PyArg_ParseTuple(args, "(Oy*y*y*OIKKO(KKKKK))K", &blocks, &current, &following, &misses, &layout, &words,
+                          &states, &capacity, &fired, &generated, &terminal, &deadlocks, &orbit_states, &level,
+                          &memory_limit))
         return NULL;
     Core *core = &self->core;
     bool good = true;
@@ -590,7 +590,7 @@ static PyObject *Core_load(Object *self, PyObject *args) {
         }
         Py_XDECREF(bytes);
     }
-    core->seen.words = words;
+    core->key_words = words;
     for (u32 b = 0; b < core->blocks && good; b++) {
         PyObject *entry = PySequence_GetItem(layout, b);
         good = entry && PyArg_ParseTuple(entry, "III", &core->width[b], &core->word[b], &core->shift[b]) &&
@@ -608,7 +608,9 @@ static PyObject *Core_load(Object *self, PyObject *args) {
     Py_ssize_t transitions = 0;
     int64_t *counts = good ? numbers(fired, &transitions) : NULL;
     good = counts && transitions == (Py_ssize_t)core->transitions && take_misses(core, &misses);
-    if (good && seen_open_for(core, words, expected)) {
+    if (good && !(good = seen_open(core, capacity))) PyErr_SetString(PyExc_ValueError, "too little memory for its states");
+    if (good) {
+        core->seen.count = states;
         Worker *worker = &core->worker[0];
         for (u32 t = 0; t < core->transitions; t++) worker->fired[t] = (u64)counts[t];
         worker->generated = generated;
@@ -625,8 +627,6 @@ static PyObject *Core_load(Object *self, PyObject *args) {
         }
         core->current_count = level;
         rows_refresh(core);
-    } else {
-        good = false;
     }
     free(counts);
     PyBuffer_Release(&current), PyBuffer_Release(&following), PyBuffer_Release(&misses);
@@ -634,23 +634,6 @@ static PyObject *Core_load(Object *self, PyObject *args) {
         if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "inconsistent checkpoint");
         return NULL;
     }
-    Py_RETURN_NONE;
-}
-
-static PyObject *Core_load_keys(Object *self, PyObject *args) {
-    Py_buffer keys;
-    if (!PyArg_ParseTuple(args, "y*", &keys)) return NULL;
-    Core *core = &self->core;
-    size_t item = core->seen.words * sizeof(u64), count = (size_t)keys.len / item;
-    bool good = (size_t)keys.len % item == 0;
-    for (size_t i = 0; i < count && good; i++) {
-        const u64 *key = (const u64 *)(void *)((char *)keys.buf + i * item);
-        if (core->seen.count + 1 > core->seen.limit && !seen_grow(core)) good = false;
-        for (u32 w = 0; w < core->seen.words; w++) good &= key[w] != 0;
-        if (good && seen_insert(core, key)) core->seen.count++;
-    }
-    PyBuffer_Release(&keys);
-    if (!good) return PyErr_Format(PyExc_ValueError, "damaged keys, or too little memory for them");
     Py_RETURN_NONE;
 }
 
@@ -725,9 +708,15 @@ static PyMethodDef methods[] = {
     {"path", (PyCFunction)Core_path, METH_VARARGS, "path(starts, position) -> (initial, [(instance, branch)])"},
     {"find", (PyCFunction)Core_find, METH_O, "find(ids) -> position in the level, or -1"},
     {"dump", (PyCFunction)Core_dump, METH_NOARGS, "dump() -> what load takes"},
-    {"write_keys", (PyCFunction)Core_write_keys, METH_VARARGS, "write_keys(fd)"},
+    {"slots", (PyCFunction)Core_slots, METH_NOARGS, "slots() -> memoryview"},
     {"load", (PyCFunction)Core_load, METH_VARARGS, "load(dump, memory_limit)"},
-    {"load_keys", (PyCFunction)Core_load_keys, METH_VARARGS, "load_keys(bytes)"},
+    {"sample", (PyCFunction)Core_sample, METH_VARARGS, "sample(most) -> rows of states, as bytes"},
+    {"new_rows", (PyCFunction)Core_new_rows, METH_NOARGS, "new_rows() -> bytes by block"},
+    {"receive_rows", (PyCFunction)Core_receive_rows, METH_VARARGS, "receive_rows(sender, block, bytes)"},
+    {"take_outboxes", (PyCFunction)Core_take_outboxes, METH_NOARGS, "take_outboxes() -> bytes by rank"},
+    {"receive_states", (PyCFunction)Core_receive_states, METH_VARARGS, "receive_states(sender, bytes) -> why to stop"},
+    {"trail_end", (PyCFunction)Core_trail_end, METH_NOARGS, "trail_end() -> steps so far"},
+    {"sources", (PyCFunction)Core_sources, METH_VARARGS, "sources(first, end, targets) -> fingerprints"},
     {"walks", (PyCFunction)Core_walks, METH_VARARGS, "walks(seed, count, length)"},
     {"simulate", (PyCFunction)Core_simulate, METH_VARARGS, "simulate(seconds) -> why it stopped"},
     {"walk_miss", (PyCFunction)Core_walk_miss, METH_NOARGS, "walk_miss() -> (tree, ids)"},
@@ -756,7 +745,7 @@ static PyType_Slot slots[] = {
     {0, NULL},
 };
 
-static PyType_Spec spec = {"zabcheck.checker._core.Core", sizeof(Object), 0, Py_TPFLAGS_DEFAULT, slots};
+static PyType_Spec spec = {"zabcheck.checker._core.Core", sizeof(Object), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots};
 
 PyTypeObject *CoreType;
 

@@ -25,7 +25,12 @@ bool in_range(Py_ssize_t value, size_t end, const char *what);
 void free_object(PyObject *self);
 /* Appends what was just made to a list, which becomes NULL if either was not made. */
 void append(PyObject **list, PyObject *item);
+PyObject *rows_from(const Block *block, u32 first);
 PyObject *ids_of_rows(const Core *core, const u32 *rows);
 PyObject *miss_object(const Core *core, u32 tree, const u32 *rows);
+
+/* exchange_module.c */
+typedef PyObject *Method(Object *self, PyObject *args);
+Method Core_new_rows, Core_receive_rows, Core_take_outboxes, Core_receive_states, Core_trail_end, Core_sources;
 
 #endif

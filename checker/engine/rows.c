@@ -35,7 +35,7 @@ static void enter(Core *core, Block *block, u32 row, const Tree *tree) {
         const Node *node = &core->node[at & REF_INDEX];
         if (node->block != number) break;
         u32 id = ids[node->offset];
-        Ref to = node_edge(node, node->map ? node->map[id] : id + 1);
+        Ref to = node_edge(node, node->mapped ? node->map[id] : id + 1);
         if (to == REF_UNKNOWN) break; /* and it may be known when a walk comes here */
         at = to;
     }
@@ -206,12 +206,12 @@ Memo *memo_make(Core *core, u32 row, u32 op_index) {
         ids[w.offset] = id;
     }
     u32 made = row_intern(core, op->block, ids);
-    if (!core->memo || (core->memo_count + 1) * 3 > (u64)2 << core->memo_bits) memo_grow(core);
+    if (!core->memo || (core->memo_count + 1) * 2 > (u64)1 << core->memo_bits) memo_grow(core);
     u64 key = memo_key(row, op_index);
     size_t mask = ((size_t)1 << core->memo_bits) - 1, at = memo_home(core, key);
     while (core->memo[at & mask].key) at++;
     at &= mask;
-    core->memo[at] = (Memo){key, made, 0, hash_xor(*row_hash(block, row), *row_hash(block, made))};
+    core->memo[at] = (Memo){key, made, 0};
     core->memo_count++;
     memo_describe(core, &core->memo[at]);
     return &core->memo[at];

@@ -1,152 +1,138 @@
-/* The set of states found: open addressing, lock-free insertion, growth in place.
+/* The set of states found: open addressing, lock-free insertion.
  *
- * A slot is `words` 64-bit words; the first is spread evenly over its range and decides the home slot by
- * multiplication, so the slots are in the order of their first words but for displacement. The table can therefore
- * grow by any factor by moving entries upwards from the end, reading and writing memory sequentially, without a
- * second copy. A large range of addresses is reserved at the start and costs nothing until it is used.
+ * The first word of a key is spread evenly over its range and decides the home slot by multiplication, so the slots are
+ * in the order of their keys but for displacement. Two things follow. A table moves into a larger one front to back,
+ * and gives back its memory on the way. And the place of a slot tells the leading bits of its key: a large table of
+ * fingerprints is *compact*, with one word in a slot and `told` more bits in its place.
  */
 #define _GNU_SOURCE
 #include "core.h"
 
-#include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define LOAD 0.9
-#define EXPECTED_LOAD 0.82 /* where the number of states is known beforehand: quicker, and still small */
+#define LOAD 0.85          /* at which a table grows */
+#define LAST_LOAD 0.91     /* up to which it is filled where it cannot */
+#define EXPECTED_LOAD 0.8  /* where the number of states is known beforehand */
 #define FIRST_CAPACITY ((size_t)1 << 16)
+#define REACH ((size_t)8192) /* no key is so far from home: at LAST_LOAD the chance is below 1e-15 for each */
+#define TOLD 12
+#define SEGMENT ((size_t)1 << 18) /* slots that move together: whole huge pages */
+#define DECAY 0.96                /* of the ratio between two levels, from one level to the next, in most searches */
 
-static void set_capacity(Seen *seen, size_t capacity) {
-    seen->capacity = capacity;
-    seen->limit = (size_t)((double)capacity * LOAD);
-}
+static u32 told(void) { return core_narrowed < TOLD - 4 ? TOLD - core_narrowed : 4; }
 
 /* Slots past the capacity take what is displaced from the last homes: there is no wrapping around. */
-static size_t slack(size_t capacity) { return capacity / 64 + 8192; }
+size_t seen_end(const Seen *seen) { return seen->capacity + 2 * REACH; }
+size_t seen_bytes(const Seen *seen) { return seen_end(seen) * seen->words * sizeof(u64); }
 
-static size_t bytes_for(const Seen *seen, size_t capacity) {
-    return (capacity + slack(capacity)) * seen->words * sizeof(u64);
+/* A table of at least so many slots, without its memory. It is compact as soon as that is the smaller one. */
+static Seen planned(const Core *core, size_t capacity) {
+    Seen seen = {.words = core->key_words, .capacity = capacity < FIRST_CAPACITY ? FIRST_CAPACITY : capacity};
+    size_t least = REACH << told();
+    if (core->store == STORE_FINGERPRINT && seen.capacity >= least / 2)
+        seen = (Seen){.words = 1, .told = told(), .capacity = capacity < least ? least : capacity};
+    seen.limit = (size_t)((double)seen.capacity * LOAD);
+    return seen;
+}
+
+/* Gives a table its memory, if the core then stays within its limit with `others` bytes beside it. */
+static bool map(Core *core, Seen *seen, u64 others) {
+    size_t bytes = seen_bytes(seen), machine = (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)sysconf(_SC_PAGESIZE);
+    bool fits = others + bytes <= core->memory_limit && others + bytes <= machine;
+    if (!fits && seen->capacity > FIRST_CAPACITY) return false;
+    seen->slots = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (seen->slots == MAP_FAILED) return false;
+#ifdef MADV_HUGEPAGE
+    madvise(seen->slots, bytes, MADV_HUGEPAGE);
+#endif
+    core->allocated += bytes;
+    return true;
 }
 
 /* False when so many slots do not fit into the memory there is. */
-bool seen_open(Core *core, u32 words, size_t capacity) {
-    Seen *seen = &core->seen;
-    seen->words = words;
-    size_t reserve = (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)sysconf(_SC_PAGESIZE);
-    if (capacity < FIRST_CAPACITY) capacity = FIRST_CAPACITY;
-    if (capacity > FIRST_CAPACITY && bytes_for(seen, capacity) + core->allocated > core->memory_limit) return false;
-    for (;; reserve /= 2) {
-        if (reserve < bytes_for(seen, capacity)) return false;
-        seen->slots = mmap(NULL, reserve, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-        if (seen->slots != MAP_FAILED) break;
-    }
-#ifdef MADV_HUGEPAGE
-    madvise(seen->slots, reserve, MADV_HUGEPAGE);
-#endif
-    seen->reserved = reserve;
-    seen->count = 0;
-    set_capacity(seen, capacity);
-    core->allocated += bytes_for(seen, capacity);
+bool seen_open(Core *core, size_t capacity) {
+    Seen seen = planned(core, capacity);
+    if (!map(core, &seen, core->allocated)) return false;
+    core->seen = seen;
     return true;
 }
 
 /* With as many slots as so many expected states want, or else with few. */
-bool seen_open_for(Core *core, u32 words, size_t states) {
-    return seen_open(core, words, (size_t)((double)states / EXPECTED_LOAD) + (1 << 14)) || seen_open(core, words, 0);
+bool seen_open_for(Core *core, size_t states) {
+    return seen_open(core, (size_t)((double)states / EXPECTED_LOAD) + (1 << 15)) || seen_open(core, 0);
 }
 
-void seen_close(Core *core) {
-    if (!core->seen.slots) return;
-    core->allocated -= bytes_for(&core->seen, core->seen.capacity);
-    munmap(core->seen.slots, core->seen.reserved);
-    core->seen.slots = NULL;
+void seen_close(Core *core, Seen *seen) {
+    if (!seen->slots) return;
+    core->allocated -= seen_bytes(seen);
+    munmap(seen->slots, seen_bytes(seen));
+    seen->slots = NULL;
 }
 
-/* Puts an entry where it belongs; only for growth, when nobody else looks. */
-static void place(Seen *seen, const u64 *entry) {
-    u32 words = seen->words;
-    for (u64 at = seen_home(seen, entry[0]);; at++) {
-        u64 *slot = seen->slots + at * words;
-        if (!slot[0]) {
-            copy_words(slot, entry, words);
-            return;
-        }
-    }
-}
+typedef struct {
+    Seen from, to;
+    atomic_size_t next;
+} Move;
 
-/* Grows to `capacity`, segment by segment from the end. Entries whose new home lies below the segment they were
- * found in wait until the segment of that home is cleared, so that no search ever stops early at a hole. */
-static bool grow_to(Core *core, size_t capacity) {
-    Seen *seen = &core->seen;
-    size_t before = bytes_for(seen, seen->capacity), after = bytes_for(seen, capacity);
-    if (after > seen->reserved || core->allocated + (after - before) > core->memory_limit) return false;
-    u32 words = seen->words;
-    size_t end = seen->capacity + slack(seen->capacity);
-    const size_t segment = 1 << 14;
-    u64 *taken = malloc(2 * segment * words * sizeof(u64)); /* those that wait are few: what spilt over one edge */
-    size_t waiting = 0;                                     /* taken[0, waiting) belong below */
-    if (!taken) return false;
-    set_capacity(seen, capacity);
-    while (end) {
-        size_t start = end > segment ? end - segment : 0, count = waiting;
-        for (size_t at = start; at < end; at++) {
-            u64 *slot = seen->slots + at * words;
+/* Moves segments until none is left. The key of a compact slot is the last one up to its place that ends as it does. */
+static void move_segments(void *argument, u32 thread) {
+    (void)thread;
+    Move *move = argument;
+    const Seen from = move->from, to = move->to;
+    u64 step = UINT64_MAX / from.capacity + 1;
+    for (size_t first; (first = atomic_fetch_add(&move->next, SEGMENT)) < seen_end(&from);) {
+        size_t end = first + SEGMENT < seen_end(&from) ? first + SEGMENT : seen_end(&from);
+        for (size_t at = first; at < end; at++) {
+            const u64 *slot = from.slots + at * from.words;
             if (!slot[0]) continue;
-            if (seen_home(seen, slot[0]) >= end) /* clear of what is still to be moved */
-                place(seen, slot);
-            else
-                copy_words(taken + count++ * words, slot, words);
-            for (u32 w = 0; w < words; w++) slot[w] = 0; /* a stale last word would be taken for a written one */
+            u64 place = (at + 1) * step;
+            u64 key[2] = {place - ((place - (slot[0] >> from.told)) & UINT64_MAX >> from.told), slot[0]};
+            seen_insert(&to, from.told ? key : slot);
         }
-        waiting = 0;
-        for (size_t i = 0; i < count; i++) {
-            u64 *entry = taken + i * words;
-            if (seen_home(seen, entry[0]) < start)
-                copy_words(taken + words * waiting++, entry, words);
-            else
-                place(seen, entry);
-        }
-        end = start;
+        madvise(from.slots + first * from.words, (end - first) * from.words * sizeof(u64), MADV_DONTNEED);
     }
-    free(taken);
-    core->allocated += after - before;
-    return true;
 }
 
-/* Makes room: by half while the levels still grow, afterwards for a part of what is still to come if they go on
- * shrinking as they do, so that the end finds the table nearly full and yet few entries were moved often. */
+/* The slots that the whole search will want, if its levels go on as levels do; at least a fifth more, at most twice. */
+static size_t wanted(const Core *core) {
+    double capacity = (double)core->seen.capacity, level = (double)core->current_count;
+    if (capacity < 1 << 20 || !core->previous_count) return 2 * core->seen.capacity;
+    double states = (double)(core->seen.count - new_states(core));
+    for (double ratio = level / (double)core->previous_count; level >= 1 && states < 2 * capacity; states += level)
+        level *= ratio *= DECAY;
+    double factor = states / EXPECTED_LOAD / capacity;
+    return (size_t)(capacity * (factor < 1.2 ? 1.2 : factor > 2 ? 2 : factor));
+}
+
+/* Makes room, when nobody else looks: as much as is wanted and leaves some to the frontier, or else fills up more. */
 bool seen_grow(Core *core) {
-    size_t capacity = core->seen.capacity, more = capacity;
-    u64 done = atomic_load(&core->done), level = core->current_count;
-    if (capacity >= (size_t)1 << 20) {
-        u64 found = 0;
-        for (u32 w = 0; w < core->workers; w++) found += core->worker[w].new_states;
-        double ratio = done > level / 16          ? (double)found / (double)done
-                       : core->previous_count ? (double)level / (double)core->previous_count
-                                              : 1;
-        more = capacity / 2;
-        if (ratio < 1) {
-            double rest = ratio * (double)(level - done) + ratio * ratio / (1 - ratio) * (double)level;
-            if (rest / 8 < (double)more) more = (size_t)(rest / 8);
-            if (more < capacity / 12) more = capacity / 12;
-        }
+    Seen *seen = &core->seen;
+    u64 others = core->allocated - seen_bytes(seen);
+    for (size_t more = wanted(core) - seen->capacity; more >= seen->capacity / 16; more -= more / 8) {
+        Move move = {*seen, planned(core, seen->capacity + more), 0};
+        if (!map(core, &move.to, others + others / 4)) continue;
+        in_threads(seen->capacity < SEGMENT * core->workers ? 1 : core->workers, move_segments, &move);
+        move.to.count = seen->count;
+        seen_close(core, seen);
+        *seen = move.to;
+        return true;
     }
-    return grow_to(core, capacity + more) || grow_to(core, capacity + capacity / 12);
+    size_t before = seen->limit;
+    seen->limit = (size_t)((double)seen->capacity * LAST_LOAD);
+    return seen->limit > before;
 }
 
-/* Makes room for so many more entries, when nobody else looks. Where memory has come to an end, the table may be
- * fuller than is good for long. */
+/* Makes room for so many more entries. Where memory has come to an end, what is under way still finds some. */
 bool seen_has_room(Core *core, size_t more) {
     Seen *seen = &core->seen;
     while (seen->count + more > seen->limit)
-        if (!seen_grow(core)) return seen->count + more <= seen->limit + seen->capacity / 20;
+        if (!seen_grow(core)) return seen->count + more <= seen->limit + seen->capacity / (seen->told ? 200 : 25);
     return true;
 }
 
-/* Adds a key unless it is there; says whether it was new. The first and last words of a key are never 0: the first
- * claims the slot, the last tells that the words between are written. */
-bool seen_insert(Core *core, const u64 *key) {
-    Seen *seen = &core->seen;
+/* The first and last words of a key are never 0: the first claims the slot, the last tells that all are written. */
+bool seen_insert_whole(const Seen *seen, const u64 *key) {
     u32 words = seen->words;
     u64 *slot = seen->slots + seen_home(seen, key[0]) * words;
     for (;; slot += words) {

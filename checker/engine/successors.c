@@ -7,38 +7,48 @@ static void discovered(Worker *worker, const Pending *pending) {
     worker->new_states++;
     if (worker->credit) worker->credit--;
     frontier_append(worker, pending->rows, pending->mask);
-    if (core->symmetric) {
-        u32 n = core->permutations, fixed = 0;
-        Hash hash[n];
-        for (u32 p = 0; p < n; p++) {
-            hash[p] = (Hash){0, 0};
-            for (u32 b = 0; b < core->blocks; b++)
-                hash[p] = hash_xor(hash[p], row_hash(&core->block[b], pending->rows[b])[p]);
-            fixed += hash_equal(hash[p], hash[0]);
-        }
-        worker->orbit_states += n / fixed;
-    }
+    if (core->symmetric) worker->orbit_states += core->permutations / pending->fixed;
     if (core->parents) {
         Origin origin = {pending->parent, pending->instance, pending->branch};
         if (fwrite(&origin, sizeof origin, 1, core->parents) != 1) core->parents_failed = true;
     }
 }
 
+/* Gives their keys to the successors on the ring, and asks for their slots all at once: the processor then translates
+ * several addresses at a time, which is most of the wait. */
+static void make_keys(Worker *worker) {
+    const Core *core = worker->core;
+    for (u32 i = 0; i < worker->ring_count; i++) {
+        Pending *pending = &worker->pending[(worker->ring_first + i) % RING];
+        key_of(core, pending->rows, fingerprint_of(core, pending->rows, &pending->fixed), pending->key);
+    }
+    for (u32 i = 0; i < worker->ring_count; i++)
+        seen_prefetch(&core->seen, worker->pending[(worker->ring_first + i) % RING].key[0]);
+    worker->ring_keyed = worker->ring_count;
+}
+
 /* Takes the first successors off the ring: those that are new go to the frontier. A worker that is alone makes room
  * for them; the others were granted it beforehand. */
 static void settle(Worker *worker) {
     Core *core = worker->core;
-    u32 count = worker->ring_count < BATCH ? worker->ring_count : BATCH, found = 0;
+    u32 count = worker->ring_keyed, found = 0;
     if (worker->alone && !seen_has_room(core, count)) core->out_of_memory = true;
-    for (u32 i = 0; i < count; i++) {
-        const Pending *pending = &worker->pending[worker->ring_first++ % RING];
-        if (core->out_of_memory || !seen_insert(core, pending->key)) continue;
-        discovered(worker, pending);
-        visit(worker, found++, pending->rows, pending->mask + core->transition_words);
+    const Seen seen = core->seen;
+    const Pending *fresh[BATCH];
+    for (u32 i = 0; i < count && !core->out_of_memory; i++) {
+        fresh[found] = &worker->pending[(worker->ring_first + i) % RING];
+        found += seen_insert(&seen, fresh[found]->key);
     }
+    for (u32 i = 0; i < found; i++) {
+        point_at(core, fresh[i]->rows, worker->settled_at + i * core->blocks);
+        discovered(worker, fresh[i]);
+    }
+    for (u32 i = 0; i < found; i++) visit(worker, i, fresh[i]->rows, fresh[i]->mask + core->transition_words);
+    worker->ring_first += count;
     worker->ring_count -= count;
     if (worker->alone) core->seen.count += found;
     visited(worker, found);
+    make_keys(worker);
 }
 
 void worker_flush(Worker *worker) {
@@ -46,25 +56,22 @@ void worker_flush(Worker *worker) {
 }
 
 /* Puts the successor made on the ring, from where it goes to the seen table a little later. */
-static void emit(Worker *worker) {
-    Core *core = worker->core;
+void emit(Worker *worker) {
     Pending *pending = worker->made;
-    key_of(core, pending->rows, worker->next_hash, pending->key);
-    seen_prefetch(&core->seen, pending->key[0]);
     pending->parent = worker->parent;
     pending->instance = worker->instance;
     pending->branch = worker->branch;
-    if (++worker->ring_count == RING) settle(worker);
+    if (++worker->ring_count - worker->ring_keyed == BATCH) settle(worker);
     worker->made = &worker->pending[(worker->ring_first + worker->ring_count) % RING];
 }
 
 /* Adds an initial state, the state at hand, with its number in place of a parent. */
 void begin_with(Worker *worker, const u32 *rows, u64 number) {
     const Core *core = worker->core;
+    if (owner_of(core, fingerprint_of(core, rows, NULL)) != core->rank) return;
     worker_load(worker, rows);
     copy_rows(worker->made->rows, worker->loaded.rows, core->quads);
     copy_mask(worker->made->mask, core->all, core->words);
-    memcpy(worker->next_hash, worker->loaded.hash, core->permutations * sizeof(Hash));
     worker->parent = number;
     worker->instance = worker->branch = 0;
     worker->generated++;
@@ -89,28 +96,21 @@ static Memo *memo_for(Worker *worker, u32 row, u32 op) {
  * stays so, and a predicate that was evaluated keeps its value, unless it read something that has changed. */
 bool successor(Worker *worker, const Leaf *leaf) {
     Core *core = worker->core;
-    u32 n = core->permutations, words = core->words;
+    u32 words = core->words;
     const LeafOp *ops = core->leaf_ops + leaf->first;
     u32 *next = worker->made->rows;
     u64 *mask = worker->made->mask;
     copy_rows(next, worker->loaded.rows, core->quads);
     copy_mask(mask, worker->loaded.enabled, words);
-    Hash hash = worker->loaded.hash[0];
-    for (u32 p = 1; p < n; p++) worker->next_hash[p] = worker->loaded.hash[p];
     for (u32 i = 0; i < leaf->count; i++) {
         u32 number = ops[i].block, old = worker->loaded.rows[number];
         const Memo *memo = memo_for(worker, old, ops[i].op);
         if (!memo) return false;
         next[number] = memo->row;
-        hash = hash_xor(hash, memo->change);
-        for (u32 p = 1; p < n; p++) {
-            Hash before = row_hash(&core->block[number], old)[p], after = row_hash(&core->block[number], memo->row)[p];
-            worker->next_hash[p] = hash_xor(worker->next_hash[p], hash_xor(before, after));
-        }
+        __builtin_prefetch(row_hash(&core->block[number], memo->row));
         const u64 *affected = core->masks + (size_t)memo->mask * words;
         mask_or(mask, affected, words);
     }
-    worker->next_hash[0] = hash;
     return true;
 }
 
@@ -151,8 +151,8 @@ static void fire(Worker *worker, const Leaf *leaf) {
     }
     worker->fired[worker->instance]++;
     worker->generated++;
-    bool moved = !hash_equal(worker->next_hash[0], worker->loaded.hash[0]);
-    if (moved || !same_rows(worker->made->rows, worker->loaded.rows, worker->core->quads)) emit(worker);
+    bool moved = !same_rows(worker->made->rows, worker->loaded.rows, worker->core->quads);
+    if (moved && !(worker->core->ranks > 1 && send_away(worker))) emit(worker);
     worker->branch++;
 }
 
@@ -166,7 +166,10 @@ bool take(Worker *worker, u32 instance, Ref at) {
         walk(worker, at, prove);
         if (!worker->knows) return false;
     }
-    walk(worker, at, fire);
+    if (at & REF_LEAF)
+        fire(worker, &worker->core->leaf[at & REF_INDEX]);
+    else
+        walk(worker, at, fire);
     return worker->knows;
 }
 
@@ -205,17 +208,12 @@ void survey(Worker *worker, const Chunk *chunk, u32 from, u32 count) {
     for (u32 i = 0; i < count; i++) {
         at_hand(worker, i);
         decode(core, chunk, from + i, worker->loaded.rows);
-        for (u32 b = 0; b < core->blocks; b++) {
-            const u32 *ids = worker->loaded.row_at[b] = row_ids(&core->block[b], worker->loaded.rows[b]);
-            __builtin_prefetch(hash_before(core, ids));
-            __builtin_prefetch(ids + 4);
-        }
+        fetch_rows(core, worker->loaded.rows, worker->loaded.row_at);
     }
     Walks *walks = &worker->transitions;
     walks->count = 0;
     for (u32 i = 0; i < count; i++) {
         at_hand(worker, i);
-        derive(worker);
         memcpy(worker->loaded.enabled, state_mask(core, chunk, from + i), core->transition_words * sizeof(u64));
         worker->first_walk[i] = walks->count;
         for (u32 w = 0; w < core->transition_words; w += 2) {

@@ -7,46 +7,45 @@
 
 static void walks_open(Walks *walks, size_t size) {
     *walks = (Walks){.steps = own_lines(size + 1, sizeof(Step)),
+                     .entry = own_lines(size, sizeof(Ref *)),
                      .instance = own_lines(size, sizeof(u32)),
                      .reached = own_lines(size, sizeof(Ref))};
 }
 
-static void walks_close(Walks *walks) { free(walks->steps), free(walks->instance), free(walks->reached); }
+static void walks_close(Walks *walks) {
+    free(walks->steps), free((void *)walks->entry), free(walks->instance), free(walks->reached);
+}
 
-/* Follows all walks to where they lead: a leaf, a choice, an outcome, or unknown. */
+/* Follows all walks to where they lead: a leaf, a choice, an outcome, or unknown. The loops that wait for memory store
+ * to places that are known beforehand, so that many loads are under way at a time; sorting out has a loop of its own. */
 void walks_follow(const Core *core, Walks *walks) {
     const Node *nodes = core->node;
-    Step *steps = walks->steps;
-    Ref *reached = walks->reached;
-    u32 moving = walks->moving;
+    Step *restrict steps = walks->steps;
+    Ref *restrict reached = walks->reached;
+    u32 moving = walks->count;
+    for (u32 i = 0; i < moving; i++) reached[i] = steps[i].at = *walks->entry[i];
     while (moving) {
         u32 kept = 0;
         for (u32 i = 0; i < moving; i++) {
-            const u32 *const *row_at = steps[i].row_at;
-            u32 walk = steps[i].walk;
-            Ref at = node_read(&nodes[steps[i].at & REF_INDEX], row_at);
-            reached[walk] = at;
-            steps[kept].row_at = row_at;
-            steps[kept].walk = walk;
-            steps[kept].at = at;
-            kept += (at & REF_NODE) != 0;
+            Step step = steps[kept] = steps[i];
+            kept += (step.at & REF_NODE) != 0;
         }
         moving = kept;
+        for (u32 i = 0; i < moving; i++) {
+            const Node *node = &nodes[steps[i].at & REF_INDEX];
+            reached[steps[i].walk] = steps[i].at = node_edge(node, node_key(node, steps[i].row_at));
+        }
     }
-    walks->moving = 0;
 }
 
 void worker_open(Core *core, Worker *worker) {
     *worker = (Worker){.core = core};
     worker->batch.rows = own_lines(BATCH * core->quads, QUAD * sizeof(u32));
     worker->batch.row_at = own_lines(BATCH * core->blocks, sizeof(u32 *));
-    worker->batch.hash = own_lines(BATCH * core->permutations, sizeof(Hash));
     worker->batch.enabled = own_lines(BATCH * core->words, sizeof(u64));
     walks_open(&worker->transitions, (size_t)BATCH * core->transitions);
     walks_open(&worker->predicates, (size_t)BATCH * core->predicates);
     worker->settled_at = own_lines(BATCH * core->blocks, sizeof(u32 *));
-    worker->next_hash = own_lines(core->permutations, sizeof(Hash));
-    worker->key = own_lines(key_room(core), sizeof(u64));
     size_t row_words = core->quads * QUAD / 2, size = core->words + row_words + key_room(core);
     worker->pending_memory = own_lines(RING, size * sizeof(u64));
     for (u32 i = 0; i < RING; i++) {
@@ -54,35 +53,26 @@ void worker_open(Core *core, Worker *worker) {
         worker->pending[i] = (Pending){.mask = mask, .rows = (u32 *)(void *)rows, .key = rows + row_words};
     }
     worker->made = &worker->pending[0];
+    worker->outbox = own_lines(core->ranks, sizeof(Buffer));
     worker->fired = own_lines(core->transitions, sizeof(u64));
 }
 
 void worker_close(Core *core, Worker *worker) {
-    free(worker->batch.rows), free((void *)worker->batch.row_at), free(worker->batch.hash), free(worker->batch.enabled);
+    free(worker->batch.rows), free((void *)worker->batch.row_at), free(worker->batch.enabled);
     walks_close(&worker->transitions), walks_close(&worker->predicates), free((void *)worker->settled_at);
-    free(worker->next_hash), free(worker->key), free(worker->pending_memory), free(worker->fired);
+    free(worker->pending_memory), free(worker->fired);
     core_free(core, worker->hits, worker->hit_room * sizeof(Hit));
     core_free(core, worker->hit_rows, (size_t)worker->hit_room * core->blocks * sizeof(u32));
     core_free(core, worker->misses.items, worker->misses.size);
+    for (u32 r = 0; worker->outbox && r < core->ranks; r++) core_free(core, worker->outbox[r].items, worker->outbox[r].size);
+    free(worker->outbox);
     *worker = (Worker){0};
-}
-
-/* The hash of the state at hand, whose rows are pointed at. */
-void derive(Worker *worker) {
-    const Core *core = worker->core;
-    const u32 **row_at = worker->loaded.row_at;
-    for (u32 p = 0; p < core->permutations; p++) {
-        Hash hash = {0, 0};
-        for (u32 b = 0; b < core->blocks; b++) hash = hash_xor(hash, hash_before(core, row_at[b])[p]);
-        worker->loaded.hash[p] = hash;
-    }
 }
 
 void worker_load(Worker *worker, const u32 *rows) {
     at_hand(worker, 0);
     memcpy(worker->loaded.rows, rows, worker->core->blocks * sizeof(u32));
     point_at(worker->core, rows, worker->loaded.row_at);
-    derive(worker);
 }
 
 size_t miss_size(const Core *core) {
@@ -114,7 +104,7 @@ static void hit(Worker *worker, u32 index, const u32 *rows) {
         core_unlock();
         worker->hit_room = (u32)(2 * room);
     }
-    Hash fingerprint = fingerprint_of(core, rows);
+    Hash fingerprint = fingerprint_of(core, rows, NULL);
     Hit *known = &worker->hits[index];
     if (known->set && !hash_less(fingerprint, known->fingerprint)) return;
     worker->hit = true;
@@ -130,11 +120,10 @@ void judge(Worker *worker, u32 predicate, Ref value, const u32 *rows) {
     }
 }
 
-/* Begins to evaluate, of the given predicates, those that matter and are active, on a state, the n-th of several. */
+/* Begins to evaluate, of the given predicates, those that matter and are active, on the n-th state pointed at. */
 void visit(Worker *worker, u32 n, const u32 *rows, const u64 *predicates) {
     Core *core = worker->core;
     const u32 **row_at = worker->settled_at + n * core->blocks;
-    point_at(core, rows, row_at);
     worker->settled[n] = worker->predicates.count;
     worker->settled_rows[n] = rows;
     const Tree *trees = core->tree + core->transitions;
@@ -151,19 +140,20 @@ void visit(Worker *worker, u32 n, const u32 *rows, const u64 *predicates) {
 void visited(Worker *worker, u32 states) {
     Walks *walks = &worker->predicates;
     walks_follow(worker->core, walks);
-    for (u32 n = 0; n < states; n++) {
-        u32 end = n + 1 < states ? worker->settled[n + 1] : walks->count;
-        for (u32 walk = worker->settled[n]; walk < end; walk++) {
-            if (walks->reached[walk] == REF_UNKNOWN)
-                miss(worker, MISS_PREDICATE, walks->instance[walk], worker->settled_rows[n]);
-            else
-                judge(worker, walks->instance[walk], walks->reached[walk], worker->settled_rows[n]);
-        }
+    const Tree *trees = worker->core->tree + worker->core->transitions;
+    for (u32 walk = 0, n = 0; walk < walks->count; walk++) {
+        if (walks->reached[walk] == trees[walks->instance[walk]].idle) continue;
+        while (n + 1 < states && worker->settled[n + 1] <= walk) n++;
+        if (walks->reached[walk] == REF_UNKNOWN)
+            miss(worker, MISS_PREDICATE, walks->instance[walk], worker->settled_rows[n]);
+        else
+            judge(worker, walks->instance[walk], walks->reached[walk], worker->settled_rows[n]);
     }
     walks->count = 0;
 }
 
 void worker_visit(Worker *worker, const u32 *rows, const u64 *predicates) {
+    point_at(worker->core, rows, worker->settled_at);
     visit(worker, 0, rows, predicates);
     visited(worker, 1);
 }

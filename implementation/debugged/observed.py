@@ -127,8 +127,8 @@ def files_in(folder: Path) -> Files:
 
 
 def _writes(log: Log) -> Log:
-    """A history without its changes of the ensemble, which leave no node in a snapshot."""
-    return log_of(*(txn for txn in log if not configuration_in(txn)))
+    """A history as a snapshot shows it: no change of the ensemble, and once what was logged twice (ZOOKEEPER-4712)."""
+    return log_of(*(txn for txn in dict.fromkeys(log) if not configuration_in(txn)))
 
 
 def _write(entry: Entry) -> Reconfig | int | None:

@@ -140,9 +140,10 @@ class DebuggedServer:
         return int(self.vm.look(self.peer, "currentVote.id"))
 
     def forget_votes(self) -> None:
-        """Drop the votes that came while it had not begun to look for a leader (``FastLeaderElection.recvqueue``)."""
+        """Drop the votes that came while it had not begun to look for a leader (``recvqueue``), and its own old ones."""
         stop = self.wait_for("election")
-        self.vm.call(stop.thread, self.vm.look(self.peer, "electionAlg.recvqueue"), "clear")
+        for votes in ("manager.lastMessageSent", "recvqueue"):
+            self.vm.call(stop.thread, self.vm.look(self.peer, f"electionAlg.{votes}"), "clear")
 
     def write_orphan(self, *, is_last: bool) -> None:
         """Let a log thread that has outlived its server write a record, in one batch with the next if there is one."""

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.bounds import flag
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.guess import closest
+from zabcheck.checker.ranks import World
 from zabcheck.checker.search import Limits, Options, processors
 from zabcheck.numbers import memory
 
@@ -46,7 +47,7 @@ def options_in(words: Mapping[str, Any]) -> Options:
         properties=several(words.get("property")),
         all_violations=words.get("all_violations", False),
         limits=limits_in(words),
-        workers=words.get("workers") or processors(),
+        workers=words.get("workers") or (1 if World.current else processors()),
         store=words.get("store", "fingerprint"),
         symmetry=words.get("symmetry", False),
         liveness=not words.get("no_liveness"),

@@ -121,9 +121,11 @@ class Elections(Rule):
 
     def _notified(self, event: e.Notified) -> None:
         me = self._of(event)
-        if me.lost or (event.sender not in self.members.voters and not self.members.succession):
+        if event.sender not in self.members.voters and not self.members.succession:
             return
-        if me.settled or event.my_state not in (None, "looking"):
+        if me.lost and event.my_state in (None, "looking"):
+            me.last = event  # it may be read in the next election, which is followed again
+        if me.lost or me.settled or event.my_state not in (None, "looking"):
             me.late, me.settled = event, False
             return
         me.last = event

@@ -43,9 +43,9 @@ def parser() -> Parser:
     add_question(made)
     how = made.add_argument_group("how to explore")
     add_engine(how)
-    text = "threads; the result is the same for any number (default: one per processor)"
+    text = "threads; the result is the same for any number (default: one per processor, or per rank)"
     add(how, "--workers N", text, type=whole(1, MOST_WORKERS))
-    text = "what to remember of a state: 128 bits (default), or everything"
+    text = "what to remember of a state: a fingerprint (default), or everything"
     add(how, "--store", text, choices=("fingerprint", "exact"), default="fingerprint")
     add(
         how,

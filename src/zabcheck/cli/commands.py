@@ -73,6 +73,19 @@ def run(arguments: Sequence[str]) -> int:
             forgive_encoding(stream)
     if arguments and arguments[0] in INTRODUCTION:
         return _introduce(INTRODUCTION[arguments[0]])
+    if any(name.endswith("_RANK") for name in os.environ):  # only then is the checker imported for this
+        from zabcheck.checker import ranks
+
+        try:
+            if ranks.launched() is not None and list(arguments[:1]) == ["check"]:
+                return ranks.together(lambda: _run(arguments))
+        except UsageError as error:
+            complain(str(error))
+            return Status.BAD_INPUT
+    return _run(arguments)
+
+
+def _run(arguments: Sequence[str]) -> int:
     from zabcheck.cli.reports import Expected
 
     expected = Expected(arguments, switches(*arguments[:1]))

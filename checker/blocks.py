@@ -1,0 +1,61 @@
+"""The choice of blocks: which records of a state the native engine keeps together, under one row number.
+
+A state costs time and memory for each block, and the tables of a block grow with its rows until they leave the cache.
+Records that change together, or seldom, make few more rows together than apart. Which those are is read off states.
+"""
+
+from __future__ import annotations
+
+from itertools import combinations
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+AFTER, STEEP = 300_000, 1.15
+"""States after which a search whose levels still grow by that factor chooses its blocks, and begins anew."""
+SAMPLE = 4000
+"""States that they are chosen by."""
+GROWTH = 1.6
+"""Rows of all blocks together, for each row of the records apart; measured with `zab` and `zookeeper`."""
+MOST_RECORDS = 64
+"""Records beyond which comparing all pairs takes longer than it saves."""
+FEW_ROWS, STATES_PER_ROW = 500_000, 16
+"""A choice is taken back once it has led to more rows than the first, and to fewer states for each than the second."""
+
+
+def joined(columns: Sequence[Sequence[int]], alone: int) -> tuple[int, ...]:
+    """The block of each record, given its row in each state of a sample; record ``alone`` stays so.
+
+    Again and again the two blocks are joined that add the fewest rows by it, until these have grown by `GROWTH`.
+    """
+    block_of = list(range(len(columns)))
+    rows = {number: column for number, column in enumerate(columns) if number != alone}
+    if len(rows) > MOST_RECORDS:
+        return tuple(block_of)
+    counts = {number: len(set(column)) for number, column in rows.items()}
+    left = (GROWTH - 1) * sum(counts.values())
+    costs: dict[tuple[int, int], int] = {}
+    while len(rows) > 1:
+        for a, b in combinations(rows, 2):
+            if (a, b) not in costs:
+                is_constant = 1 in (counts[a], counts[b])
+                together = (
+                    counts[a] * counts[b] if is_constant else len(set(zip(rows[a], rows[b], strict=True)))
+                )
+                costs[a, b] = together - counts[a] - counts[b]
+        a, b = min(costs, key=lambda pair: (costs[pair], counts[pair[0]] + counts[pair[1]]))
+        left -= costs[a, b]
+        numbers: dict[tuple[int, int], int] = {}
+        rows[a] = [numbers.setdefault(pair, len(numbers)) for pair in zip(rows[a], rows.pop(b), strict=True)]
+        counts[a] = len(numbers)
+        if left < 0 or 2 * counts[a] > len(rows[a]):  # then the sample is too small to tell
+            break
+        block_of = [a if block == b else block for block in block_of]
+        costs = {pair: cost for pair, cost in costs.items() if a not in pair and b not in pair}
+    return tuple(map(sorted(set(block_of)).index, block_of))
+
+
+def is_wasteful(rows: int, states: int) -> bool:
+    """True if records that were joined turn out to change each in its own way."""
+    return rows > max(FEW_ROWS, states / STATES_PER_ROW)
