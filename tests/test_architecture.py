@@ -15,18 +15,21 @@ VOCABULARY = {f"zabcheck.checker{name}" for name in ("", ".model", ".values", ".
     f"zabcheck.checker.proof.{name}" for name in ("formula", "theory", "finite")
 }
 
-DOOR = {f"zabcheck.{name}" for name in ("api", "loading", "turning_point", "words", "numbers")}
+DOOR = {
+    f"zabcheck.{name}" for name in ("api", "loading", "turning_point", "words", "numbers", "quorum_change")
+}
 
 ALLOWED = {
     "src/zabcheck/formats": {
         "zabcheck.formats",
         "cramjam",
         "zabcheck.checker",  # for its error
+        "zabcheck.model.configuration",
         "zabcheck.model.quorums",
         "zabcheck.model.transaction",
     },
     "model": {"zabcheck.model", *VOCABULARY},
-    "checker": {"zabcheck.checker", "platformdirs", "networkx", "z3", "hypothesis"},
+    "checker": {"zabcheck.checker", "platformdirs", "networkx", "z3", "hypothesis", "mpi4py"},
     "traces": {
         "zabcheck.traces",
         "zabcheck.formats",
@@ -63,6 +66,7 @@ ALLOWED = {
         "zabcheck.traces.outcome",
         "msgspec",
         "zabcheck.model.quorums",
+        "zabcheck.model.sentences",
         "rich",
         "jinja2",
         "networkx",
@@ -74,6 +78,7 @@ ALLOWED = {
         "zabcheck.model",
         "zabcheck.traces",
         "zabcheck.formats",
+        "zabcheck.reports.quorum_change",
         "zabcheck.reports.quorums",
         "zabcheck.cli.main",
         "zabcheck.testing.kazoo.model",

@@ -140,7 +140,7 @@ class DebuggedServer:
         return int(self.vm.look(self.peer, "currentVote.id"))
 
     def forget_votes(self) -> None:
-        """Drop the votes that came while it had not begun to look for a leader (``recvqueue``), and its own old ones."""
+        """Drop the votes that came before it began to look for a leader (``recvqueue``), and its own old ones."""
         stop = self.wait_for("election")
         for votes in ("manager.lastMessageSent", "recvqueue"):
             self.vm.call(stop.thread, self.vm.look(self.peer, f"electionAlg.{votes}"), "clear")

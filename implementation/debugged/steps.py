@@ -425,3 +425,5 @@ class Steps(Ballots):
             return has_taken_over or server.standing("election") or server.standing("connect")
 
         server.until(looks, lambda: f"server {server.sid} does not look for a leader; {server.stands}")
+        while stop := server.standing("apply"):
+            server.vm.skip(stop)  # the commit thread of the role that has ended

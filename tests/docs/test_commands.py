@@ -31,6 +31,9 @@ NOT_RUN = {
     "python3 -m venv *": "as above",
     "python docs/found/*": "real servers, stopped at the worst moment; tests/real does the like",
     ".venv-dev/bin/python -m tests.implementation.campaign *": "a campaign; tests/implementation has a short one",
+    ".venv-dev/bin/python -m tests.implementation.changing *": "as above",
+    "mpirun *": "Open MPI; tests/checker/test_ranks.py has it",
+    "zabcheck check zab * --max-memory 20G*": "billions of states",
     "zabcheck run *": "it runs until somebody ends it; tests/cli/test_run.py does",
     "zabcheck explore *": "as above; tests/cli/test_explore.py does",
     "zabcheck completion *": "it writes into the home folder; tests/cli/test_completion.py has the shells",
@@ -46,6 +49,7 @@ NOT_RUN = {
 FILES = {
     "docs/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
     "docs/recipes.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
+    "docs/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
     "docs/command-line.md": {"zoo.cfg": "server.1="},
 }
 """Files that a page shows and its commands read, each with the beginning of its text."""

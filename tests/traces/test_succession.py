@@ -23,7 +23,7 @@ NEW = Configuration(Majority(frozenset({2, 3, 4})), version=Zxid(1, 5))
         (Zxid(2, 1), False, True, True),
     ],
 )
-def test_quorums(zxid: Zxid, is_committed: bool, old_suffices: bool, new_suffices: bool) -> None:
+def test_quorums(zxid: Zxid, *, is_committed: bool, old_suffices: bool, new_suffices: bool) -> None:
     committed = frozenset({OLD.version, (NEW if is_committed else OLD).version})
     quorums = Succession((OLD, NEW), committed).quorums_for(zxid)
     assert (quorums.contains_quorum({1, 2}), quorums.contains_quorum({3, 4})) == (old_suffices, new_suffices)

@@ -1,0 +1,8 @@
+# From the root of the repository:  docker build -f docs/cluster/Dockerfile -t zabcheck-mpi .
+FROM python:3.11-bookworm
+RUN apt-get update && apt-get install -y --no-install-recommends openmpi-bin openssh-server \
+    && mkdir -p /run/sshd \
+    && echo "StrictModes no" > /etc/ssh/sshd_config.d/mpi.conf \
+    && printf 'StrictHostKeyChecking no\nUserKnownHostsFile /dev/null\n' > /etc/ssh/ssh_config.d/mpi.conf
+COPY . /zabcheck
+RUN ZABCHECK_CORE=required pip install '/zabcheck[mpi]'

@@ -1,0 +1,44 @@
+# kubectl apply -f search.yaml; it needs the image of the Dockerfile, and a ReadWriteMany claim named zabcheck.
+# The verdict is in the launcher's log and in result.json. A job that ends without one is started again.
+apiVersion: kubeflow.org/v2beta1
+kind: MPIJob
+metadata:
+  name: zabcheck
+spec:
+  slotsPerWorker: 2
+  launcherCreationPolicy: WaitForWorkersReady
+  runPolicy:
+    cleanPodPolicy: Running
+  mpiReplicaSpecs:
+    Launcher:
+      replicas: 1
+      restartPolicy: OnFailure
+      template:
+        spec:
+          containers:
+            - name: launcher
+              image: zabcheck-mpi
+              workingDir: /search
+              command:
+                - bash
+                - -c
+                - |
+                  [ -e checkpoint ] && set -- --resume checkpoint
+                  mpirun -q --allow-run-as-root --bind-to none zabcheck check zab --timeouts 3 --symmetry \
+                    --no-liveness --max-memory 3G --checkpoint checkpoint --json result.json "$@"
+                  [ -e result.json ]
+              volumeMounts: &mounts
+                - { name: search, mountPath: /search }
+          volumes: &volumes
+            - { name: search, persistentVolumeClaim: { claimName: zabcheck } }
+    Worker:
+      replicas: 4
+      template:
+        spec:
+          containers:
+            - name: worker
+              image: zabcheck-mpi
+              resources:
+                limits: { cpu: 2, memory: 8Gi }
+              volumeMounts: *mounts
+          volumes: *volumes
