@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.servers, pytest.mark.skipif(not folders(), reason="no ZooKeeper is installed")]
 
-VOID_ACK = """elect 3 (1, 2, 3); *; leader_process_reconfig 3 remove 3; learner_process_proposal 1 3; log_thread_write 1;
+VOID_ACK = """elect 3 (1, 2, 3); *; leader_process_reconfig 3 replace 3 by 4;
+learner_process_proposal 1 3; log_thread_write 1;
 leader_process_ack 3 1; learner_time_out 1 3; leader_notice_end 3 1; join 1 3; connect 1 3;
 leader_process_followerinfo 3 1; learner_process_leaderinfo 1 3; leader_process_ackepoch 3 1;
 learner_process_proposal 2 3; log_thread_write 2; leader_process_ack 3 2; leader_send_newleader 3 1;
@@ -33,7 +34,7 @@ connect 2 1; leader_process_followerinfo 1 2; learner_process_leaderinfo 2 1; le
 
 def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) -> None:
     release, jars = max(folders().items())
-    model = evaluator(scopes(release, 1)[0] | {"change": "remove", "transactions": 0}, lambda: None)
+    model = evaluator(scopes(release, 1)[0] | {"change": "replace", "transactions": 0}, lambda: None)
     by_name = {" ".join(map(str, (each.name, *each.arguments))): each for each in model.selection.transitions}
     declared = model.model.transitions
     usual = [each for each in by_name.values() if declared[each.name].fair and not declared[each.name].fault]
