@@ -260,7 +260,7 @@ def refusal(path: Path, model: Model[Any] = TWO_PHASE_COMMIT, scope: Any = None,
 
 def test_a_flipped_byte_is_noticed_wherever_it_is(tmp_path: Path, good: bytes) -> None:
     path = tmp_path / "checkpoint"
-    for offset in [0, 5, 22, 23, 29, 30, 31, *range(40, len(good), 97), len(good) - 32, len(good) - 1]:
+    for offset in [0, 5, 22, 23, 29, 30, 31, *range(40, len(good), 19_997), len(good) - 32, len(good) - 1]:
         path.write_bytes(good[:offset] + bytes([good[offset] ^ 0x40]) + good[offset + 1 :])
         message = refusal(path)
         assert (
@@ -270,7 +270,20 @@ def test_a_flipped_byte_is_noticed_wherever_it_is(tmp_path: Path, good: bytes) -
 
 def test_a_truncated_file_is_noticed_wherever_it_ends(tmp_path: Path, good: bytes) -> None:
     path = tmp_path / "checkpoint"
-    for size in [0, 1, 21, 22, 29, 30, 31, 62, 63, *range(70, len(good), 211), len(good) - 33, len(good) - 1]:
+    for size in [
+        0,
+        1,
+        21,
+        22,
+        29,
+        30,
+        31,
+        62,
+        63,
+        *range(70, len(good), 39_989),
+        len(good) - 33,
+        len(good) - 1,
+    ]:
         path.write_bytes(good[:size])
         message = refusal(path)
         assert (

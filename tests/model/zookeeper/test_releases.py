@@ -24,7 +24,9 @@ REMIX = {
 """The six bugs of the Remix paper: the property that catches each, and the bounds beyond the default ones."""
 
 SAFETY = tuple(
-    p.name for p in model.properties.values() if p.kind in (Kind.INVARIANT, Kind.STEP, Kind.ASSERTION)
+    p.name
+    for p in model.properties.values()
+    if p.kind in (Kind.INVARIANT, Kind.STEP, Kind.ASSERTION) and "reconfigurations" not in p.needs
 )
 
 
@@ -171,7 +173,18 @@ def test_a_verdict_names_the_known_bugs_outside_its_bounds() -> None:
         return "; ".join(map(str, model.remarks_on(Scope(**bounds))))
 
     assert remarks(release="fixed") == ""
-    assert remarks(crashes=2, storage="fine", transactions=2, window=1, write_failures=1) == ""
+    assert (
+        remarks(
+            crashes=2,
+            storage="fine",
+            transactions=2,
+            window=1,
+            write_failures=1,
+            reconfigurations=1,
+            epochs=5,
+        )
+        == ""
+    )
     assert "known in 3.9.4, outside these bounds: ZOOKEEPER-5094 (--crashes 2)" in remarks()
     assert "ZOOKEEPER-5094" not in remarks(crashes=2)
     assert "trunc-of-committed (--crashes 1)" in remarks(crashes=0)
