@@ -17,7 +17,7 @@ AFTER, STEEP = 300_000, 1.15
 SAMPLE = 4000
 """States that they are chosen by."""
 GROWTH = 1.6
-"""Rows of all blocks together, for each row of the records apart; measured with `zab` and `zookeeper`."""
+"""Rows of all blocks together, for each row of the records apart."""
 MOST_RECORDS = 64
 """Records beyond which comparing all pairs takes longer than it saves."""
 FEW_ROWS, STATES_PER_ROW = 500_000, 16

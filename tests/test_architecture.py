@@ -46,6 +46,7 @@ ALLOWED = {
         "zabcheck.model",
         "zabcheck.traces",
         "zabcheck.checker",
+        "dpkt",  # for the capture of what relays carry
         "kazoo",  # for recipes
         "platformdirs",  # for what Java keeps of its classes
         "_typeshed",

@@ -16,25 +16,29 @@ static void walks_close(Walks *walks) {
     free(walks->steps), free((void *)walks->entry), free(walks->instance), free(walks->reached);
 }
 
-/* Follows all walks to where they lead: a leaf, a choice, an outcome, or unknown. The loops that wait for memory store
- * to places that are known beforehand, so that many loads are under way at a time; sorting out has a loop of its own. */
+/* Follows all walks to where they lead: a leaf, a choice, an outcome, or unknown. Entries and nodes are asked for in
+ * short loops of their own, so that many loads are under way at a time. */
 void walks_follow(const Core *core, Walks *walks) {
     const Node *nodes = core->node;
     Step *restrict steps = walks->steps;
     Ref *restrict reached = walks->reached;
-    u32 moving = walks->count;
-    for (u32 i = 0; i < moving; i++) reached[i] = steps[i].at = *walks->entry[i];
+    u32 moving = 0;
+    for (u32 i = 0; i < walks->count; i++) reached[i] = *walks->entry[i];
+    for (u32 i = 0; i < walks->count; i++) {
+        steps[moving] = (Step){steps[i].row_at, i, reached[i]};
+        moving += (reached[i] & REF_NODE) != 0;
+    }
     while (moving) {
+        for (u32 i = 0; i < moving; i++) __builtin_prefetch(&nodes[steps[i].at & REF_INDEX]);
         u32 kept = 0;
         for (u32 i = 0; i < moving; i++) {
-            Step step = steps[kept] = steps[i];
+            Step step = steps[i];
+            const Node *node = &nodes[step.at & REF_INDEX];
+            reached[step.walk] = step.at = node_edge(node, node_key(node, step.row_at));
+            steps[kept] = step;
             kept += (step.at & REF_NODE) != 0;
         }
         moving = kept;
-        for (u32 i = 0; i < moving; i++) {
-            const Node *node = &nodes[steps[i].at & REF_INDEX];
-            reached[steps[i].walk] = steps[i].at = node_edge(node, node_key(node, steps[i].row_at));
-        }
     }
 }
 

@@ -18,9 +18,7 @@ static inline void walks_begin(const Core *core, Walks *walks, const u32 *rows, 
             const Block *block = &core->block[tree->block];
             walks->entry[count] = &block->entry[(size_t)rows[tree->block] * block->roots + tree->place];
             walks->instance[count] = instance;
-            walks->steps[count].row_at = row_at;
-            walks->steps[count].walk = count;
-            count++;
+            walks->steps[count++].row_at = row_at;
         }
     walks->count = count;
 }

@@ -84,7 +84,7 @@ def test_of_a_list_the_names(command: tuple[str, ...], zabcheck: Callable[..., A
             "zab: ZooKeeper's atomic broadcast as published, with an election oracle (Zab.tla)",
         ),
         (("bugs", "4643"), "ZOOKEEPER-4643: a write is lost; fixed in 3.8.5 and 3.9.2"),
-        (("releases", "3.8.99"), "3.8.6 has 6 known bugs that can lose data or bring it back"),
+        (("releases", "3.8.99"), "3.8.6 has 8 known bugs that can lose data or bring it back"),
         (
             ("demo", "startup-election"),
             "holds: Servers 1 and 2 of 3 start empty. 2 leads, by its number; 3 comes",

@@ -77,7 +77,7 @@ def test_an_interrupted_refinement_is_incomplete(start: Callable[..., Any]) -> N
     ("arguments", "message"),
     [
         ((), "the following arguments are required: MODEL (see zabcheck refine --help)"),
-        (("tests/models/two_phase_commit.py",), "the proof has no model "),
+        (("tests/models/two_phase_commit.py",), "model two-phase-commit refines nothing"),
         ((*SMALL, "--max-steps", "0"), "--max-steps: expected a whole number, at least 1"),
         ((*SMALL, "--variant", "x"), "model zab has no variant x"),
         (

@@ -25,8 +25,8 @@ def test_a_release_with_bugs_that_others_fix(zabcheck: Callable[..., Any]) -> No
     outcome = zabcheck("releases", "3.8.3")
     first, second, worst, *_ = outcome.out.splitlines()
     assert outcome.status == 0
-    assert first == "3.8.3 has 8 known bugs that can lose data or bring it back, and 3 others."
-    assert second == "3.9.4 is the first release without 6 of them; no release has fixed the other 5."
+    assert first == "3.8.3 has 10 known bugs that can lose data or bring it back, and 6 others."
+    assert second == "3.9.4 is the first release without 6 of them; no release has fixed the other 10."
     assert worst == "ZOOKEEPER-4643  a write is lost; fixed in 3.8.5 and 3.9.2"
     assert " Signs: zabcheck validate names it.\n" in outcome.out
     assert (
@@ -45,7 +45,7 @@ def test_a_release_that_no_other_is_better_than(zabcheck: Callable[..., Any]) ->
     outcome = zabcheck("releases", "3.9.7")
     assert outcome.err == "zabcheck: 3.9.7 is not known yet; treated as 3.9.5\n"
     assert outcome.out.startswith(
-        "3.9.5 has 5 known bugs that can lose data or bring it back.\nNo release has fixed them yet.\n"
+        "3.9.5 has 7 known bugs that can lose data or bring it back, and 3 others.\nNo release has fixed them yet.\n"
     )
     assert zabcheck("releases", "mended").out.startswith("Release fixed has no known bugs")
 
@@ -63,7 +63,7 @@ def test_all_releases(zabcheck: Callable[..., Any]) -> None:
     assert outcome.out.startswith(
         "From 3.9.4 on, ZooKeeper has only those known bugs that no release has fixed.\n"
     )
-    assert re.search(r"^3\.8\.0 to 3\.8\.4 +11 +8 +3\.9\.4$", outcome.out, re.MULTILINE)
+    assert re.search(r"^3\.8\.0 to 3\.8\.4 +16 +10 +3\.9\.4$", outcome.out, re.MULTILINE)
     assert len(outcome.out.splitlines()) < 30
     listed = {release["name"]: release for release in json.loads(zabcheck("releases", "--json", "-").out)}
     assert listed["3.8.0"]["differs"]["log_thread"] == "survives"
@@ -73,6 +73,11 @@ def test_all_releases(zabcheck: Callable[..., Any]) -> None:
         "ZOOKEEPER-4882",
         "ZOOKEEPER-1549",
         "ZOOKEEPER-2846",
+        "reconfig-forgotten",
+        "reconfig-activated-early",
+        "reconfig-not-activated",
+        "reconfig-stalls-writes",
+        "reconfig-strands-server",
     ]
 
 

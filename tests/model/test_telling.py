@@ -35,6 +35,8 @@ SCOPES: dict[str, list[Any]] = {
         zookeeper.Scope(release="3.8.0", window=1, **FAULTS),
         zookeeper.Scope(release="3.8.0", window=1, observers=1, **FAULTS),
         zookeeper.Scope(election="fine", grain="coarse", resets=2, crashes=2, partitions=1, rounds=9),
+        zookeeper.Scope(reconfigurations=1, change="replace", grain="coarse"),
+        zookeeper.Scope(reconfigurations=1, change="remove", change_by="restart", grain="coarse"),
     ],
 }
 NEVER_TAKEN = {"filter_nonexistent_message"}
@@ -66,4 +68,5 @@ def test_every_transition_is_told_on_one_line(model: Model[Any]) -> None:
         stories[taken.transition].add(taken.story)
     assert set(model.transitions) - set(stories) <= NEVER_TAKEN
     assert [name for name, told in stories.items() if "" in told] == []
-    assert [story for told in stories.values() for story in told if len(story) > LONGEST] == []
+    lines = {story: 1 + ("{" in story) for told in stories.values() for story in told}  # one for members
+    assert [story for story, most in lines.items() if len(story) > most * LONGEST] == []

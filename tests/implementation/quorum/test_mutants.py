@@ -83,7 +83,7 @@ MUTANTS = [
     Mutant(
         "the worst vote wins",
         frozenset({"VoteOrder"}),
-        (election, "beats", lambda scope, new, current: ORIGINAL_BEATS(scope, current, new)),
+        (election, "beats", lambda scope, new, current, *by: ORIGINAL_BEATS(scope, current, new, *by)),
     ),
     Mutant(
         "one vote is a quorum of votes",

@@ -186,7 +186,7 @@ MUTANTS = [
     Mutant(
         "the worst vote wins",
         STUCK,
-        replaced=(election, "beats", lambda order, new, current: BEATS(order, current, new)),
+        replaced=(election, "beats", lambda scope, new, current, *by: BEATS(scope, current, new, *by)),
     ),
     Mutant(
         "votes by number alone, and nobody who knows more is heard",

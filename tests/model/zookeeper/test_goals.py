@@ -20,6 +20,8 @@ SCOPES: list[dict[str, Any]] = [
     {"crashes": 0, "write_failures": 1, "grain": "coarse"},
     {"servers": 2, "election": "fine", "phases": "election", "resets": 1},
     {"crashes": 0, "observers": 1, "grain": "coarse"},
+    {"servers": 2, "transactions": 0, "reconfigurations": 1, "change": "role"},
+    {"servers": 2, "transactions": 0, "reconfigurations": 1, "change": "role", "change_by": "restart"},
 ]
 
 
@@ -32,7 +34,7 @@ def test_the_default_scope_reaches_every_goal_that_it_can() -> None:
     result = run({})
     needless = {name for name in GOALS if model.properties[name].applies(Scope())}
     assert {n for n in needless if result.properties[n].verdict == "reached"} == needless
-    assert GOALS - needless == {"ObserverServes"}
+    assert GOALS - needless == {"ObserverServes", "Reconfigured"}
 
 
 def test_observers_serve() -> None:
