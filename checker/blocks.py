@@ -16,8 +16,8 @@ AFTER, STEEP = 300_000, 1.15
 """States after which a search whose levels still grow by that factor chooses its blocks, and begins anew."""
 SAMPLE = 4000
 """States that they are chosen by."""
-GROWTH = 1.6
-"""Rows of all blocks together, for each row of the records apart."""
+GROWTH = 1.15
+"""Rows of all blocks together, for each row of the records apart, in the sample: in all states it is far more."""
 MOST_RECORDS = 64
 """Records beyond which comparing all pairs takes longer than it saves."""
 FEW_ROWS, STATES_PER_ROW = 500_000, 16

@@ -56,7 +56,7 @@ class Succession:
         return next((each for each in reversed(self.known) if each.version in self.committed), self.known[0])
 
     def before(self, zxid: Zxid) -> tuple[Configuration, ...]:
-        """Those with an earlier version; the first one where there is none."""
+        """The configurations with an earlier version; the first one where there is none."""
         return tuple(each for each in self.known if each.version < zxid) or self.known[:1]
 
     def quorums_for(self, zxid: Zxid) -> Joint:

@@ -308,7 +308,7 @@ class Steps(Ballots):
         self._servers[leader].wait_for("log", None, "queued")
 
     def adopt_configuration(self, receiver: int, sender: int) -> None:
-        """Those of the two that look for a leader send their vote again, as they would after a while."""
+        """Each of the two that looks for a leader sends its vote again, as it would after a while."""
         server, new = self._servers[receiver], self._before.servers[sender].configuration
         server.adopts = new.version
 

@@ -127,7 +127,7 @@ def test_the_others_are_understood(capsys: pytest.CaptureFixture[str]) -> None:
     left = [command for text in PAGES.values() for command, _ in commands(text) if reason(command)]
     for command in left:
         if command.startswith("zabcheck "):
-            assert main([shlex.split(command)[1], "--help"]) == 0
+            assert main([*shlex.split(command)[1 : 3 if " check " in command else 2], "--help"]) == 0
             assert set(re.findall(r"--[a-z-]+", command)) <= set(
                 re.findall(r"--[a-z-]+", capsys.readouterr().out)
             )
