@@ -19,7 +19,7 @@ SAMPLE = 4000
 GROWTH = 1.15
 """Rows of all blocks together, for each row of the records apart, in the sample: in all states it is far more."""
 MOST_RECORDS = 64
-"""Records beyond which comparing all pairs takes longer than it saves."""
+"""Records that change, beyond which comparing all pairs takes longer than it saves."""
 FEW_ROWS, STATES_PER_ROW = 500_000, 16
 """A choice is taken back once it has led to more rows than the first, and to fewer states for each than the second."""
 
@@ -29,21 +29,16 @@ def joined(columns: Sequence[Sequence[int]], alone: int) -> tuple[int, ...]:
 
     Again and again the two blocks are joined that add the fewest rows by it, until these have grown by `GROWTH`.
     """
-    block_of = list(range(len(columns)))
-    rows = {number: column for number, column in enumerate(columns) if number != alone}
-    if len(rows) > MOST_RECORDS:
-        return tuple(block_of)
+    still = [number for number, column in enumerate(columns) if len(set(column)) == 1 and number != alone]
+    block_of = [still[0] if number in still else number for number in range(len(columns))]
+    rows = {number: columns[number] for number in block_of if number != alone}
     counts = {number: len(set(column)) for number, column in rows.items()}
     left = (GROWTH - 1) * sum(counts.values())
     costs: dict[tuple[int, int], int] = {}
-    while len(rows) > 1:
+    while 1 < len(rows) <= MOST_RECORDS:
         for a, b in combinations(rows, 2):
             if (a, b) not in costs:
-                is_constant = 1 in (counts[a], counts[b])
-                together = (
-                    counts[a] * counts[b] if is_constant else len(set(zip(rows[a], rows[b], strict=True)))
-                )
-                costs[a, b] = together - counts[a] - counts[b]
+                costs[a, b] = len(set(zip(rows[a], rows[b], strict=True))) - counts[a] - counts[b]
         a, b = min(costs, key=lambda pair: (costs[pair], counts[pair[0]] + counts[pair[1]]))
         left -= costs[a, b]
         numbers: dict[tuple[int, int], int] = {}

@@ -38,6 +38,8 @@ FALSE, TRUE = -1, -2
 
 MOSTLY = 0.3
 """A field with values for more than this share of the situations of a function is what makes them new."""
+STATES_PER_VALUE, FIRST_VALUES = 1000, 100
+"""States that the core explores while Python learns of one value; and values that a set is always expected to get."""
 LATEST = 32
 """States that were learned of last, by which the cost of plain Python is measured."""
 
@@ -102,10 +104,13 @@ class Teacher(Numbering):
         self._choices = Choices()
         self._samples: list[tuple[int, Ids, list[Read], list[tuple[Path, int]]]] = []
 
-    @property
-    def outgrown(self) -> Layout | None:
-        """The layout to begin anew with, if a set needs more fields, or a step property was not shown all it reads."""
-        parts = self.parted.outgrown
+    def outgrown(self, states: int = 0) -> Layout | None:
+        """The layout to begin anew with, if a set needs more fields, or a step property was not shown all it reads.
+
+        A set that has had few values in so many ``states`` is not worth that.
+        """
+        values = max((len(self.values[slots[-1]]) for slots in self.parted.slots.values()), default=0)
+        parts = self.parted.outgrown if (values + FIRST_VALUES) * STATES_PER_VALUE > states else {}
         if not parts and self._to_watch == self._watched:
             return None
         return replace(self.layout, parts=parts or self.layout.parts, watched=self._to_watch, blocks=())

@@ -76,7 +76,7 @@ class NativeSearch:
             try:
                 self._begin()
                 while self._explore():
-                    self._take_up(self.taught.anew(self.teacher.outgrown))
+                    self._take_up(self.taught.anew(self.teacher.outgrown()))
                     self._start([], 0)
             except PlainIsCheaper:
                 self._forget()
@@ -153,7 +153,7 @@ class NativeSearch:
             if depth is not None and len(self.levels) >= depth:
                 raise Stop(f"the depth limit of {depth} was reached")
             self._expand_level()
-            if self.teacher.outgrown:
+            if self.teacher.outgrown(sum(self.levels)):
                 return True
             self._collect(len(self.levels))
             found = self.core.next_level()

@@ -18,14 +18,14 @@ class NativeWalks(Walks):
     def _walk(self) -> None:
         taught, journal, states = TaughtCore(self.problem).recall()
         while self._walk_by(taught, journal, states):
-            taught, journal = TaughtCore(self.problem, taught.teacher.outgrown), []
+            taught, journal = TaughtCore(self.problem, taught.teacher.outgrown()), []
             self.tally.found.clear()
 
     def _walk_by(self, taught: TaughtCore, journal: list[tuple[Any, ...]], states: int) -> bool:
         """Take all walks; true if they have to begin anew, with another layout."""
         core, simulation = taught.core, self.simulation
         taught.begin(journal)
-        if taught.teacher.outgrown:
+        if taught.teacher.outgrown():
             return True
         core.walks(simulation.seed, simulation.walks, simulation.length)
         try:
@@ -35,7 +35,7 @@ class NativeWalks(Walks):
                     break
                 if why == _core.WALK_MISS:
                     taught.teacher.learn(*core.walk_miss())
-                    if taught.teacher.outgrown:
+                    if taught.teacher.outgrown():
                         return True
                 self.tally.generated = core.statistics()["generated"]
                 self.problem.pause()

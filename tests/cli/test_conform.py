@@ -39,7 +39,7 @@ def test_a_difference_is_made_short_and_can_be_taken_again(
     with monkeypatch.context() as patched:
         patched.setattr(reenactment, "differences", differences)
         patched.setattr(reenactment, "SETTLES", 2.0)
-        found = zabcheck("conform", "--walks", 1, "--seed", 1, "--steps", 5, "--json", file)
+        found = zabcheck("conform", "--walks", 1, "--seed", 17, "--steps", 5, "--json", file)
         again = zabcheck("replay", file, "--on", "apache")
     assert (found.status, again.status) == (1, 1), (found, again)
     assert f"zabcheck replay {file} --on apache" in found.out
