@@ -48,7 +48,8 @@ def later_configurations(server: DebuggedServer) -> dict[str, Place]:
         _is_vote(stop)
         is_later = stop.seen["version"] > server.version
         # One that is held before its first election votes for nobody, which ends an election with weights.
-        is_void = stop.seen["vote"] and not stop.seen["vote"].round and not server.standing("election")
+        said = stop.seen["vote"]
+        is_void = said and (said.round, said.role) == (0, Role.LOOKING) and not server.standing("election")
         if (stop.seen["version"] != server.adopts if is_later else is_void) and server.role is Role.LOOKING:
             stop.vm.cancel(stop)
         return False
