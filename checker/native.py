@@ -338,7 +338,8 @@ class NativeSearch:
 
         An orbit's fingerprint is the least of several, and those are a little denser near zero.
         """
-        alike = max(len(self.taught.mappings) / 2.0**128, 0.5 ** self.core.statistics()["bits"])
+        ranks = self.taught.spread.ranks if self.taught.spread else 1  # only states of one rank meet
+        alike = max(len(self.taught.mappings) / 2.0**128, 0.5 ** self.core.statistics()["bits"] / ranks)
         return alike * states * (states - 1) / 2
 
     def _found(self, name: str) -> Found:

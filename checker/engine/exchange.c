@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#define OUTBOXES ((size_t)8 << 20) /* bytes in all outboxes of a worker with which its phase ends */
+#define OUTBOXES ((size_t)2 << 20) /* bytes in all outboxes of a worker with which its phase ends */
 
 /* A state on its way is the beginning of a `Pending`: its mask, then its rows. */
 size_t letter_size(const Core *core) { return core->words * sizeof(u64) + core->quads * QUAD * sizeof(u32); }

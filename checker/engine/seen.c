@@ -20,7 +20,11 @@
 #define SEGMENT ((size_t)1 << 18) /* slots that move together: whole huge pages */
 #define DECAY 0.96                /* of the ratio between two levels, from one level to the next, in most searches */
 
-static u32 told(void) { return core_narrowed < TOLD - 4 ? TOLD - core_narrowed : 4; }
+/* The rank that has a state tells some bits, too: the more ranks, the smaller a compact table can be. */
+static u32 told(const Core *core) {
+    u32 fewer = core_narrowed + 31 - (u32)__builtin_clz(core->ranks);
+    return fewer < TOLD - 4 ? TOLD - fewer : 4;
+}
 
 /* Slots past the capacity take what is displaced from the last homes: there is no wrapping around. */
 size_t seen_end(const Seen *seen) { return seen->capacity + 2 * REACH; }
@@ -29,9 +33,9 @@ size_t seen_bytes(const Seen *seen) { return seen_end(seen) * seen->words * size
 /* A table of at least so many slots, without its memory. It is compact as soon as that is the smaller one. */
 static Seen planned(const Core *core, size_t capacity) {
     Seen seen = {.words = core->key_words, .capacity = capacity < FIRST_CAPACITY ? FIRST_CAPACITY : capacity};
-    size_t least = REACH << told();
+    size_t least = REACH << told(core);
     if (core->store == STORE_FINGERPRINT && seen.capacity >= least / 2)
-        seen = (Seen){.words = 1, .told = told(), .capacity = capacity < least ? least : capacity};
+        seen = (Seen){.words = 1, .told = told(core), .capacity = capacity < least ? least : capacity};
     seen.limit = (size_t)((double)seen.capacity * LOAD);
     return seen;
 }

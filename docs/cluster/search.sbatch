@@ -8,5 +8,5 @@
 
 checkpoint=search-$SLURM_JOB_ID.checkpoint
 [ -e "$checkpoint" ] && set -- "$@" --resume "$checkpoint"
-NO_COLOR=1 exec mpirun -q "$(command -v zabcheck)" check "$@" \
+TERM=dumb exec mpirun -q "$(command -v zabcheck)" check "$@" \
     --no-liveness --max-memory 3G --checkpoint "$checkpoint" --json "result-$SLURM_JOB_ID.json"
