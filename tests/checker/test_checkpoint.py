@@ -258,9 +258,15 @@ def refusal(path: Path, model: Model[Any] = TWO_PHASE_COMMIT, scope: Any = None,
     return message
 
 
+def places(first: int, file: bytes, step: int) -> list[int]:
+    """Places a step apart; of those among the empty slots of the table, one in 200."""
+    every = range(first, len(file), step)
+    return [at for number, at in enumerate(every) if any(file[at : at + step]) or number % 200 == 0]
+
+
 def test_a_flipped_byte_is_noticed_wherever_it_is(tmp_path: Path, good: bytes) -> None:
     path = tmp_path / "checkpoint"
-    for offset in [0, 5, 22, 23, 29, 30, 31, *range(40, len(good), 19_997), len(good) - 32, len(good) - 1]:
+    for offset in [0, 5, 22, 23, 29, 30, 31, *places(40, good, 97), len(good) - 32, len(good) - 1]:
         path.write_bytes(good[:offset] + bytes([good[offset] ^ 0x40]) + good[offset + 1 :])
         message = refusal(path)
         assert (
@@ -280,7 +286,7 @@ def test_a_truncated_file_is_noticed_wherever_it_ends(tmp_path: Path, good: byte
         31,
         62,
         63,
-        *range(70, len(good), 39_989),
+        *places(70, good, 211),
         len(good) - 33,
         len(good) - 1,
     ]:

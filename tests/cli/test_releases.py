@@ -64,7 +64,7 @@ def test_all_releases(zabcheck: Callable[..., Any]) -> None:
         "From 3.9.4 on, ZooKeeper has only those known bugs that no release has fixed.\n"
     )
     assert re.search(r"^3\.8\.0 to 3\.8\.4 +16 +10 +3\.9\.4$", outcome.out, re.MULTILINE)
-    assert len(outcome.out.splitlines()) < 35
+    assert len(outcome.out.splitlines()) <= 30
     listed = {release["name"]: release for release in json.loads(zabcheck("releases", "--json", "-").out)}
     assert listed["3.8.0"]["differs"]["log_thread"] == "survives"
     assert listed["3.9.4"]["bugs"] == [
