@@ -18,7 +18,7 @@ class NativeWalks(Walks):
     def _walk(self) -> None:
         taught, journal, states = TaughtCore(self.problem).recall()
         while self._walk_by(taught, journal, states):
-            taught, journal = TaughtCore(self.problem, taught.teacher.outgrown()), []
+            taught, journal = taught.anew(taught.teacher.outgrown()), []
             self.tally.found.clear()
 
     def _walk_by(self, taught: TaughtCore, journal: list[tuple[Any, ...]], states: int) -> bool:

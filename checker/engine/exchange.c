@@ -5,8 +5,6 @@
  */
 #include "worker.h"
 
-#include <stdlib.h>
-
 #define OUTBOXES ((size_t)2 << 20) /* bytes in all outboxes of a worker with which its phase ends */
 
 /* A state on its way is the beginning of a `Pending`: its mask, then its rows. */

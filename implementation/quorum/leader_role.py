@@ -152,9 +152,8 @@ class LeaderRole:
         except DecodeError:
             joined = None
         if isinstance(joined, Joined) and self._me.membership and joined.sid != self._me.sid:
-            self._me.handlers.setdefault(
-                joined.sid, Handler()
-            )  # any server may follow, to become a member later
+            # Any server may follow, to become a member later.
+            self._me.handlers.setdefault(joined.sid, Handler())
             joined = with_configuration(joined, connection.packets[0])
         if not isinstance(joined, Joined) or joined.sid not in self._me.handlers or not self._me.is_leading:
             self._drop(connection)

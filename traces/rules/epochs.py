@@ -189,10 +189,8 @@ class Activations(Rule):
         if not truthful and event.round <= life.reached:
             return
         life.began = None
-        if self.members.succession and is_unset(
-            event.leader
-        ):  # about to become a voter, and no candidate yet
-            life.vote = None
+        if self.members.succession and is_unset(event.leader):
+            life.vote = None  # about to become a voter, and no candidate yet
             return
         ok = self.ledger.judge(TRUTH, truthful)
         if not ok:
