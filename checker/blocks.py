@@ -16,8 +16,10 @@ AFTER, STEEP = 300_000, 1.15
 """States after which a search whose levels still grow by that factor chooses its blocks, and begins anew."""
 SAMPLE = 4000
 """States that they are chosen by."""
-GROWTH = 1.15
+GROWTH = 1.06
 """Rows of all blocks together, for each row of the records apart, in the sample: in all states it is far more."""
+RISK = 0.1
+"""Rows that a join is charged for each of the larger block: what went together so far may come apart later."""
 MOST_RECORDS = 64
 """Records that change, beyond which comparing all pairs takes longer than it saves."""
 FEW_ROWS, STATES_PER_ROW = 500_000, 16
@@ -34,12 +36,13 @@ def joined(columns: Sequence[Sequence[int]], alone: int) -> tuple[int, ...]:
     rows = {number: columns[number] for number in block_of if number != alone}
     counts = {number: len(set(column)) for number, column in rows.items()}
     left = (GROWTH - 1) * sum(counts.values())
-    costs: dict[tuple[int, int], int] = {}
+    costs: dict[tuple[int, int], float] = {}
     while 1 < len(rows) <= MOST_RECORDS:
         for a, b in combinations(rows, 2):
             if (a, b) not in costs:
-                costs[a, b] = len(set(zip(rows[a], rows[b], strict=True))) - counts[a] - counts[b]
-        a, b = min(costs, key=lambda pair: (costs[pair], counts[pair[0]] + counts[pair[1]]))
+                together = len(set(zip(rows[a], rows[b], strict=True)))
+                costs[a, b] = together - counts[a] - counts[b] + RISK * max(counts[a], counts[b])
+        a, b = min(costs, key=costs.__getitem__)
         left -= costs[a, b]
         numbers: dict[tuple[int, int], int] = {}
         rows[a] = [numbers.setdefault(pair, len(numbers)) for pair in zip(rows[a], rows.pop(b), strict=True)]

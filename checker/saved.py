@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from zabcheck.checker._core import Core
     from zabcheck.checker.search import Problem
 
-MAGIC = b"zabcheck checkpoint 4\n"
+MAGIC = b"zabcheck checkpoint 5\n"
 KEPT_TABLES = 64
 """Files of learned tables that the cache holds; the oldest go first."""
 
@@ -230,6 +230,7 @@ def write_checkpoint(path: Path, digest: str, core: Core, progress: dict[str, An
     def write(file: io.BufferedRandom) -> None:
         file.write(MAGIC + bytes(32))
         pickle.dump({"key": digest, "core": core.dump(), **progress}, file, protocol=5)
+        core.write_frontier(file.write)
         file.write(core.slots())
         file.seek(len(MAGIC) + 32)
         check = hashlib.file_digest(file, "sha256").digest()
@@ -255,7 +256,7 @@ class Checkpoint:
                     raise CheckpointError(f"the checkpoint {path} is damaged; start the search anew")
                 file.seek(len(MAGIC) + 32)
                 self.meta = self._load(file, problem, digest)
-                self._keys_at = file.tell()
+                self._states_at = file.tell()
         except OSError as error:
             raise CheckpointError(f"cannot read the checkpoint {path}: {error.strerror}") from error
 
@@ -275,9 +276,9 @@ class Checkpoint:
     def load_into(self, core: Core, memory_limit: int) -> None:
         """Give a core, already taught, the search that was saved."""
         try:
-            core.load(self.meta.pop("core"), memory_limit)
             with self._path.open("rb") as file:
-                file.seek(self._keys_at)
+                file.seek(self._states_at)
+                core.load(self.meta.pop("core"), file.read, memory_limit)
                 file.readinto(core.slots())
         except ValueError as error:
             raise CheckpointError(f"the checkpoint {self._path} cannot be resumed: {error}") from error

@@ -81,6 +81,8 @@ class Shape:
         self._growing: set[tuple[Any, ...]] = set()
         self._classes: dict[str, type] = {}
         self._values: dict[Exact, Any] = {}
+        self._identities: set[int] = set()
+        """of these values: most that are asked about are among them, and need not be hashed"""
         self._root = state
         if not _is_record(state):
             raise ContractError(
@@ -204,14 +206,16 @@ class Shape:
 
     def _kept(self, value: Any) -> Any:
         """The first value that was like this one; a `ValueError` with the reason if it is no value."""
-        if value.__class__ in ATOMS:
+        if value.__class__ in ATOMS or id(value) in self._identities:
             return value
         try:
             return self._values[Exact((value,))]
         except (KeyError, TypeError):
             if reason := unfit(value, self._classes):
                 raise ValueError(reason) from None
-        return self._values.setdefault(Exact((value,)), value)
+        self._values[Exact((value,))] = value
+        self._identities.add(id(value))
+        return value
 
     def view(self, tree: Tree) -> Any:
         """An object with the attributes of a state, backed by ``tree``."""

@@ -7,8 +7,10 @@ function does the same wherever ids have changed places.
 from __future__ import annotations
 
 from collections import Counter
+from functools import cache, partial
 from itertools import chain, pairwise, permutations, product
 from math import factorial, gcd, prod
+from operator import call
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
@@ -29,6 +31,7 @@ ALL_COMPARED = 4
 
 Read = tuple[int, "Callable[..., Any] | None", Exact]
 """A field that is read: as a whole, or the view of it that a function gives with these arguments."""
+NO_ARGUMENTS = Exact()
 
 
 def group(evaluator: Evaluator, *, symmetry: bool) -> list[dict[Id, Id]]:
@@ -111,7 +114,8 @@ class Image:
         self._back = {there: here for here, there in mapping.items()}
         self._places = numbering.shape.permutation(mapping)
         self._places_back = numbering.shape.permutation(self._back)
-        self._numbers: dict[tuple[int, int], int] = {}
+        self._numbers = [cache(partial(self._number, slot)) for slot in range(len(self._places))]
+        self._views_back: dict[tuple[int, int], Read] = {}
         instances = selection.instances
         known: dict[Any, int] = {}
         for number, instance in enumerate(instances):
@@ -129,30 +133,31 @@ class Image:
                 raise singled_out(f"{instance.name}, which ranges over {had} and not over {lacks},")
             self.trees.append(image)
 
-    def _number(self, slot: int, identity: int) -> tuple[int, int]:
-        """The field in the place of one, and the number of its value."""
-        place, number = self._places[slot], self._numbers.get((slot, identity))
-        if number is None:
-            value = permute(self._numbering.values[slot][identity], self._mapping)
-            number = self._numbers[slot, identity] = self._numbering.number(place, value)
-        return place, number
+    def _number(self, slot: int, identity: int) -> int:
+        """The number of the image of a value, in the field that comes in the place of its own."""
+        value = permute(self._numbering.values[slot][identity], self._mapping)
+        return self._numbering.number(self._places[slot], value)
 
     def ids(self, ids: Ids) -> Ids:
         """The image of a state."""
-        return tuple(number for _, number in sorted(map(self._number, range(len(ids)), ids)))
+        numbers = list(map(call, self._numbers, ids))
+        return tuple(map(numbers.__getitem__, self._places_back))
 
     def changes(self, changes: Iterable[tuple[int, int]]) -> frozenset[tuple[int, int]]:
         """The image of what a step changes: fields with their new value."""
-        return frozenset(self._number(*change) for change in changes)
+        return frozenset((self._places[slot], self._numbers[slot](identity)) for slot, identity in changes)
 
     def read_back(self, slot: int, identity: int, ids: Ids) -> Read:
         """The field or view to read in a state where ``slot``, which holds ``identity``, is read in its image."""
         if slot < len(ids):
-            return self._places_back[slot], None, Exact()
+            return self._places_back[slot], None, NO_ARGUMENTS
         numbering = self._numbering
         index, function, args = numbering.viewed[slot]
-        index, args = self._places_back[index], permute(args, self._back)
+        index = self._places_back[index]
+        if known := self._views_back.get((slot, ids[index])):
+            return known
+        args = permute(args, self._back)
         view, number = numbering.project(index, function, args, ids[index])
         if not same(permute(numbering.values[view][number], self._mapping), numbering.values[slot][identity]):
             raise singled_out(function.__qualname__)
-        return index, function, args
+        return self._views_back.setdefault((slot, ids[index]), (index, function, args))

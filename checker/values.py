@@ -16,7 +16,7 @@ from enum import Enum
 from functools import cache
 from hashlib import blake2b
 from itertools import takewhile
-from operator import attrgetter
+from operator import attrgetter, is_
 from typing import TYPE_CHECKING, Any, TypeVar
 
 if TYPE_CHECKING:
@@ -72,7 +72,7 @@ class Exact(tuple[Any, ...]):
         return (
             isinstance(other, tuple)
             and len(self) == len(other)
-            and all(one is item or same(one, item) for one, item in zip(self, other, strict=True))
+            and (all(map(is_, self, other)) or all(map(same, self, other)))
         )
 
     def __ne__(self, other: object) -> bool:

@@ -1,32 +1,19 @@
 /* The breadth-first search: phases in which workers expand units, and between them what to do about things not known. */
 #include "worker.h"
 
-#define CREDIT 4096
+#define STRETCH 4096 /* new states for which a phase has room at least */
+#define UNTOLD ((size_t)3 * WIDE + 2 * BATCH) /* new states that a worker may find before it tells of them */
 #define LOOK 16384 /* successors between two looks at the clock */
 
-static bool credit(Worker *worker) {
-    Core *core = worker->core;
-    if (worker->credit) return true;
-    u64 granted = atomic_fetch_add(&core->granted, CREDIT);
-    if (granted >= core->fill_limit) {
-        int none = STOP_NONE;
-        atomic_compare_exchange_strong(&core->stop, &none, STOP_FULL);
-        return false;
-    }
-    u64 left = core->fill_limit - granted;
-    worker->credit = left < CREDIT ? left : CREDIT;
-    return true;
-}
-
-static void look_at_the_clock(Core *core) {
+static void stop_for(Core *core, int reason) {
     int none = STOP_NONE;
-    if (now() > core->deadline) atomic_compare_exchange_strong(&core->stop, &none, STOP_TIME);
+    atomic_compare_exchange_strong(&core->stop, &none, reason);
 }
 
 static void work(void *argument, u32 thread) {
     Core *core = argument;
     Worker *worker = &core->worker[thread];
-    u64 looked = worker->generated;
+    u64 looked = worker->generated, told = worker->new_states;
     for (;;) {
         if (atomic_load_explicit(&core->stop, memory_order_relaxed)) break;
         u32 index = atomic_fetch_add(&core->unit_next, 1);
@@ -34,18 +21,17 @@ static void work(void *argument, u32 thread) {
         Unit *unit = &core->units[index]; /* beside those of other workers, so it is written once */
         u32 first = unit->from, from = first;
         u32 total = unit->chunk->count; /* once consumed, the chunk may be another's */
-        for (u32 at = 0, batch = 0; from < unit->to; from++, at++) {
-            if (!credit(worker) || atomic_load_explicit(&core->stop, memory_order_relaxed)) break;
-            if (at == batch) {
-                at = 0;
-                batch = unit->to - from < BATCH ? unit->to - from : BATCH;
-                survey(worker, unit->chunk, from, batch);
+        while (from < unit->to && !atomic_load_explicit(&core->stop, memory_order_relaxed)) {
+            from += expand(worker, unit->chunk, from, core->one_by_one ? 1 : unit->to - from < BATCH ? unit->to - from : BATCH);
+            if (core->one_by_one) worker_flush(worker);
+            u64 found = worker->new_states - told;
+            if (found >= WIDE || worker->alone) {
+                told += found;
+                if (atomic_fetch_add(&core->filled, found) + found >= core->fill_limit) stop_for(core, STOP_FULL);
             }
-            if (core->parents) worker->parent = core->parent_position++;
-            expand(worker, at);
             if (worker->generated - looked < LOOK) continue;
             looked = worker->generated;
-            look_at_the_clock(core);
+            if (now() > core->deadline) stop_for(core, STOP_TIME);
         }
         unit->from = from;
         u32 states = from - first;
@@ -56,7 +42,7 @@ static void work(void *argument, u32 thread) {
             core->free_chunks = unit->chunk;
             core_unlock();
         }
-        if (worker == core->worker) look_at_the_clock(core);
+        if (worker == core->worker && now() > core->deadline) stop_for(core, STOP_TIME);
     }
     worker_flush(worker);
 }
@@ -78,15 +64,15 @@ u64 new_states(const Core *core) {
     return total;
 }
 
-/* Room for what workers find before they next ask for it: they do so between two states. */
+/* Room for what workers find before they next tell of it: they do so between two batches. */
 static bool ensure_room(Core *core, u64 state_limit, u32 workers, int *why) {
-    size_t spare = CREDIT + (workers > 1 ? workers * (size_t)(WIDE + RING) : 0);
-    while (core->seen.count + CREDIT + spare > core->seen.limit)
+    size_t spare = workers * UNTOLD;
+    while (core->seen.count + STRETCH + spare > core->seen.limit)
         if (!seen_grow(core)) {
             *why = STOP_MEMORY;
             return false;
         }
-    if (core->out_of_memory || core->allocated + core->workers * chunk_bytes(core) > core->memory_limit) {
+    if (core->out_of_memory || !core_fits(core, core->allocated + core->workers * chunk_bytes(core))) {
         *why = STOP_MEMORY;
         return false;
     }
@@ -95,8 +81,9 @@ static bool ensure_room(Core *core, u64 state_limit, u32 workers, int *why) {
         *why = STOP_STATES;
         return false;
     }
+    if (!core->one_by_one) state_limit -= spare;
     core->fill_limit = limit < state_limit ? limit : state_limit;
-    atomic_store(&core->granted, core->seen.count);
+    atomic_store(&core->filled, core->seen.count);
     return true;
 }
 
@@ -106,10 +93,12 @@ int explore(Core *core, double seconds) {
     u64 state_limit = core->fill_limit;
     for (;;) {
         rows_refresh(core);
+        keys_fit(core);
         u32 workers = core->unit_count < 8 * core->workers || core->parents || core->trail ? 1 : core->workers;
+        core->one_by_one = core->seen.count + workers * UNTOLD >= state_limit;
+        if (core->one_by_one) workers = 1;
         int why = STOP_NONE;
         if (!ensure_room(core, state_limit, workers, &why)) return why;
-        for (u32 w = 0; w < core->workers; w++) core->worker[w].credit = 0;
         atomic_store(&core->stop, STOP_NONE);
         core->worker[0].alone = workers == 1;
         u64 before = new_states(core);
@@ -130,8 +119,6 @@ static bool resolve(Core *core, const Miss *item) {
     worker_load(worker, item->rows);
     if (item->kind == MISS_TRANSITION) {
         worker->parent = item->parent;
-        memcpy(worker->loaded.enabled, core->all, core->words * sizeof(u64));
-        memset(worker->loaded.enabled + core->transition_words, 0, core->predicate_words * sizeof(u64));
         return take(worker, item->instance, descend(worker, core->tree[item->instance].root));
     }
     Ref value = predicate_value(worker, item->instance);
@@ -168,7 +155,7 @@ const Miss *next_miss(Core *core) {
             memcpy(later, found, item);
             later->instance = 1;
         } else if (found->kind == MISS_TERMINAL) {
-            if (is_terminal(core, found->rows)) ending(worker, found->rows);
+            if (is_terminal(core, found->rows)) endings(worker, &worker->loaded, 1);
         } else if (!resolve(core, found)) {
             worker_flush(worker);
             return found;

@@ -4,51 +4,80 @@
 
 #include <sys/mman.h>
 
+#ifndef MAP_POPULATE
+#define MAP_POPULATE 0
+#endif
+
 #define UNIT 256
 #define SPARE 4 /* chunks of a worker that are kept from one level to the next */
 #define CHUNK_BYTES ((size_t)256 << 10)
 
+static u32 stride(const Core *core) { return core->row_bytes + core->transitions / 8 + 1; }
+
+/* A chunk without its states. They are read and written in whole words and pairs, which may reach beyond the last. */
+static size_t overhead(const Core *core) { return sizeof(Chunk) + core->blocks + sizeof(Pair); }
+
 size_t chunk_bytes(const Core *core) {
-    size_t state = core->blocks * sizeof(u32) + core->transition_words * sizeof(u64);
-    return sizeof(Chunk) + state > CHUNK_BYTES ? sizeof(Chunk) + state : CHUNK_BYTES;
+    size_t least = overhead(core) + core->pairs * sizeof(Pair);
+    return least > CHUNK_BYTES ? least : CHUNK_BYTES;
 }
 
-static void chunk_format(const Core *core, Chunk *chunk, bool wide) {
-    u32 rows = core->blocks * (wide ? (u32)sizeof(u32) : (u32)sizeof(u16));
-    chunk->wide = wide;
-    chunk->stride = ((rows + 3) & ~3u) + core->transition_words * (u32)sizeof(u64);
-    chunk->room = (u32)((chunk_bytes(core) - sizeof(Chunk)) / chunk->stride);
+static void chunk_format(const Core *core, Chunk *chunk) {
+    for (u32 b = 0; b < core->blocks; b++) chunk->widths[b] = (u8)row_width(core->block[b].size);
+    chunk->stride = stride(core);
+    chunk->room = (u32)((chunk_bytes(core) - overhead(core)) / chunk->stride);
     chunk->count = 0;
 }
 
-void state_rows(const Core *core, const Chunk *chunk, u32 index, u32 *rows) {
-    const void *state = chunk->states + (size_t)index * chunk->stride;
-    const u32 *wide = state;
-    const u16 *narrow = state;
-    if (chunk->wide)
-        for (u32 b = 0; b < core->blocks; b++) rows[b] = wide[b];
-    else
-        for (u32 b = 0; b < core->blocks; b++) rows[b] = narrow[b];
+static u8 *state_at(const Core *core, const Chunk *chunk, size_t index) {
+    return (u8 *)chunk->widths + core->blocks + index * chunk->stride;
 }
 
-const u8 *state_mask(const Core *core, const Chunk *chunk, u32 index) {
-    return chunk->states + (size_t)(index + 1) * chunk->stride - core->transition_words * sizeof(u64);
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers and masks are cut off after their low bytes");
+
+/* Reads the rows of so many states; returns the place of the mask of the first. */
+static const u8 *read_rows(const Core *core, const Chunk *chunk, u32 from, u32 *const *states, size_t count) {
+    const u8 *at = state_at(core, chunk, from);
+    for (size_t b = 0, step = chunk->stride; b < core->blocks; at += chunk->widths[b++]) {
+        u32 bits = (u32)(((u64)1 << 8 * chunk->widths[b]) - 1), word;
+#pragma GCC unroll 4
+        for (size_t i = 0; i < count; i++) {
+            memcpy(&word, at + i * step, sizeof word);
+            states[i][b] = word & bits;
+        }
+    }
+    return at;
 }
 
-static Chunk *chunk_take(Core *core, bool wide) {
+void state_rows(const Core *core, const Chunk *chunk, u32 index, u32 *rows) { read_rows(core, chunk, index, &rows, 1); }
+
+/* Fills a batch with its count of states of a chunk. The predicates in their masks are left as they are: none. */
+void frontier_load(const Core *core, const Chunk *chunk, u32 from, Batch *batch) {
+    size_t count = batch->count, step = chunk->stride, pairs = core->words / 2;
+    const u8 *at = read_rows(core, chunk, from, batch->rows, count);
+    for (size_t k = 0; k < core->transition_words / 2; k++, at += sizeof(Pair)) {
+        Pair all = ((const Pair *)core->all)[k], pair;
+        for (size_t i = 0; i < count; i++) {
+            memcpy(&pair, at + i * step, sizeof pair);
+            *((Pair *)batch->rows[i] - (pairs - k)) = pair & all;
+        }
+    }
+}
+
+static Chunk *chunk_take(Core *core) {
     core_lock();
     Chunk *chunk = core->free_chunks;
     if (chunk)
         core->free_chunks = chunk->next;
     else {
-        chunk = mmap(NULL, chunk_bytes(core), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        chunk = mmap(NULL, chunk_bytes(core), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
         if (chunk == MAP_FAILED) core_exhausted(chunk_bytes(core));
         core->allocated += chunk_bytes(core);
         chunk->made = core->made_chunks;
         core->made_chunks = chunk;
     }
     chunk->next = NULL;
-    chunk_format(core, chunk, wide);
+    chunk_format(core, chunk);
     atomic_store_explicit(&chunk->consumed, 0, memory_order_relaxed);
     if (core->following_tail)
         core->following_tail->next = chunk;
@@ -59,29 +88,21 @@ static Chunk *chunk_take(Core *core, bool wide) {
     return chunk;
 }
 
-/* A state's rows, with their padding. */
-void decode(const Core *core, const Chunk *chunk, u32 index, u32 *rows) {
-    const void *state = chunk->states + (size_t)index * chunk->stride;
-    if (chunk->wide)
-        copy_rows(rows, state, core->quads);
-    else
-        widen_rows(rows, state, core->quads);
-    for (u32 b = core->blocks; b < core->quads * QUAD; b++) rows[b] = 0;
-}
-
-/* The rows come with their padding. */
-void frontier_append(Worker *worker, const u32 *rows, const u64 *transitions) {
+/* Adds states with their masks to the next level. */
+void frontier_append(Worker *worker, u32 *const *states, u32 count) {
     Core *core = worker->core;
-    u32 all = any_bits(rows, core->quads);
+    size_t blocks = core->blocks, pairs = core->words / 2, of_transitions = core->transition_words / 2;
     Chunk *chunk = worker->output;
-    if (!chunk || chunk->count == chunk->room || (all > UINT16_MAX && !chunk->wide))
-        chunk = worker->output = chunk_take(core, all > UINT16_MAX);
-    void *state = chunk->states + (size_t)chunk->count * chunk->stride; /* the mask overwrites the rows' padding */
-    if (chunk->wide)
-        copy_rows(state, rows, core->quads);
-    else
-        narrow_rows(state, rows, core->quads);
-    memcpy((u8 *)state_mask(core, chunk, chunk->count++), transitions, core->transition_words * sizeof(u64));
+    if (!chunk || chunk->stride != stride(core)) chunk = chunk_take(core);
+    for (u32 i = 0; i < count; i++) {
+        if (chunk->count == chunk->room) chunk = chunk_take(core);
+        u8 *at = state_at(core, chunk, chunk->count++);
+        const u32 *rows = states[i];
+#pragma GCC unroll 2
+        for (size_t b = 0; b < blocks; at += chunk->widths[b++]) memcpy(at, &rows[b], sizeof(u32));
+        for (size_t k = 0; k < of_transitions; k++) memcpy(at + k * sizeof(Pair), (const Pair *)rows - pairs + k, sizeof(Pair));
+    }
+    worker->output = chunk;
 }
 
 /* Gives the memory of a chunk back to the system, and takes it off the list of those made. */

@@ -21,10 +21,7 @@ bool graph_open(Graph *graph, Core *core, const u32 *roles, u32 states) {
     seen_close(core, &core->seen);
     frontier_clear(core);
     *graph = (Graph){.core = core, .room = states, .wide = core->symmetric, .capacity = (u64)states * 3 / 2 + 64};
-    for (u32 b = 0; b < core->blocks; b++) {
-        graph->wide |= core->block[b].count > UINT16_MAX + 1u; /* symmetry may lead to new rows */
-        core->width[b] = 31; /* exact keys are not made here, so no row is too large for them */
-    }
+    for (u32 b = 0; b < core->blocks; b++) graph->wide |= core->block[b].count > UINT16_MAX + 1u; /* symmetry may add rows */
     graph->stride = core->blocks * (u32)(graph->wide ? sizeof(u32) : sizeof(u16));
     size_t rows = (size_t)states * graph->stride, index = graph->capacity * sizeof(u64);
     size_t first = ((size_t)states + 1) * sizeof(u32), masks = core->transition_words * sizeof(u64);
@@ -117,8 +114,8 @@ static void make(Graph *graph, u32 instance, const u32 *rows) {
 static void collect(Worker *worker, const Leaf *leaf) {
     if (!successor(worker, leaf))
         worker->knows = false;
-    else if (!same_rows(worker->made->rows, worker->loaded.rows, worker->core->quads))
-        make(worker->context, worker->instance, worker->made->rows);
+    else if (memcmp(under_way(worker), worker->loaded, worker->core->blocks * sizeof(u32)))
+        make(worker->context, worker->instance, under_way(worker));
 }
 
 static bool push_edge(Graph *graph, u32 target, u32 instance) {
@@ -154,9 +151,8 @@ static int expand(Graph *graph, u32 state) {
     Worker *worker = &core->worker[0];
     graph_rows(graph, state, graph->row_of);
     worker_load(worker, graph->row_of);
-    u64 *candidates = worker->loaded.enabled;
-    copy_mask(candidates, core->all, core->words);
-    for (u32 w = 0; w < core->transition_words; w += 2) unsettled(core, worker->loaded.row_at, w, candidates + w);
+    rows_filter(core, &worker->loaded, 1, 0, core->transition_words);
+    const u64 *candidates = mask_of(core, worker->loaded);
     graph->made.count = 0;
     for (u32 w = 0; w < core->transition_words; w++)
         for (u64 bits = candidates[w]; bits; bits &= bits - 1) {

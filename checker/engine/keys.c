@@ -10,27 +10,28 @@
 #define BITS 63 /* of each word; the lowest bit of a stored word is 1 so that it is never 0 */
 #define WORD_MASK (((u64)1 << BITS) - 1)
 
+/* The hashes of a state under so many permutations from `first` on: few enough for registers. */
+static inline void sum_hashes(const Core *core, const u32 *rows, size_t first, size_t count, Hash *hashes) {
+    Pair sums[6] = {0};
+    for (size_t b = 0, n = core->permutations; b < core->blocks; b++) {
+        const Pair *own = core->block[b].hash + rows[b] * n + first;
+        for (size_t p = 0; p < count; p++) sums[p] ^= own[p];
+    }
+    for (size_t p = 0; p < count; p++) memcpy(hashes + first + p, &sums[p], sizeof(Hash));
+}
+
 /* The least hash of a state under all permutations; `fixed`, if given, counts those that leave the state as it is. */
 Hash fingerprint_of(const Core *core, const u32 *rows, u32 *fixed) {
-    u32 n = core->permutations, least = 0, same = 1;
-    if (fixed) *fixed = 1;
-    if (n == 1) {
-        Hash sum = {0, 0};
-        for (u32 b = 0; b < core->blocks; b++) sum = hash_xor(sum, *row_hash(&core->block[b], rows[b]));
-        return sum;
-    }
+    u32 n = core->permutations, p = 0, least = 0, same = 1;
     Hash hash[n];
-    for (u32 p = 0; p < n; p += 2) { /* a product of factorials is even */
-        Hash first = {0, 0}, second = {0, 0};
-        for (u32 b = 0; b < core->blocks; b++) {
-            const Hash *own = row_hash(&core->block[b], rows[b]) + p;
-            first = hash_xor(first, own[0]), second = hash_xor(second, own[1]);
-        }
-        hash[p] = first, hash[p + 1] = second;
-    }
-    for (u32 p = 1; p < n; p++) {
-        least = hash_less(hash[p], hash[least]) ? p : least;
-        same += hash_equal(hash[p], hash[0]);
+    for (; p + 6 <= n; p += 6) sum_hashes(core, rows, p, 6, hash);
+    for (; p < n; p++) sum_hashes(core, rows, p, 1, hash);
+    u64 high = hash[0].hi;
+    for (p = 1; p < n; p++) {
+        if (RARELY(hash[p].hi == high) && hash[p].lo < hash[least].lo) least = p;
+        if (RARELY(hash[p].hi == hash[0].hi)) same += hash[p].lo == hash[0].lo;
+        least ^= (least ^ p) & -(u32)(hash[p].hi < high);
+        high = hash[p].hi < high ? hash[p].hi : high;
     }
     if (fixed) *fixed = same;
     return hash[least];
@@ -57,7 +58,7 @@ static void unmix(u64 *key, u32 words) {
         for (u32 i = 0; i < words; i++) key[i] ^= scramble(key[(i + 1) % words], round * 64 + i + 1);
 }
 
-void key_pack(const Core *core, const u32 *rows, u64 *key) {
+static void key_pack(const Core *core, const u32 *rows, u64 *key) {
     for (u32 i = 0; i < core->key_words; i++) key[i] = 0;
     for (u32 b = 0; b < core->blocks; b++) {
         u32 word = core->word[b], shift = core->shift[b];
@@ -65,6 +66,29 @@ void key_pack(const Core *core, const u32 *rows, u64 *key) {
         if (shift + core->width[b] > BITS) key[word + 1] |= (u64)rows[b] >> (BITS - shift);
     }
     mix(key, core->key_words);
+}
+
+/* Without symmetry, the fingerprints of four states: where a block has its hashes is looked up once for all. */
+static inline void hash_four(const Core *core, u32 *const *states, Pair *hashes) {
+    Pair sums[4] = {0};
+    for (size_t b = 0; b < core->blocks; b++)
+        for (size_t i = 0; i < 4; i++) sums[i] ^= core->block[b].hash[states[i][b]];
+    for (size_t i = 0; i < 4; i++) hashes[i] = sums[i];
+}
+
+/* The keys of a batch, one after another; no word of them is 0. With symmetry, `fixed` as of fingerprint_of. */
+void keys_make(const Core *core, const Batch *batch, u64 *keys, u32 *fixed) {
+    size_t count = batch->count, i = 0;
+    if (core->store == STORE_EXACT) {
+        for (; i < count; i++) key_pack(core, batch->rows[i], keys + i * core->key_words);
+        return;
+    }
+    for (; !core->symmetric && i + 4 <= count; i += 4) hash_four(core, batch->rows + i, (Pair *)keys + i);
+    for (; i < count; i++) {
+        Hash hash = fingerprint_of(core, batch->rows[i], &fixed[i]);
+        keys[2 * i] = hash.lo, keys[2 * i + 1] = hash.hi;
+    }
+    for (i = 0; i < 2 * count; i++) keys[i] += !keys[i];
 }
 
 static void unpack(const Core *core, u64 *key, u32 words, const u32 *width, const u32 *word, const u32 *shift,
@@ -127,7 +151,7 @@ void keys_layout(Core *core) {
 }
 
 /* A block has outgrown its bits: lay the keys out anew and store every state again. */
-bool keys_repack(Core *core) {
+static bool keys_repack(Core *core) {
     Seen old = core->seen;
     size_t blocks = core->blocks * sizeof(u32);
     u32 *width = malloc(blocks), *word = malloc(blocks), *shift = malloc(blocks), *rows = malloc(blocks);
@@ -158,4 +182,10 @@ bool keys_repack(Core *core) {
     }
     free(width), free(word), free(shift), free(rows), free(key);
     return opened;
+}
+
+/* Sees to it that exact keys have bits for all rows that there is room for; no key may be under way. */
+void keys_fit(Core *core) {
+    for (u32 b = 0; core->store == STORE_EXACT && !core->out_of_memory && b < core->blocks; b++)
+        if ((core->block[b].size - 1) >> core->width[b] && !keys_repack(core)) core->out_of_memory = true;
 }

@@ -15,7 +15,7 @@ static void *room(Core *core, void *array, u32 count, u32 *size, size_t item) {
     return array;
 }
 
-/* Makes a map cover all values of its component, and tells the nodes that read through it. */
+/* Makes a map cover all values of its component, and tells the slot that reads through it. */
 static void map_cover(Core *core, u32 index) {
     Map *map = &core->map[index];
     u32 values = core->component[map->component].count, size = map->size ? map->size : 16;
@@ -24,8 +24,7 @@ static void map_cover(Core *core, u32 index) {
     u32 *to = core_packed(core, size * sizeof(u32));
     map->to = map->size ? memcpy(to, map->to, map->size * sizeof(u32)) : to;
     map->size = size;
-    for (u32 n = 0; n < core->nodes; n++)
-        if (core->node[n].mapped && core->slot[core->node[n].slot].map == index + 1) core->node[n].map = map->to;
+    if (map->slot) core->slot[map->slot].to = map->to;
 }
 
 u32 core_add_value(Core *core, u32 component, const Hash *hashes) {
@@ -48,11 +47,21 @@ u32 core_add_map(Core *core, u32 component) {
 
 void map_set(Core *core, u32 index, u32 from, u32 to) { core->map[index].to[from] = to + 1; }
 
+/* The first slots read the components whole, in their order. A projection has the latest map. */
 u32 core_add_slot(Core *core, u32 component, bool projection) {
+    static const u32 one = 1;
     core->slot = room(core, core->slot, core->slots, &core->slot_size, sizeof(Slot));
-    Component *c = &core->component[component];
-    u32 map = projection ? core_add_map(core, component) + 1 : 0;
-    core->slot[core->slots] = (Slot){component, c->block, c->offset, map};
+    Slot *slot = &core->slot[core->slots];
+    if (projection) {
+        u32 map = core_add_map(core, component);
+        *slot = core->slot[component];
+        slot->to = core->map[map].to;
+        slot->mapped = UINT32_MAX;
+        core->map[map].slot = core->slot[component].next = core->slots;
+    } else {
+        u32 block = core->component[component].block;
+        *slot = (Slot){NULL, &one, 0, component, NO_ID, (u16)block, (u16)core->block[block].components};
+    }
     return core->slots++;
 }
 
@@ -68,34 +77,16 @@ u32 core_add_op(Core *core, u32 block, const u32 *writes, u32 count) {
 u32 core_add_leaf(Core *core, const u32 *ops, u32 count) {
     core_number(core->leaves, REF_INDEX, "different effects of steps");
     core->leaf = room(core, core->leaf, core->leaves, &core->leaf_size, sizeof(Leaf));
-    core->leaf[core->leaves] = (Leaf){core->leaf_op_count, count};
-    for (u32 i = 0; i < count; i++) {
-        core->leaf_ops = room(core, core->leaf_ops, core->leaf_op_count, &core->leaf_op_size, sizeof(LeafOp));
-        core->leaf_ops[core->leaf_op_count++] = (LeafOp){core->op[ops[i]].block, ops[i]};
-    }
+    LeafOp *first = core_packed(core, (count + AT_ONCE) * sizeof(LeafOp));
+    for (u32 i = 0; i < count; i++) first[i] = (LeafOp){core->op[ops[i]].block, ops[i]};
+    core->leaf[core->leaves] = (Leaf){first, count};
     return core->leaves++;
 }
 
-static u32 new_node(Core *core, u32 slot, bool choice) {
+static u32 new_node(Core *core, u32 slot) {
     core_number(core->nodes, REF_INDEX, "different readings of the state");
-    if (core->nodes == core->node_size) {
-        u32 size = core->node_size ? core->node_size * 2 : 64;
-        core->node = resize_lines(core, core->node, core->node_size * sizeof(Node), size * sizeof(Node));
-        core->node_size = size;
-        for (u32 i = 0; i < core->nodes; i++)
-            if (core->node[i].mask < INLINE_EDGES) core->node[i].edges = core->node[i].first;
-    }
-    Node *node = &core->node[core->nodes];
-    *node = (Node){.slot = slot, .mask = INLINE_EDGES - 1};
-    if (!choice) {
-        const Slot *s = &core->slot[slot];
-        node->block = (u16)s->block;
-        node->offset = (u16)s->offset;
-        static const u32 one = 1;
-        node->map = s->map ? core->map[s->map - 1].to : &one;
-        node->mapped = s->map ? UINT32_MAX : 0;
-    }
-    node->edges = node->first;
+    core->node = room(core, core->node, core->nodes, &core->node_size, sizeof(Node));
+    core->node[core->nodes] = (Node){core_packed(core, 3 * sizeof(Edge)), 1, slot};
     return core->nodes++;
 }
 
@@ -105,17 +96,10 @@ static void edge_put(Node *node, u32 id, Ref to) {
     node->edges[i & node->mask] = (Edge){id + 1, to};
 }
 
-static u32 edge_count(const Node *node) {
-    if (node->edges != node->first) return node->edges[node->mask + 1].key;
-    u32 count = 0;
-    for (u32 i = 0; i < INLINE_EDGES; i++) count += node->first[i].key != 0;
-    return count;
-}
-
 /* Ids are small numbers: a table that may be mostly empty has nearly each edge at its id, and no branch is guessed. */
 static void edge_add(Core *core, u32 index, u32 id, Ref to) {
     Node *node = &core->node[index];
-    u32 count = edge_count(node) + 1;
+    u32 count = node->edges[node->mask + 1].key + 1;
     while (count * (u64)4 > (node->mask + (u64)1) * 3 ||
            (node->edges[(id + 1) & node->mask].key && node->mask < (u64)SPARSE * count)) {
         core_number(count, MOST_ROWS / SPARSE, "values of one field that are told apart");
@@ -127,7 +111,7 @@ static void edge_add(Core *core, u32 index, u32 id, Ref to) {
             if (old[i].key) edge_put(node, old[i].key - 1, old[i].to);
     }
     edge_put(node, id, to);
-    if (node->edges != node->first) node->edges[node->mask + 1].key = count;
+    node->edges[node->mask + 1].key = count;
 }
 
 /* An instance reads a slot on the way to having nothing to do: rows that differ there make it necessary to look at
@@ -156,6 +140,7 @@ int tree_learn(Core *core, u32 index, const int64_t *path, size_t steps, Ref out
     Tree *tree = &core->tree[index];
     u32 node = NO_ID, id = 0; /* the edge to put the next thing at; NO_ID: the root */
     bool local = true; /* rows of the block where the tree begins lead this far by themselves */
+    bool near = true;  /* and so do the classes of rows */
     for (size_t i = 0; i <= steps; i++) {
         Ref at = node == NO_ID ? tree->root : node_follow(&core->node[node], id);
         bool end = i == steps;
@@ -163,14 +148,15 @@ int tree_learn(Core *core, u32 index, const int64_t *path, size_t steps, Ref out
         u32 choices = !end && slot < 0 ? (u32)-slot : 0;
         if (at == REF_UNKNOWN) {
             Ref made = end       ? outcome
-                       : choices ? REF_CHOICE | new_node(core, choices, true)
-                                 : REF_NODE | new_node(core, (u32)slot, false);
+                       : choices ? REF_CHOICE | new_node(core, choices)
+                                 : REF_NODE | new_node(core, (u32)slot);
+            if (made & REF_NODE && near && !tree_shows(core, tree, (u32)slot)) made |= REF_FAR;
             if (node == NO_ID)
                 tree->root = made;
             else
                 edge_add(core, node, id, made);
             at = made;
-            tree->dirty |= local;
+            tree->dirty |= local && outcome == tree->idle && end;
         } else if (end ? at != outcome
                        : !(at & (choices ? REF_CHOICE : REF_NODE)) ||
                              core->node[at & REF_INDEX].slot != (choices ? choices : (u32)slot)) {
@@ -179,6 +165,7 @@ int tree_learn(Core *core, u32 index, const int64_t *path, size_t steps, Ref out
         if (end) break;
         if (!choices && outcome == tree->idle) watch(core, (u32)slot, tree->bit);
         local = local && !choices && core->slot[slot].block == core->slot[path[0]].block;
+        near = near && !(at & (REF_CHOICE | REF_FAR));
         node = at & REF_INDEX;
         id = (u32)path[2 * i + 1];
     }

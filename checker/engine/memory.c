@@ -1,10 +1,11 @@
 /* Memory with a running total, so that a budget can be kept; growable buffers; threads; the clock. */
-#define _POSIX_C_SOURCE 200809L
+#define _GNU_SOURCE
 #include "core.h"
 
 #include <pthread.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #define SLAB ((size_t)64 << 10)
 
@@ -35,6 +36,11 @@ void in_threads(u32 count, void (*task)(void *argument, u32 thread), void *argum
     while (--started) pthread_join(thread[started], NULL);
 }
 
+/* True if the core may have so many bytes in all: by its limit, and with a tenth of the machine left to others. */
+bool core_fits(const Core *core, u64 bytes) {
+    return bytes <= core->memory_limit && bytes <= (u64)sysconf(_SC_PHYS_PAGES) / 10 * 9 * (u64)sysconf(_SC_PAGESIZE);
+}
+
 /* Tables are small beside the seen set; if even they do not fit, nothing does. */
 void core_exhausted(size_t bytes) {
     fprintf(stderr, "zabcheck: out of memory (%zu bytes)\n", bytes);
@@ -60,21 +66,18 @@ void *own_lines(size_t count, size_t item) {
     return memset(memory, 0, bytes ? bytes : 128);
 }
 
-/* Resizes, zeroing what is new. */
-void *core_resize(Core *core, void *old, size_t before, size_t after) {
-    u8 *memory = realloc(old, after ? after : 1);
+/* Resizes. What is new is left alone, and takes no memory of the machine until it is written. */
+void *core_reserve(Core *core, void *old, size_t before, size_t after) {
+    void *memory = realloc(old, after < sizeof(Pair) ? sizeof(Pair) : after);
     if (!memory) core_exhausted(after);
-    if (after > before) memset(memory + before, 0, after - before);
     core->allocated += after - before;
     return memory;
 }
 
-/* The same for what is to begin with a cache line. */
-void *resize_lines(Core *core, void *old, size_t before, size_t after) {
-    u8 *memory = own_lines(1, after);
-    if (old) memcpy(memory, old, before);
-    free(old);
-    core->allocated += after - before;
+/* Resizes, zeroing what is new. */
+void *core_resize(Core *core, void *old, size_t before, size_t after) {
+    u8 *memory = core_reserve(core, old, before, after);
+    if (after > before) memset(memory + before, 0, after - before);
     return memory;
 }
 

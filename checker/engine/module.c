@@ -8,8 +8,7 @@
 
 /* ---- arguments ---- */
 
-/* A sequence of whole numbers as a malloc'ed array; NULL with an exception set otherwise. */
-static int64_t *numbers(PyObject *sequence, Py_ssize_t *count) {
+int64_t *numbers(PyObject *sequence, Py_ssize_t *count) {
     PyObject *items = PySequence_Tuple(sequence);
     if (!items) return NULL;
     *count = PyTuple_Size(items);
@@ -73,9 +72,14 @@ static void destroy(Core *core) {
     for (u32 c = 0; core->component && c < core->components; c++) {
         free(core->component[c].hash), free(core->component[c].watch), free(core->component[c].watch_mask);
     }
+    for (u32 t = 0; core->tree && t < core->transitions + core->predicates; t++) {
+        for (u32 k = 0; k < LENSES; k++) lens_release(core, core->tree[t].lens[k]);
+        free(core->tree[t].slot);
+    }
     for (u32 b = 0; core->block && b < core->blocks; b++) {
         Block *block = &core->block[b];
-        free(block->member), free(block->records), free(block->index), free(block->root), free(block->entry);
+        free(block->member), free(block->hash), free(block->open), free(block->ids);
+        free(block->index), free(block->root);
         for (u32 r = 0; block->foreign && r < core->ranks; r++) free(block->foreign[r].items);
         free(block->foreign);
     }
@@ -84,15 +88,15 @@ static void destroy(Core *core) {
     if (core->parents) fclose(core->parents);
     if (core->trail) fclose(core->trail);
     free(core->component), free(core->block), free(core->slot), free(core->map), free(core->node), free(core->op);
-    free(core->leaf), free(core->leaf_ops), free(core->tree), free(core->memo), free(core->masks);
-    free(core->mask_index), free(core->all), free(core->goal), free(core->final), free(core->active), free(core->width);
+    free(core->leaf), free(core->tree), free(core->memo), free(core->masks);
+    free(core->mask_index), free(core->all), free(core->final), free(core->active), free(core->width);
     free(core->word), free(core->shift), free(core->units), free(core->worker), free(core->pending.items);
     memset(core, 0, sizeof *core);
 }
 
 static void Core_dealloc(Object *self) {
     destroy(&self->core);
-    free(self->initial), free(self->simulation.path), free(self->simulation.rows), free(self->simulation.mask);
+    free(self->initial), free(self->simulation.path), free(self->simulation.rows);
     free_object((PyObject *)self);
 }
 
@@ -120,7 +124,7 @@ static int Core_init(Object *self, PyObject *args, PyObject *kwargs) {
     core->permutations = permutations;
     core->workers = workers < 1 ? 1 : workers > MOST_WORKERS ? MOST_WORKERS : workers;
     core->transition_words = transitions ? (transitions + 127) / 128 * 2 : 2; /* two words are handled at once */
-    core->predicate_words = (core->predicates + 127) / 128 * 2;
+    core->predicate_words = predicates ? (core->predicates + 127) / 128 * 2 : 2;
     core->words = core->transition_words + core->predicate_words;
     core->store = exact ? STORE_EXACT : STORE_FINGERPRINT;
     core->symmetric = symmetric;
@@ -133,7 +137,8 @@ static int Core_init(Object *self, PyObject *args, PyObject *kwargs) {
         free(blocks), free(kind);
         return -1;
     }
-    core->quads = (core->blocks + QUAD - 1) / QUAD;
+    core->pairs = core->words / 2 + (core->blocks + 3) / 4;
+    memo_grow(core);
     core->component = core_resize(core, NULL, 0, core->components * sizeof(Component));
     core->block = core_resize(core, NULL, 0, core->blocks * sizeof(Block));
     for (u32 c = 0; c < core->components; c++) {
@@ -142,31 +147,28 @@ static int Core_init(Object *self, PyObject *args, PyObject *kwargs) {
                                     (block->components + 1) * sizeof(u32));
         block->member[block->components] = c;
         core->component[c] = (Component){.block = blocks[c], .offset = block->components++};
-        core_add_slot(core, c, false); /* slot c reads component c whole */
     }
+    for (u32 c = 0; c < core->components; c++) core_add_slot(core, c, false);
     bool fits = true;
     for (u32 b = 0; b < core->blocks; b++) {
-        block_layout(core, &core->block[b]);
         core->block[b].foreign = core_resize(core, NULL, 0, ranks * sizeof(Buffer));
         fits = fits && can_hold(core->block[b].components, MOST_FIELDS, "fields in one record");
     }
     core->failed_block = blocks[failed];
     core->tree = core_resize(core, NULL, 0, (transitions + core->predicates) * sizeof(Tree));
-    core->goal = core_resize(core, NULL, 0, core->predicates + 1);
-    core->final = core_resize(core, NULL, 0, core->predicates + 1);
-    core->active = core_resize(core, NULL, 0, (core->predicate_words + 1) * sizeof(u64));
+    core->final = core_resize(core, NULL, 0, core->predicate_words * sizeof(u64));
+    core->active = core_resize(core, NULL, 0, core->predicate_words * sizeof(u64));
     for (u32 p = 0; p < core->predicates; p++) {
-        core->goal[p] = kind[p] == 1;
-        core->final[p] = kind[p] == 2;
+        if (kind[p] == 2) core->final[p / 64] |= (u64)1 << p % 64;
         if (kind[p] < 2) core->active[p / 64] |= (u64)1 << p % 64;
     }
+    core->all = core_resize(core, NULL, 0, core->words * sizeof(u64));
     for (u32 t = 0; t < transitions + core->predicates; t++) {
         bool predicate = t >= transitions;
         core->tree[t].bit = predicate ? core->transition_words * 64 + t - transitions : t;
-        core->tree[t].idle = !predicate || core->goal[t - transitions] ? REF_FALSE : REF_TRUE;
+        core->tree[t].idle = !predicate || kind[t - transitions] == 1 ? REF_FALSE : REF_TRUE;
+        core->all[core->tree[t].bit / 64] |= (u64)1 << core->tree[t].bit % 64;
     }
-    core->all = core_resize(core, NULL, 0, core->words * sizeof(u64));
-    memset(core->all, 0xff, core->words * sizeof(u64));
     core->width = core_resize(core, NULL, 0, core->blocks * sizeof(u32));
     core->word = core_resize(core, NULL, 0, core->blocks * sizeof(u32));
     core->shift = core_resize(core, NULL, 0, core->blocks * sizeof(u32));
@@ -194,7 +196,7 @@ static PyObject *Core_add_projection(Object *self, PyObject *args) {
     if (!PyArg_ParseTuple(args, "I", &component) || !in_range(component, self->core.components, "component"))
         return NULL;
     u32 slot = core_add_slot(&self->core, component, true);
-    return Py_BuildValue("II", slot, self->core.slot[slot].map - 1);
+    return Py_BuildValue("II", slot, self->core.maps - 1);
 }
 
 static PyObject *Core_add_apply(Object *self, PyObject *args) {
@@ -260,7 +262,7 @@ static u32 *rows_of_ids(Core *core, PyObject *sequence) {
     u32 *rows = calloc(core->blocks, sizeof(u32)), *part = calloc(core->components, sizeof(u32));
     for (u32 b = 0; b < core->blocks; b++) {
         for (u32 i = 0; i < core->block[b].components; i++) part[i] = ids[core->block[b].member[i]];
-        rows[b] = row_intern(core, b, part);
+        rows[b] = row_intern(core, b, part, true);
     }
     free(ids), free(part);
     return rows;
@@ -278,7 +280,7 @@ static PyObject *Core_add_initial(Object *self, PyObject *ids) {
     Py_RETURN_NONE;
 }
 
-static void open_workers(Core *core) {
+void open_workers(Core *core) {
     for (u32 w = 0; w < core->workers; w++) {
         worker_close(core, &core->worker[w]);
         worker_open(core, &core->worker[w]);
@@ -394,7 +396,7 @@ static PyObject *Core_take_hits(Object *self, PyObject *Py_UNUSED(unused)) {
     return list;
 }
 
-static PyObject *Core_fired(Object *self, PyObject *Py_UNUSED(unused)) {
+PyObject *Core_fired(Object *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
     PyObject *list = PyList_New(core->transitions);
     for (u32 t = 0; list && t < core->transitions; t++) {
@@ -405,12 +407,7 @@ static PyObject *Core_fired(Object *self, PyObject *Py_UNUSED(unused)) {
     return list;
 }
 
-/* The sum of what the workers have counted. */
-typedef struct {
-    u64 generated, terminal, deadlocks, orbit_states, new_states;
-} Counters;
-
-static Counters counters(const Core *core) {
+Counters counters(const Core *core) {
     Counters sum = {0};
     for (u32 w = 0; core->worker && w < core->workers; w++) {
         const Worker *worker = &core->worker[w];
@@ -496,147 +493,6 @@ static PyObject *Core_sample(Object *self, PyObject *args) {
     return bytes;
 }
 
-/* ---- checkpoints ---- */
-
-/* The value ids of the rows of a block from one on, as bytes. */
-PyObject *rows_from(const Block *block, u32 first) {
-    size_t row = block->components * sizeof(u32);
-    PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)((block->count - first) * row));
-    for (u32 r = first; bytes && r < block->count; r++) memcpy(PyBytes_AsString(bytes) + (r - first) * row, row_ids(block, r), row);
-    return bytes;
-}
-
-/* All of a search but its keys, as `load` takes it: rows by block, what is left of the level, what was found of the
- * next, what was not known, the layout of exact keys, their words and number, and the counters. */
-static PyObject *Core_dump(Object *self, PyObject *Py_UNUSED(unused)) {
-    Core *core = &self->core;
-    if (core->out_of_memory) return PyErr_NoMemory(); /* and states are missing */
-    PyObject *blocks = PyList_New(core->blocks);
-    for (u32 b = 0; blocks && b < core->blocks; b++) PyList_SetItem(blocks, b, rows_from(&core->block[b], 0));
-    size_t row = core->blocks * sizeof(u32);
-    PyObject *lists[2];
-    u64 counts[2] = {0, 0};
-    for (u32 i = 0; i < core->unit_count; i++) counts[0] += core->units[i].to - core->units[i].from;
-    for (Chunk *chunk = core->following; chunk; chunk = chunk->next) counts[1] += chunk->count;
-    for (int k = 0; k < 2; k++) lists[k] = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(counts[k] * row));
-    if (!blocks || !lists[0] || !lists[1]) return NULL;
-    char *at = PyBytes_AsString(lists[0]);
-    for (u32 i = 0; i < core->unit_count; i++)
-        for (u32 k = core->units[i].from; k < core->units[i].to; k++, at += row)
-            state_rows(core, core->units[i].chunk, k, (u32 *)(void *)at);
-    at = PyBytes_AsString(lists[1]);
-    for (Chunk *chunk = core->following; chunk; chunk = chunk->next)
-        for (u32 k = 0; k < chunk->count; k++, at += row)
-            state_rows(core, chunk, k, (u32 *)(void *)at);
-    const Buffer *found = &core->worker[0].misses;
-    size_t item = miss_size(core), left = (core->pending.count - core->pending_at) * item, more = found->count * item;
-    PyObject *misses = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(left + more));
-    if (!misses) return NULL;
-    if (left) memcpy(PyBytes_AsString(misses), core->pending.items + core->pending_at * item, left);
-    if (more) memcpy(PyBytes_AsString(misses) + left, found->items, more);
-    PyObject *layout = PyList_New(0);
-    for (u32 b = 0; layout && b < core->blocks; b++)
-        append(&layout, Py_BuildValue("III", core->width[b], core->word[b], core->shift[b]));
-    Counters sum = counters(core);
-    return Py_BuildValue("NNNNNIKKN(KKKKK)", blocks, lists[0], lists[1], misses, layout, core->key_words,
-                         (u64)core->seen.count, (u64)core->seen.capacity, Core_fired(self, NULL), sum.generated,
-                         sum.terminal, sum.deadlocks, sum.orbit_states, core->current_count);
-}
-
-/* The memory of the seen table, to be written to a file or read from one; valid until the search goes on. */
-static PyObject *Core_slots(Object *self, PyObject *Py_UNUSED(unused)) {
-    return PyMemoryView_FromMemory((char *)self->core.seen.slots, (Py_ssize_t)seen_bytes(&self->core.seen), PyBUF_WRITE);
-}
-
-/* Puts the misses of a checkpoint back; false when they make no sense. */
-static bool take_misses(Core *core, const Py_buffer *misses) {
-    size_t item = miss_size(core);
-    for (size_t at = 0; at + item <= (size_t)misses->len; at += item) {
-        Miss *miss = buffer_push(core, &core->pending, item);
-        memcpy(miss, (const u8 *)misses->buf + at, item);
-        u32 instances = miss->kind == MISS_TRANSITION ? core->transitions : miss->kind == MISS_PREDICATE ? core->predicates : 2;
-        if (miss->kind > MISS_TERMINAL || miss->instance >= instances) return false;
-        for (u32 b = 0; b < core->blocks; b++)
-            if (miss->rows[b] >= core->block[b].count) return false;
-    }
-    return (size_t)misses->len % item == 0;
-}
-
-/* Takes up a search that was dumped, with its rows in their old order. The keys follow through slots. */
-static PyObject *Core_load(Object *self, PyObject *args) {
-    PyObject *blocks, *layout, *fired;
-    Py_buffer current, following, misses;
-    unsigned long long memory_limit, states, capacity, generated, terminal, deadlocks, orbit_states, level;
-    unsigned words;
-    if (!PyArg_ParseTuple(args, "(Oy*y*y*OIKKO(KKKKK))K", &blocks, &current, &following, &misses, &layout, &words,
-                          &states, &capacity, &fired, &generated, &terminal, &deadlocks, &orbit_states, &level,
-                          &memory_limit))
-        return NULL;
-    Core *core = &self->core;
-    bool good = true;
-    core->memory_limit = memory_limit;
-    if (!core->rooted) core_root(core);
-    for (u32 b = 0; b < core->blocks && good; b++) {
-        Block *block = &core->block[b];
-        PyObject *bytes = PySequence_GetItem(blocks, b);
-        char *data;
-        Py_ssize_t size;
-        good = bytes && !PyBytes_AsStringAndSize(bytes, &data, &size) && size % (Py_ssize_t)(block->components * sizeof(u32)) == 0;
-        u32 count = good ? (u32)((size_t)size / (block->components * sizeof(u32))) : 0;
-        for (u32 row = 0; row < count && good; row++) {
-            const u32 *ids = (const u32 *)(void *)(data + (size_t)row * block->components * sizeof(u32));
-            for (u32 i = 0; i < block->components; i++) good &= ids[i] < core->component[block->member[i]].count;
-            good = good && row_intern(core, b, ids) == row;
-        }
-        Py_XDECREF(bytes);
-    }
-    core->key_words = words;
-    for (u32 b = 0; b < core->blocks && good; b++) {
-        PyObject *entry = PySequence_GetItem(layout, b);
-        good = entry && PyArg_ParseTuple(entry, "III", &core->width[b], &core->word[b], &core->shift[b]) &&
-               core->width[b] < 32 && core->shift[b] < 63 &&
-               core->word[b] + (core->shift[b] + core->width[b] > 63) < words;
-        Py_XDECREF(entry);
-    }
-    size_t row = core->blocks * sizeof(u32);
-    good = good && words >= 2 && words <= key_room(core) && (size_t)current.len % row == 0 && (size_t)following.len % row == 0;
-    const Py_buffer *parts[2] = {&current, &following};
-    for (int k = 0; k < 2 && good; k++)
-        for (size_t i = 0; i < (size_t)parts[k]->len / sizeof(u32); i++)
-            good &= ((const u32 *)parts[k]->buf)[i] < core->block[i % core->blocks].count;
-    if (good) open_workers(core);
-    Py_ssize_t transitions = 0;
-    int64_t *counts = good ? numbers(fired, &transitions) : NULL;
-    good = counts && transitions == (Py_ssize_t)core->transitions && take_misses(core, &misses);
-    if (good && !(good = seen_open(core, capacity))) PyErr_SetString(PyExc_ValueError, "too little memory for its states");
-    if (good) {
-        core->seen.count = states;
-        Worker *worker = &core->worker[0];
-        for (u32 t = 0; t < core->transitions; t++) worker->fired[t] = (u64)counts[t];
-        worker->generated = generated;
-        worker->terminal = terminal;
-        worker->deadlocks = deadlocks;
-        worker->orbit_states = orbit_states;
-        for (int k = 0; k < 2; k++) {
-            for (size_t i = 0; i < (size_t)parts[k]->len / row; i++) {
-                worker_load(worker, (const u32 *)parts[k]->buf + i * core->blocks);
-                frontier_append(worker, worker->loaded.rows, core->all);
-            }
-            worker->new_states = (size_t)parts[k]->len / row;
-            if (!k) next_level(core);
-        }
-        core->current_count = level;
-        rows_refresh(core);
-    }
-    free(counts);
-    PyBuffer_Release(&current), PyBuffer_Release(&following), PyBuffer_Release(&misses);
-    if (!good) {
-        if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "inconsistent checkpoint");
-        return NULL;
-    }
-    Py_RETURN_NONE;
-}
-
 /* ---- simulation ---- */
 
 static PyObject *Core_walks(Object *self, PyObject *args) {
@@ -647,12 +503,11 @@ static PyObject *Core_walks(Object *self, PyObject *args) {
     if (!core->rooted) core_root(core);
     open_workers(core);
     rows_refresh(core);
-    free(self->simulation.path), free(self->simulation.rows), free(self->simulation.mask);
+    free(self->simulation.path), free(self->simulation.rows);
     self->simulation = (Simulation){.seed = seed, .walks = walks, .length = length};
     self->simulation.path = calloc((size_t)length * 2 + 2, sizeof(u32));
     self->simulation.rows = calloc(core->blocks, sizeof(u32));
-    self->simulation.mask = calloc(core->predicate_words + 1, sizeof(u64));
-    if (!self->simulation.path || !self->simulation.rows || !self->simulation.mask) return PyErr_NoMemory();
+    if (!self->simulation.path || !self->simulation.rows) return PyErr_NoMemory();
     Py_RETURN_NONE;
 }
 
@@ -708,8 +563,9 @@ static PyMethodDef methods[] = {
     {"path", (PyCFunction)Core_path, METH_VARARGS, "path(starts, position) -> (initial, [(instance, branch)])"},
     {"find", (PyCFunction)Core_find, METH_O, "find(ids) -> position in the level, or -1"},
     {"dump", (PyCFunction)Core_dump, METH_NOARGS, "dump() -> what load takes"},
+    {"write_frontier", (PyCFunction)Core_write_frontier, METH_O, "write_frontier(write)"},
     {"slots", (PyCFunction)Core_slots, METH_NOARGS, "slots() -> memoryview"},
-    {"load", (PyCFunction)Core_load, METH_VARARGS, "load(dump, memory_limit)"},
+    {"load", (PyCFunction)Core_load, METH_VARARGS, "load(dump, read, memory_limit)"},
     {"sample", (PyCFunction)Core_sample, METH_VARARGS, "sample(most) -> rows of states, as bytes"},
     {"new_rows", (PyCFunction)Core_new_rows, METH_NOARGS, "new_rows() -> bytes by block"},
     {"receive_rows", (PyCFunction)Core_receive_rows, METH_VARARGS, "receive_rows(sender, block, bytes)"},

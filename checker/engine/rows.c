@@ -1,92 +1,82 @@
-/* Rows: what a block holds, numbered; and, remembered, what an operation makes of a row. */
+/* Rows: what a block holds, numbered, with all that follows from a row alone. */
 #include "core.h"
 
-#include <stdlib.h>
-
-/* Gives the parts of a record their places; once, before the first row. */
-void block_layout(Core *core, Block *block) {
-    block->live_at = core->permutations * (u32)sizeof(Hash);
-    block->ids_at = block->live_at + core->words * (u32)sizeof(u64);
-    size_t bytes = block->ids_at + block->components * sizeof(u32);
-    block->stride = bytes > 32 ? (bytes + 63) & ~(size_t)63 : 32;
-}
-
-static void index_put(Block *block, u32 row) {
-    u64 at = row_hash(block, row)->lo;
+static void index_put(const Core *core, Block *block, u32 row) {
+    u64 at = block->hash[(size_t)row * core->permutations][0];
     while (block->index[at & block->index_mask]) at++;
     block->index[at & block->index_mask] = row + 1;
 }
 
-static void index_grow(Core *core, Block *block) {
-    size_t old = block->index ? (size_t)block->index_mask + 1 : 0, size = old ? old * 2 : 64;
-    if (block->index) core_free(core, block->index, old * sizeof(u32));
-    block->index = core_resize(core, NULL, 0, size * sizeof(u32));
-    block->index_mask = (u32)(size - 1);
-    for (u32 row = 0; row < block->count; row++) index_put(block, row);
-}
-
-/* Follows a tree that is rooted in this block as far as the row alone leads; notes where that is, and whether it
- * settles the instance. */
-static void enter(Core *core, Block *block, u32 row, const Tree *tree) {
-    u32 number = (u32)(block - core->block);
-    const u32 *ids = row_ids(block, row);
+/* Closes an instance in a row of the block where it is rooted, if the row alone leads to nothing being to do. */
+static void enter(const Core *core, const Tree *tree, u32 row) {
+    u64 *open = (u64 *)core->block[tree->block].open + (size_t)row * core->words;
+    if (!has_bit(open, tree->bit)) return;
     Ref at = tree->root;
     while (at & REF_NODE) {
         const Node *node = &core->node[at & REF_INDEX];
-        if (node->block != number) break;
-        u32 id = ids[node->offset];
-        Ref to = node_edge(node, node->mapped ? node->map[id] : id + 1);
-        if (to == REF_UNKNOWN) break; /* and it may be known when a walk comes here */
-        at = to;
+        const Slot *slot = &core->slot[node->slot];
+        at = slot->block == tree->block ? node_edge(node, slot_key(slot, row)) : REF_UNKNOWN;
     }
-    block->entry[(size_t)row * block->roots + tree->place] = at;
-    u64 bit = (u64)1 << tree->bit % 64, *live = &row_live(block, row)[tree->bit / 64];
-    if (at == tree->idle)
-        *live &= ~bit;
-    else
-        *live |= bit;
+    if (at == tree->idle) open[tree->bit / 64] ^= (u64)1 << tree->bit % 64;
 }
 
-/* Records are aligned to cache lines. */
+static void *doubled(Core *core, void *array, const Block *block, size_t item) {
+    return core_reserve(core, array, block->count * item, block->size * item);
+}
+
+/* Doubles the arrays of a block. Only then can its rows come to need more bits, in the frontier or in exact keys. */
 static void grow_rows(Core *core, Block *block) {
     core_number(block->count, MOST_ROWS, "different contents of a record");
-    size_t size = block->size ? (size_t)block->size * 2 : 16;
-    u8 *records = aligned_alloc(64, (size * block->stride + 63) & ~(size_t)63);
-    if (!records) core_exhausted(size * block->stride);
-    memset(records, 0, size * block->stride);
-    if (block->records) memcpy(records, block->records, block->count * block->stride);
-    free(block->records);
-    block->records = records;
-    block->ids = records + block->ids_at;
-    size_t entry = block->roots * sizeof(Ref);
-    if (entry) block->entry = core_resize(core, block->entry, block->size * entry, size * entry);
-    core->allocated += (size - block->size) * block->stride;
-    block->size = (u32)size;
+    block->size = block->count ? block->count * 2 : 1;
+    core->row_bytes += row_width(block->size) - row_width(block->count);
+    block->hash = doubled(core, block->hash, block, core->permutations * sizeof(Pair));
+    block->open = doubled(core, block->open, block, core->words * sizeof(u64));
+    block->ids = doubled(core, block->ids, block, block->components * sizeof(u32));
+    for (Lens *lens = block->lenses; lens; lens = lens->next)
+        lens->class = core_resize(core, lens->class, block->count * sizeof(u16), block->size * sizeof(u16));
+    for (u32 i = 0; i < block->components; i++)
+        for (u32 slot = block->member[i]; slot != NO_ID; slot = core->slot[slot].next) core->slot[slot].ids = block->ids + i;
+    block->index = memset(doubled(core, block->index, block, 2 * sizeof(u32)), 0, block->size * (2 * sizeof(u32)));
+    block->index_mask = block->size * 2 - 1;
+    for (u32 row = 0; row < block->count; row++) index_put(core, block, row);
 }
 
-/* The number of the row that holds `ids`. */
-u32 row_intern(Core *core, u32 number, const u32 *ids) {
+/* The number of the row that holds `ids`; NO_ID if arrays would have to move for it and the caller is not alone. */
+u32 row_intern(Core *core, u32 number, const u32 *ids, bool alone) {
     Block *block = &core->block[number];
-    u32 n = core->permutations;
-    if (block->count == block->size) grow_rows(core, block);
-    if (!block->index || ((u64)block->count + 1) * 2 > block->index_mask) index_grow(core, block);
-    u32 row = block->count;
-    Hash *hash = row_hash(block, row);
-    for (u32 p = 0; p < n; p++) {
-        hash[p] = (Hash){0, 0};
-        for (u32 i = 0; i < block->components; i++)
-            hash[p] = hash_xor(hash[p], core->component[block->member[i]].hash[(size_t)ids[i] * n + p]);
+    size_t n = core->permutations, bytes = block->components * sizeof(u32);
+    u64 at = 0;
+    for (u32 i = 0; i < block->components; i++) at ^= core->component[block->member[i]].hash[ids[i] * n][0];
+    for (u32 known; block->count && (known = block->index[at & block->index_mask]); at++)
+        if (!memcmp(row_ids(block, known - 1), ids, bytes)) return known - 1;
+    if (block->count == block->size) {
+        if (!alone) return NO_ID;
+        grow_rows(core, block);
     }
-    size_t bytes = block->components * sizeof(u32);
-    for (u64 at = hash->lo; block->index[at & block->index_mask]; at++) {
-        u32 known = block->index[at & block->index_mask] - 1;
-        if (!memcmp(row_ids(block, known), ids, bytes)) return known;
-    }
+    u32 row = block->count++;
+    Pair *hash = memset(block->hash + row * n, 0, n * sizeof(Pair));
+    for (u32 i = 0; i < block->components; i++)
+        for (size_t p = 0; p < n; p++) hash[p] ^= core->component[block->member[i]].hash[ids[i] * n + p];
     memcpy(row_ids(block, row), ids, bytes);
-    block->count++;
-    index_put(block, row);
-    for (u32 i = 0; i < block->roots; i++) enter(core, block, row, &core->tree[block->root[i]]);
+    memset(block->open + (size_t)row * core->words / 2, 0xff, core->words * sizeof(u64));
+    index_put(core, block, row);
+    for (u32 i = 0; i < block->roots; i++) enter(core, &core->tree[block->root[i]], row);
     return row;
+}
+
+/* Takes out of some words of the masks of states the instances that a row settles by itself. */
+void rows_filter(const Core *core, u32 *const *states, u32 count, u32 word, u32 words) {
+    size_t pairs = core->words / 2;
+    for (size_t b = 0; b < core->blocks; b++) {
+        const Block *block = &core->block[b];
+        if (!block->roots) continue;
+        size_t first = core->tree[block->root[0]].bit / 128, last = core->tree[block->root[block->roots - 1]].bit / 128;
+        for (size_t k = first > word / 2 ? first : word / 2; k <= last && k < (word + words) / 2; k++) {
+            const Pair *open = block->open + k;
+#pragma GCC unroll 4
+            for (size_t i = 0; i < count; i++) *((Pair *)states[i] - (pairs - k)) &= open[states[i][b] * pairs];
+        }
+    }
 }
 
 /* Once every instance has been evaluated, it is known where its tree begins; that never changes. A tree that does not
@@ -94,125 +84,21 @@ u32 row_intern(Core *core, u32 number, const u32 *ids) {
 void core_root(Core *core) {
     for (u32 t = 0; t < core->transitions + core->predicates; t++) {
         Tree *tree = &core->tree[t];
-        tree->block = tree->root & REF_NODE ? core->node[tree->root & REF_INDEX].block : 0;
+        tree->block = tree->root & REF_NODE ? core->slot[core->node[tree->root & REF_INDEX].slot].block : 0;
         tree->dirty = true;
         Block *block = &core->block[tree->block];
         block->root = core_resize(core, block->root, block->roots * sizeof(u32), (block->roots + 1) * sizeof(u32));
-        tree->place = block->roots++;
-        block->root[tree->place] = t;
-    }
-    for (u32 b = 0; b < core->blocks; b++) {
-        Block *block = &core->block[b];
-        size_t entry = block->roots * sizeof(Ref);
-        if (entry) block->entry = core_resize(core, NULL, 0, block->size * entry);
+        block->root[block->roots++] = t;
     }
     core->rooted = true;
 }
 
-/* The number of a mask among the distinct ones. */
-static u32 mask_intern(Core *core, const u64 *mask) {
-    size_t words = core->words;
-    u64 hash = 0;
-    for (u32 w = 0; w < words; w++) hash = (hash ^ mask[w]) * 0x9e3779b97f4a7c15u;
-    hash ^= hash >> 32;
-    if (core->mask_count * (u64)2 >= core->mask_index_mask) {
-        size_t old = core->mask_index ? (size_t)core->mask_index_mask + 1 : 0, size = old ? old * 2 : 256;
-        core->masks = core_resize(core, core->masks, old / 2 * words * sizeof(u64), size / 2 * words * sizeof(u64));
-        if (core->mask_index) core_free(core, core->mask_index, old * sizeof(u32));
-        core->mask_index = core_resize(core, NULL, 0, size * sizeof(u32));
-        core->mask_index_mask = (u32)(size - 1);
-        u32 count = core->mask_count;
-        core->mask_count = 0;
-        for (u32 i = 0; i < count; i++) mask_intern(core, core->masks + (size_t)i * words);
-    }
-    for (;; hash++) {
-        u32 *at = &core->mask_index[hash & core->mask_index_mask];
-        if (!*at) {
-            *at = core->mask_count + 1;
-            memmove(core->masks + (size_t)core->mask_count * words, mask, words * sizeof(u64));
-            return core->mask_count++;
-        }
-        if (!memcmp(core->masks + (size_t)(*at - 1) * words, mask, words * sizeof(u64))) return *at - 1;
-    }
-}
-
-/* Works out which instances can tell the two rows of an entry apart. */
-static void memo_describe(Core *core, Memo *memo) {
-    const Op *op = &core->op[(u32)(memo->key - 1)];
-    u32 old = (u32)((memo->key - 1) >> 32);
-    size_t words = core->words;
-    const Block *block = &core->block[op->block];
-    const u32 *before = row_ids(block, old), *after = row_ids(block, memo->row);
-    u64 mask[words];
-    memset(mask, 0, sizeof mask);
-    for (u32 i = 0; i < op->count; i++) {
-        u32 offset = op->writes[i].offset;
-        const Component *c = &core->component[op->writes[i].component];
-        for (u32 k = 0; k < c->watches && before[offset] != after[offset]; k++) {
-            u32 map = core->slot[c->watch[k]].map;
-            if (map) { /* what is not known yet counts as changed */
-                u32 from = map_get(&core->map[map - 1], before[offset]);
-                u32 to = map_get(&core->map[map - 1], after[offset]);
-                if (from == to && from != NO_ID) continue;
-            }
-            for (size_t w = 0; w < words; w++) mask[w] |= c->watch_mask[k * words + w];
-        }
-    }
-    memo->mask = mask_intern(core, mask);
-}
-
 /* Brings what is derived from trees up to date with what was learned since; between phases only. */
 void rows_refresh(Core *core) {
-    for (u32 b = 0; b < core->blocks; b++) {
-        Block *block = &core->block[b];
-        for (u32 k = 0; k < block->roots; k++)
-            if (core->tree[block->root[k]].dirty)
-                for (u32 row = 0; row < block->count; row++) enter(core, block, row, &core->tree[block->root[k]]);
+    for (Tree *tree = core->tree; tree < core->tree + core->transitions + core->predicates; tree++) {
+        for (u32 row = 0; tree->dirty && row < core->block[tree->block].count; row++) enter(core, tree, row);
+        tree->dirty = false;
+        if (!tree->stamp) tree_focus(core, tree);
     }
-    for (u32 t = 0; t < core->transitions + core->predicates; t++) core->tree[t].dirty = false;
-    if (!core->watch_dirty) return;
-    core->watch_dirty = false;
-    if (!core->memo) return;
-    core->mask_count = 0;
-    memset(core->mask_index, 0, ((size_t)core->mask_index_mask + 1) * sizeof(u32));
-    for (size_t at = 0; at < (size_t)1 << core->memo_bits; at++)
-        if (core->memo[at].key) memo_describe(core, &core->memo[at]);
-}
-
-static void memo_grow(Core *core) {
-    size_t old = core->memo ? (size_t)1 << core->memo_bits : 0, size = old ? old * 2 : 256;
-    Memo *entries = core->memo;
-    core->memo = resize_lines(core, NULL, 0, size * sizeof(Memo));
-    core->memo_bits = (u32)__builtin_ctzll(size);
-    for (size_t i = 0; i < old; i++) {
-        if (!entries[i].key) continue;
-        size_t at = memo_home(core, entries[i].key);
-        while (core->memo[at & (size - 1)].key) at++;
-        core->memo[at & (size - 1)] = entries[i];
-    }
-    core_free(core, entries, old * sizeof(Memo));
-}
-
-/* Works out what an operation makes of a row; NULL when an effect on a value is not known yet. */
-Memo *memo_make(Core *core, u32 row, u32 op_index) {
-    const Op *op = &core->op[op_index];
-    const Block *block = &core->block[op->block];
-    u32 ids[block->components];
-    memcpy(ids, row_ids(block, row), sizeof ids);
-    for (u32 i = 0; i < op->count; i++) {
-        Write w = op->writes[i];
-        u32 id = w.kind == WRITE_SET ? w.argument : map_get(&core->map[w.argument], ids[w.offset]);
-        if (id == NO_ID) return NULL;
-        ids[w.offset] = id;
-    }
-    u32 made = row_intern(core, op->block, ids);
-    if (!core->memo || (core->memo_count + 1) * 2 > (u64)1 << core->memo_bits) memo_grow(core);
-    u64 key = memo_key(row, op_index);
-    size_t mask = ((size_t)1 << core->memo_bits) - 1, at = memo_home(core, key);
-    while (core->memo[at & mask].key) at++;
-    at &= mask;
-    core->memo[at] = (Memo){key, made, 0};
-    core->memo_count++;
-    memo_describe(core, &core->memo[at]);
-    return &core->memo[at];
+    if (core->watch_dirty) memo_refresh(core);
 }

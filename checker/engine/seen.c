@@ -9,13 +9,13 @@
 #include "core.h"
 
 #include <sys/mman.h>
-#include <unistd.h>
 
 #define LOAD 0.85          /* at which a table grows */
 #define LAST_LOAD 0.91     /* up to which it is filled where it cannot */
-#define EXPECTED_LOAD 0.8  /* where the number of states is known beforehand */
+#define LEAST_GROWTH 1.2
 #define FIRST_CAPACITY ((size_t)1 << 16)
 #define REACH ((size_t)8192) /* no key is so far from home: at LAST_LOAD the chance is below 1e-15 for each */
+#define NEAR (REACH / 2)     /* the same at LOAD */
 #define TOLD 12
 #define SEGMENT ((size_t)1 << 18) /* slots that move together: whole huge pages */
 #define DECAY 0.96                /* of the ratio between two levels, from one level to the next, in most searches */
@@ -33,7 +33,7 @@ size_t seen_bytes(const Seen *seen) { return seen_end(seen) * seen->words * size
 /* A table of at least so many slots, without its memory. It is compact as soon as that is the smaller one. */
 static Seen planned(const Core *core, size_t capacity) {
     Seen seen = {.words = core->key_words, .capacity = capacity < FIRST_CAPACITY ? FIRST_CAPACITY : capacity};
-    size_t least = REACH << told(core);
+    size_t least = NEAR << told(core);
     if (core->store == STORE_FINGERPRINT && seen.capacity >= least / 2)
         seen = (Seen){.words = 1, .told = told(core), .capacity = capacity < least ? least : capacity};
     seen.limit = (size_t)((double)seen.capacity * LOAD);
@@ -42,9 +42,8 @@ static Seen planned(const Core *core, size_t capacity) {
 
 /* Gives a table its memory, if the core then stays within its limit with `others` bytes beside it. */
 static bool map(Core *core, Seen *seen, u64 others) {
-    size_t bytes = seen_bytes(seen), machine = (size_t)sysconf(_SC_PHYS_PAGES) * (size_t)sysconf(_SC_PAGESIZE);
-    bool fits = others + bytes <= core->memory_limit && others + bytes <= machine;
-    if (!fits && seen->capacity > FIRST_CAPACITY) return false;
+    size_t bytes = seen_bytes(seen);
+    if (!core_fits(core, others + bytes) && seen->capacity > FIRST_CAPACITY) return false;
     seen->slots = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (seen->slots == MAP_FAILED) return false;
 #ifdef MADV_HUGEPAGE
@@ -62,16 +61,71 @@ bool seen_open(Core *core, size_t capacity) {
     return true;
 }
 
-/* With as many slots as so many expected states want, or else with few. */
-bool seen_open_for(Core *core, size_t states) {
-    return seen_open(core, (size_t)((double)states / EXPECTED_LOAD) + (1 << 15)) || seen_open(core, 0);
-}
+/* With a slot for each expected state, or else with few. So the table grows once, when the largest levels are past and
+ * the frontier has given back much of its memory. */
+bool seen_open_for(Core *core, size_t states) { return seen_open(core, states + (1 << 15)) || seen_open(core, 0); }
 
 void seen_close(Core *core, Seen *seen) {
     if (!seen->slots) return;
     core->allocated -= seen_bytes(seen);
     munmap(seen->slots, seen_bytes(seen));
     seen->slots = NULL;
+}
+
+/* The first and last words of a key are never 0: the first claims the slot, the last tells that all are written. */
+static bool insert_whole(const Seen *seen, const u64 *key) {
+    u32 words = seen->words;
+    u64 *slot = seen->slots + seen_home(seen, key[0]) * words;
+    for (;; slot += words) {
+        u64 first = __atomic_load_n(&slot[0], __ATOMIC_RELAXED);
+        if (!first) {
+            u64 empty = 0;
+            if (__atomic_compare_exchange_n(&slot[0], &empty, key[0], false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+                for (u32 i = 1; i + 1 < words; i++) __atomic_store_n(&slot[i], key[i], __ATOMIC_RELAXED);
+                __atomic_store_n(&slot[words - 1], key[words - 1], __ATOMIC_RELEASE);
+                return true;
+            }
+            first = empty;
+        }
+        if (first == key[0]) {
+            u64 last;
+            while (!(last = __atomic_load_n(&slot[words - 1], __ATOMIC_ACQUIRE))) {
+            }
+            bool same = last == key[words - 1];
+            for (u32 i = 1; same && i + 1 < words; i++) same = __atomic_load_n(&slot[i], __ATOMIC_RELAXED) == key[i];
+            if (same) return false;
+        }
+    }
+}
+
+enum { OLD, NEW, FURTHER };
+
+/* The same in a compact table; with `near`, only within the cache line of its home. */
+static inline int insert_compact(const Seen *seen, const u64 *key, bool near) {
+    u64 word = key[0] << seen->told | (key[1] & ((1u << seen->told) - 1)), home = seen_home(seen, key[0]);
+    word += !word;
+    for (u64 *slot = seen->slots + home, *end = seen->slots + (home | 7); !near || slot <= end; slot++) {
+        u64 found = __atomic_load_n(slot, __ATOMIC_RELAXED);
+        if (!found && __atomic_compare_exchange_n(slot, &found, word, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) return NEW;
+        if (found == word) return OLD;
+    }
+    return FURTHER;
+}
+
+/* Adds a key unless it is there; says whether it was new. */
+bool seen_insert(const Seen *seen, const u64 *key) { return seen->told ? insert_compact(seen, key, false) : insert_whole(seen, key); }
+
+/* The same for a batch of keys whose first lines were asked for. Those that lie further wait for more, together. Of two
+ * equal keys the first is the new one. */
+void seen_insert_all(const Seen *table, const u64 *keys, size_t count, bool *is_new) {
+    const Seen seen = *table;
+    size_t later[BATCH], left = 0;
+    for (size_t i = 0; i < count; i++) {
+        int outcome = seen.told ? insert_compact(&seen, keys + 2 * i, true) : insert_whole(&seen, keys + seen.words * i);
+        is_new[i] = outcome;
+        if (outcome == FURTHER) seen_prefetch(&seen, keys[2 * (later[left++] = i)], 4);
+    }
+    for (size_t i = 0; i < left; i++) is_new[later[i]] = insert_compact(&seen, keys + 2 * later[i], false);
 }
 
 typedef struct {
@@ -98,24 +152,26 @@ static void move_segments(void *argument, u32 thread) {
     }
 }
 
-/* The slots that the whole search will want, if its levels go on as levels do; at least a fifth more, at most twice. */
+/* A slot for each state of the whole search, if its levels go on as levels do; at least a fifth more, at most twice. */
 static size_t wanted(const Core *core) {
     double capacity = (double)core->seen.capacity, level = (double)core->current_count;
     if (capacity < 1 << 20 || !core->previous_count) return 2 * core->seen.capacity;
     double states = (double)(core->seen.count - new_states(core));
     for (double ratio = level / (double)core->previous_count; level >= 1 && states < 2 * capacity; states += level)
         level *= ratio *= DECAY;
-    double factor = states / EXPECTED_LOAD / capacity;
-    return (size_t)(capacity * (factor < 1.2 ? 1.2 : factor > 2 ? 2 : factor));
+    double factor = states / capacity;
+    return (size_t)(capacity * (factor < LEAST_GROWTH ? LEAST_GROWTH : factor > 2 ? 2 : factor));
 }
 
-/* Makes room, when nobody else looks: as much as is wanted and leaves some to the frontier, or else fills up more. */
+/* Makes room, when nobody else looks: as much as is wanted and fits, or else fills up more. While levels grow, the
+ * frontier is left room to grow as the table does. */
 bool seen_grow(Core *core) {
     Seen *seen = &core->seen;
     u64 others = core->allocated - seen_bytes(seen);
     for (size_t more = wanted(core) - seen->capacity; more >= seen->capacity / 16; more -= more / 8) {
         Move move = {*seen, planned(core, seen->capacity + more), 0};
-        if (!map(core, &move.to, others + others / 4)) continue;
+        double growth = core->current_count > core->previous_count ? (double)more / (double)seen->capacity : 0;
+        if (!map(core, &move.to, (u64)((double)others * (1.1 + growth)))) continue;
         in_threads(seen->capacity < SEGMENT * core->workers ? 1 : core->workers, move_segments, &move);
         move.to.count = seen->count;
         seen_close(core, seen);
@@ -123,7 +179,7 @@ bool seen_grow(Core *core) {
         return true;
     }
     size_t before = seen->limit;
-    seen->limit = (size_t)((double)seen->capacity * LAST_LOAD);
+    if (seen->capacity >= REACH << seen->told) seen->limit = (size_t)((double)seen->capacity * LAST_LOAD);
     return seen->limit > before;
 }
 
@@ -133,30 +189,4 @@ bool seen_has_room(Core *core, size_t more) {
     while (seen->count + more > seen->limit)
         if (!seen_grow(core)) return seen->count + more <= seen->limit + seen->capacity / (seen->told ? 200 : 25);
     return true;
-}
-
-/* The first and last words of a key are never 0: the first claims the slot, the last tells that all are written. */
-bool seen_insert_whole(const Seen *seen, const u64 *key) {
-    u32 words = seen->words;
-    u64 *slot = seen->slots + seen_home(seen, key[0]) * words;
-    for (;; slot += words) {
-        u64 first = __atomic_load_n(&slot[0], __ATOMIC_RELAXED);
-        if (!first) {
-            u64 empty = 0;
-            if (__atomic_compare_exchange_n(&slot[0], &empty, key[0], false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
-                for (u32 i = 1; i + 1 < words; i++) __atomic_store_n(&slot[i], key[i], __ATOMIC_RELAXED);
-                __atomic_store_n(&slot[words - 1], key[words - 1], __ATOMIC_RELEASE);
-                return true;
-            }
-            first = empty;
-        }
-        if (first == key[0]) {
-            u64 last;
-            while (!(last = __atomic_load_n(&slot[words - 1], __ATOMIC_ACQUIRE))) {
-            }
-            bool same = last == key[words - 1];
-            for (u32 i = 1; same && i + 1 < words; i++) same = __atomic_load_n(&slot[i], __ATOMIC_RELAXED) == key[i];
-            if (same) return false;
-        }
-    }
 }

@@ -29,7 +29,7 @@ static int step(Core *core, Simulation *s) {
     }
     if (!total) {
         for (u32 p = 0; p < core->predicates; p++) {
-            if (!core->final[p]) continue;
+            if (!has_bit(core->final, p)) continue;
             Ref value = predicate_value(worker, p);
             s->instance = core->transitions + p;
             if (value == REF_UNKNOWN) return WALK_MISS;
@@ -58,12 +58,11 @@ static int step(Core *core, Simulation *s) {
     }
     s->path[2 * (s->depth - 1)] = instance;
     s->path[2 * (s->depth - 1) + 1] = wanted - seen;
-    memcpy(s->rows, worker->made->rows, core->blocks * sizeof(u32));
+    memcpy(s->rows, under_way(worker), core->blocks * sizeof(u32));
     s->depth++;
     s->steps++;
     worker->fired[instance]++;
     worker->generated++;
-    copy_mask(s->mask, worker->made->mask + core->transition_words, core->predicate_words);
     s->visiting = true;
     return WALK_DONE;
 }
@@ -77,7 +76,8 @@ int simulate(Core *core, Simulation *s, const u32 *initial, u32 initials, double
     for (u32 n = 0;; n++) {
         if (s->visiting) {
             worker->misses.count = 0;
-            worker_visit(worker, s->rows, s->mask);
+            u32 *rows = under_way(worker);
+            visit(worker, &rows, 1);
             if (worker->misses.count) return WALK_MISS;
             s->visiting = false;
         }
@@ -92,7 +92,7 @@ int simulate(Core *core, Simulation *s, const u32 *initial, u32 initials, double
             s->depth = 1;
             s->walking = true;
             s->first = first;
-            copy_mask(s->mask, core->active, core->predicate_words);
+            start_from(worker, s->rows);
             s->visiting = true;
             continue;
         }

@@ -1,116 +1,36 @@
-/* From states to their successors: which instances are enabled, what they make of a state, and whether that is new. */
+/* From states to their successors: which instances are enabled, and what they make of a state. */
 #include "worker.h"
 
-/* Notes a state that was not known before. */
-static void discovered(Worker *worker, const Pending *pending) {
-    Core *core = worker->core;
-    worker->new_states++;
-    if (worker->credit) worker->credit--;
-    frontier_append(worker, pending->rows, pending->mask);
-    if (core->symmetric) worker->orbit_states += core->permutations / pending->fixed;
-    if (core->parents) {
-        Origin origin = {pending->parent, pending->instance, pending->branch};
-        if (fwrite(&origin, sizeof origin, 1, core->parents) != 1) core->parents_failed = true;
-    }
+static inline void copy_state(const Core *core, u32 *to, u32 *from) {
+    Pair *after = (Pair *)mask_of(core, to), *before = (Pair *)mask_of(core, from);
+    size_t pairs = core->pairs;
+    after[0] = before[0], after[1] = before[1], after[2] = before[2];
+    for (size_t k = 3; k < pairs; k++) after[k] = before[k];
 }
 
-/* Gives their keys to the successors on the ring, and asks for their slots all at once: the processor then translates
- * several addresses at a time, which is most of the wait. */
-static void make_keys(Worker *worker) {
-    const Core *core = worker->core;
-    for (u32 i = 0; i < worker->ring_count; i++) {
-        Pending *pending = &worker->pending[(worker->ring_first + i) % RING];
-        key_of(core, pending->rows, fingerprint_of(core, pending->rows, &pending->fixed), pending->key);
-    }
-    for (u32 i = 0; i < worker->ring_count; i++)
-        seen_prefetch(&core->seen, worker->pending[(worker->ring_first + i) % RING].key[0]);
-    worker->ring_keyed = worker->ring_count;
+/* Applies an operation to a state whose mask has so many pairs; false when its effect is not known. A transition that
+ * was disabled stays so, and a predicate keeps its value, unless it read something that has changed. */
+static inline bool apply(Core *core, Change change, size_t pairs, bool alone) {
+    u32 *row = &change.rows[change.op.block];
+    u64 key = memo_key(*row, change.op.op);
+    const Memo *memo = &core->memo[memo_home(core->memo_bits, key)];
+    memo += memo_holds(memo) != key;
+    if (RARELY(memo_holds(memo) != key) && !(memo = memo_for(core, key, alone))) return false;
+    const Pair *affected = (const Pair *)core->masks + memo->mask;
+    Pair *mask = (Pair *)change.rows - pairs;
+    *row = memo->row;
+    mask[0] |= affected[0], mask[1] |= affected[1];
+    for (size_t k = 2; k < pairs; k++) mask[k] |= affected[k];
+    return true;
 }
 
-/* Takes the first successors off the ring: those that are new go to the frontier. A worker that is alone makes room
- * for them; the others were granted it beforehand. */
-static void settle(Worker *worker) {
-    Core *core = worker->core;
-    u32 count = worker->ring_keyed, found = 0;
-    if (worker->alone && !seen_has_room(core, count)) core->out_of_memory = true;
-    const Seen seen = core->seen;
-    const Pending *fresh[BATCH];
-    for (u32 i = 0; i < count && !core->out_of_memory; i++) {
-        fresh[found] = &worker->pending[(worker->ring_first + i) % RING];
-        found += seen_insert(&seen, fresh[found]->key);
-    }
-    for (u32 i = 0; i < found; i++) {
-        point_at(core, fresh[i]->rows, worker->settled_at + i * core->blocks);
-        discovered(worker, fresh[i]);
-    }
-    for (u32 i = 0; i < found; i++) visit(worker, i, fresh[i]->rows, fresh[i]->mask + core->transition_words);
-    worker->ring_first += count;
-    worker->ring_count -= count;
-    if (worker->alone) core->seen.count += found;
-    visited(worker, found);
-    make_keys(worker);
-}
-
-void worker_flush(Worker *worker) {
-    while (worker->ring_count) settle(worker);
-}
-
-/* Puts the successor made on the ring, from where it goes to the seen table a little later. */
-void emit(Worker *worker) {
-    Pending *pending = worker->made;
-    pending->parent = worker->parent;
-    pending->instance = worker->instance;
-    pending->branch = worker->branch;
-    if (++worker->ring_count - worker->ring_keyed == BATCH) settle(worker);
-    worker->made = &worker->pending[(worker->ring_first + worker->ring_count) % RING];
-}
-
-/* Adds an initial state, the state at hand, with its number in place of a parent. */
-void begin_with(Worker *worker, const u32 *rows, u64 number) {
-    const Core *core = worker->core;
-    if (owner_of(core, fingerprint_of(core, rows, NULL)) != core->rank) return;
-    worker_load(worker, rows);
-    copy_rows(worker->made->rows, worker->loaded.rows, core->quads);
-    copy_mask(worker->made->mask, core->all, core->words);
-    worker->parent = number;
-    worker->instance = worker->branch = 0;
-    worker->generated++;
-    emit(worker);
-}
-
-static Memo *memo_for(Worker *worker, u32 row, u32 op) {
-    Core *core = worker->core;
-    Memo *memo = memo_find(core, row, op);
-    if (memo || !worker->alone) return memo;
-    memo = memo_make(core, row, op);
-    u32 number = core->op[op].block; /* a new row may have moved the others */
-    worker->loaded.row_at[number] = row_ids(&core->block[number], worker->loaded.rows[number]);
-    if (memo && core->store == STORE_EXACT && memo->row >> core->width[number]) {
-        worker_flush(worker);
-        if (!keys_repack(core)) core->out_of_memory = true;
-    }
-    return memo;
-}
-
-/* Works out what a leaf makes of the state at hand; false when that is not known. A transition that was disabled
- * stays so, and a predicate that was evaluated keeps its value, unless it read something that has changed. */
+/* Makes the successor under way, by a leaf from the state at hand; false when that is not known. */
 bool successor(Worker *worker, const Leaf *leaf) {
     Core *core = worker->core;
-    u32 words = core->words;
-    const LeafOp *ops = core->leaf_ops + leaf->first;
-    u32 *next = worker->made->rows;
-    u64 *mask = worker->made->mask;
-    copy_rows(next, worker->loaded.rows, core->quads);
-    copy_mask(mask, worker->loaded.enabled, words);
-    for (u32 i = 0; i < leaf->count; i++) {
-        u32 number = ops[i].block, old = worker->loaded.rows[number];
-        const Memo *memo = memo_for(worker, old, ops[i].op);
-        if (!memo) return false;
-        next[number] = memo->row;
-        __builtin_prefetch(row_hash(&core->block[number], memo->row));
-        const u64 *affected = core->masks + (size_t)memo->mask * words;
-        mask_or(mask, affected, words);
-    }
+    u32 *rows = under_way(worker);
+    copy_state(core, rows, worker->loaded);
+    for (u32 k = 0; k < leaf->count; k++)
+        if (!apply(core, (Change){rows, leaf->ops[k]}, core->words / 2, worker->alone)) return false;
     return true;
 }
 
@@ -151,9 +71,9 @@ static void fire(Worker *worker, const Leaf *leaf) {
     }
     worker->fired[worker->instance]++;
     worker->generated++;
-    bool moved = !same_rows(worker->made->rows, worker->loaded.rows, worker->core->quads);
-    if (moved && !(worker->core->ranks > 1 && send_away(worker))) emit(worker);
-    worker->branch++;
+    worker->made->origin[worker->made->count] = (Origin){worker->parent, worker->instance, worker->branch++};
+    if (worker->core->trail) leave_trail(worker);
+    emit(worker, 1);
 }
 
 /* Fires one instance of the loaded state; false when something about it is not known, and then nothing fired. */
@@ -166,106 +86,128 @@ bool take(Worker *worker, u32 instance, Ref at) {
         walk(worker, at, prove);
         if (!worker->knows) return false;
     }
-    if (at & REF_LEAF)
-        fire(worker, &worker->core->leaf[at & REF_INDEX]);
-    else
-        walk(worker, at, fire);
+    walk(worker, at, fire);
     return worker->knows;
 }
 
-/* The loaded state has no successor: is it one that may have none? */
-void ending(Worker *worker, const u32 *rows) {
-    const Core *core = worker->core;
-    worker->terminal++;
-    for (u32 p = 0; p < core->predicates; p++) {
-        if (!core->final[p]) continue;
-        Ref value = predicate_value(worker, p);
-        if (value == REF_UNKNOWN)
-            miss(worker, MISS_PREDICATE, p, rows);
-        else
-            judge(worker, p, value, rows);
-    }
+/* Makes a state of the batch the one at hand; returns its number there. */
+static u32 at_hand(Worker *worker, u32 *rows) {
+    u32 index = (u32)((Pair *)rows - (Pair *)worker->expanded->rows[0]) / worker->core->pairs;
+    worker->loaded = rows;
+    worker->parent = worker->core->parent_position + index;
+    return index;
 }
 
-/* Fetches the effects that firing leaves of a state of the batch will look up. */
-static inline void foresee(const Worker *worker, u32 index) {
-    const Core *core = worker->core;
-    const u32 *rows = worker->batch.rows + index * core->quads * QUAD;
-    if (!core->memo) return;
-    for (u32 walk = worker->first_walk[index]; walk < worker->first_walk[index + 1]; walk++) {
-        Ref at = worker->transitions.reached[walk];
-        if (!(at & REF_LEAF)) continue;
-        const Leaf *leaf = &core->leaf[at & REF_INDEX];
-        const LeafOp *ops = core->leaf_ops + leaf->first;
-        for (u32 i = 0; i < leaf->count; i++)
-            __builtin_prefetch(&core->memo[memo_home(core, memo_key(rows[ops[i].block], ops[i].op))]);
-    }
-}
-
-/* Loads states of a chunk as the batch and follows the trees of their transitions. */
-void survey(Worker *worker, const Chunk *chunk, u32 from, u32 count) {
-    const Core *core = worker->core;
-    for (u32 i = 0; i < count; i++) {
-        at_hand(worker, i);
-        decode(core, chunk, from + i, worker->loaded.rows);
-        fetch_rows(core, worker->loaded.rows, worker->loaded.row_at);
-    }
-    Walks *walks = &worker->transitions;
-    walks->count = 0;
-    for (u32 i = 0; i < count; i++) {
-        at_hand(worker, i);
-        memcpy(worker->loaded.enabled, state_mask(core, chunk, from + i), core->transition_words * sizeof(u64));
-        worker->first_walk[i] = walks->count;
-        for (u32 w = 0; w < core->transition_words; w += 2) {
-            u64 *bits = worker->loaded.enabled + w;
-            unsettled(core, worker->loaded.row_at, w, bits);
-            walks_begin(core, walks, worker->loaded.rows, worker->loaded.row_at, core->tree, w, bits);
-        }
-    }
-    worker->first_walk[count] = walks->count;
-    walks_follow(core, walks);
-    for (u32 i = 0; i < count; i++) foresee(worker, i);
-}
-
-/* Makes the successors of a state of the batch. Those before it in the batch may have made rows, and then its own may
- * have moved: it is pointed at them again where they are still to be read. */
-void expand(Worker *worker, u32 index) {
-    Core *core = worker->core;
+/* Looks into the choices of the state at hand, from one of its walks on, and notes what is not known. Adds to the
+ * number of successors; returns the first walk of the next state. */
+static Walk *examine(Worker *worker, Walk *walk, u64 *successors) {
     const Walks *walks = &worker->transitions;
-    at_hand(worker, index);
-    const u32 *rows = worker->loaded.rows;
-    u32 first = worker->first_walk[index], end_walk = worker->first_walk[index + 1];
-    u64 successors = end_walk - first;
+    const u32 *rows = worker->loaded;
     bool enabled = false, unknown = false;
-    for (u32 walk = first; walk < end_walk; walk++) {
-        u32 instance = walks->instance[walk];
-        Ref *at = &walks->reached[walk];
-        if (*at & REF_CHOICE) {
-            point_at(core, rows, worker->loaded.row_at);
-            walk_count(worker, *at);
-            successors += worker->leaves;
-            if (!worker->leaves) *at = worker->knows ? REF_FALSE : REF_UNKNOWN;
+    while (walk > walks->first && walk[-1].rows == rows) walk--;
+    for (; walk < walks->end && walk->rows == rows; walk++) {
+        if (walk->at & REF_CHOICE) {
+            walk_count(worker, walk->at);
+            *successors += worker->leaves;
+            if (!worker->leaves) walk->at = worker->knows ? REF_FALSE : REF_UNKNOWN;
         }
-        if (*at == REF_FALSE) {
-            worker->loaded.enabled[instance / 64] &= ~((u64)1 << instance % 64);
-        } else if (*at == REF_UNKNOWN) {
-            miss(worker, MISS_TRANSITION, instance, rows);
-            unknown = true;
-        } else {
-            enabled = true;
+        if (walk->at == REF_UNKNOWN) miss(worker, MISS_TRANSITION, walk->instance, rows);
+        unknown |= walk->at == REF_UNKNOWN;
+        enabled |= walk->at > REF_FALSE;
+    }
+    if (unknown && !enabled) miss(worker, MISS_TERMINAL, 0, rows);
+    return walk;
+}
+
+/* Selects the walks of enabled instances, and takes the disabled ones out of the masks. Returns the end of the
+ * selection; the batch ends early where choices lead to WIDE successors. */
+static Walk **select_enabled(Worker *worker, u64 *successors) {
+    const Walks *walks = &worker->transitions;
+    size_t words = worker->core->words;
+    Walk **enabled = walks->some;
+    for (Walk *walk = walks->first, *examined = walk, *end = walks->end; walk < end; walk++) {
+        if (RARELY(walk->at == REF_UNKNOWN || walk->at & REF_CHOICE) && walk >= examined) {
+            u32 index = at_hand(worker, walk->rows);
+            examined = examine(worker, walk, successors);
+            if (*successors >= WIDE) end = examined, worker->expanded->count = index + 1;
+        }
+        Ref at = walk->at;
+        ((u64 *)(void *)walk->rows - words)[walk->instance / 64] ^= (u64)(at == REF_FALSE) << walk->instance % 64;
+        *enabled = walk;
+        enabled += at > REF_FALSE;
+    }
+    *successors += (u64)(enabled - walks->some);
+    return enabled;
+}
+
+/* Fires walks that have led to leaves, and for whose successors there is room in the batch: all, or none. */
+static bool fire_leaves(Worker *worker, Walk *const *walks, u32 count) {
+    Core *core = worker->core;
+    u32 *const *made = worker->made->rows + worker->made->count;
+    Change *changes = worker->changes, *end = changes;
+    for (size_t i = 0; i < count; i++) {
+        Leaf leaf = core->leaf[walks[i]->at & REF_INDEX];
+        u32 *rows = made[i];
+        copy_state(core, rows, walks[i]->rows);
+        for (size_t k = 0; k < AT_ONCE; k++) end[k] = (Change){rows, leaf.ops[k]};
+        for (size_t k = AT_ONCE; RARELY(k < leaf.count); k++) end[k] = (Change){rows, leaf.ops[k]};
+        end += leaf.count;
+    }
+    for (const Change *c = changes; c < end; c++)
+        __builtin_prefetch(&core->memo[memo_home(core->memo_bits, memo_key(c->rows[c->op.block], c->op.op))]);
+    size_t pairs = core->words / 2;
+    for (const Change *c = changes; c < end; c++)
+        if (!apply(core, *c, pairs, worker->alone)) return false;
+    for (size_t i = 0; i < count; i++) worker->fired[walks[i]->instance]++;
+    worker->generated += count;
+    emit(worker, count);
+    return true;
+}
+
+/* Fires enabled walks in their order: leaves many at a time, unless their origins are to be noted. */
+static void fire_all(Worker *worker, Walk **next, Walk **end) {
+    Ref plain = worker->core->parents || worker->core->trail ? 0 : REF_LEAF;
+    while (next < end) {
+        Walk **run = next, **full = end - next < BATCH - worker->made->count ? end : next + BATCH - worker->made->count;
+        while (next < full && (*next)->at & plain) next++;
+        if (next > run && fire_leaves(worker, run, (u32)(next - run))) continue;
+        for (next += next == run; run < next; run++) {
+            at_hand(worker, (*run)->rows);
+            if (!take(worker, (*run)->instance, (*run)->at)) miss(worker, MISS_TRANSITION, (*run)->instance, (*run)->rows);
         }
     }
-    bool wide = successors > WIDE && !worker->alone;
-    for (u32 walk = first; walk < end_walk; walk++) {
-        Ref at = walks->reached[walk];
-        if (at & (REF_LEAF | REF_CHOICE) && (wide || !take(worker, walks->instance[walk], at)))
-            miss(worker, MISS_TRANSITION, walks->instance[walk], rows);
+}
+
+/* Selects the states that have no transition left in their masks; returns their number. */
+static u32 select_terminal(const Core *core, const Batch *batch, u32 **terminal) {
+    u32 count = 0;
+    for (u32 i = 0; i < batch->count; i++) {
+        const Pair *mask = (const Pair *)mask_of(core, terminal[count] = batch->rows[i]);
+        Pair enabled = mask[0];
+        for (u32 k = 1; k < core->transition_words / 2; k++) enabled |= mask[k];
+        count += !pair_any(enabled);
     }
-    if (wide) atomic_store_explicit(&core->stop, STOP_MISSES, memory_order_relaxed);
-    if (!enabled && unknown) {
-        miss(worker, MISS_TERMINAL, 0, rows);
-    } else if (!enabled) {
-        point_at(core, rows, worker->loaded.row_at);
-        ending(worker, rows);
+    return count;
+}
+
+/* Makes the successors of states of a chunk: of `count`, or of fewer where they have many. Returns of how many. */
+u32 expand(Worker *worker, const Chunk *chunk, u32 from, u32 count) {
+    Core *core = worker->core;
+    Batch *batch = worker->expanded;
+    batch->count = count;
+    frontier_load(core, chunk, from, batch);
+    rows_filter(core, batch->rows, count, 0, core->transition_words);
+    walks_take(worker, batch->rows, &batch->count, false);
+    u64 successors = 0;
+    Walk **end = select_enabled(worker, &successors);
+    if (successors <= 2 * WIDE || worker->alone) {
+        fire_all(worker, worker->transitions.some, end);
+    } else {
+        for (Walk **w = worker->transitions.some; w < end; w++) miss(worker, MISS_TRANSITION, (*w)->instance, (*w)->rows);
+        atomic_store_explicit(&core->stop, STOP_MISSES, memory_order_relaxed);
     }
+    u32 *terminal[BATCH];
+    endings(worker, terminal, select_terminal(core, batch, terminal));
+    if (core->parents) core->parent_position += batch->count;
+    return batch->count;
 }

@@ -1,76 +1,49 @@
-/* The parts of a worker: frontier.c holds the states, worker.c follows the trees of many states at once and evaluates
- * predicates, successors.c expands states, explore.c runs the phases. */
+/* The parts of a worker: frontier.c holds the states, walks.c follows the trees of many states at once, successors.c
+ * expands states, settle.c tells which successors are new, predicates.c judges those, explore.c runs the phases.
+ *
+ * Each stage is one short loop over a batch. It asks for the memory that the next stage will read, and selects what that
+ * takes by counting, not by a branch that would be guessed wrongly. */
 #ifndef ZABCHECK_WORKER_H
 #define ZABCHECK_WORKER_H
 
 #include "core.h"
 
-#define WIDE 4096 /* successors of a state, beyond which one thread makes them alone */
+#define WIDE 2048         /* successors with which a batch ends early; more than twice as many, one thread makes alone */
+#define SIGHT_BITS 16     /* a worker remembers two to this power */
 
-/* Begins to follow, for one state, the trees of the instances in two words of a mask. */
-static inline void walks_begin(const Core *core, Walks *walks, const u32 *rows, const u32 *const *row_at,
-                               const Tree *trees, u32 word, const u64 *masks) {
-    u32 count = walks->count;
-    for (u32 w = 0; w < 2; w++)
-        for (u64 bits = masks[w]; bits; bits &= bits - 1) {
-            u32 instance = (word + w) * 64 + (u32)__builtin_ctzll(bits);
-            const Tree *tree = &trees[instance];
-            const Block *block = &core->block[tree->block];
-            walks->entry[count] = &block->entry[(size_t)rows[tree->block] * block->roots + tree->place];
-            walks->instance[count] = instance;
-            walks->steps[count++].row_at = row_at;
-        }
-    walks->count = count;
-}
-
-/* Points at the ids of a state's rows. */
-static inline void point_at(const Core *core, const u32 *rows, const u32 **row_at) {
-    for (u32 b = 0; b < core->blocks; b++) row_at[b] = row_ids(&core->block[b], rows[b]);
-}
-
-/* The same, for rows that will be read soon. */
-static inline void fetch_rows(const Core *core, const u32 *rows, const u32 **row_at) {
-    for (u32 b = 0; b < core->blocks; b++) {
-        const u32 *ids = row_at[b] = row_ids(&core->block[b], rows[b]);
-        __builtin_prefetch(live_before(core, ids));
-        __builtin_prefetch(ids + 8);
-    }
-}
-
-/* Makes a state of the batch the one at hand. */
-static inline void at_hand(Worker *worker, u32 index) {
-    const Core *core = worker->core;
-    worker->loaded.rows = worker->batch.rows + index * core->quads * QUAD;
-    worker->loaded.row_at = worker->batch.row_at + index * core->blocks;
-    worker->loaded.enabled = worker->batch.enabled + index * core->words;
+static inline Ref node_next(const Node *nodes, const Slot *slots, Ref at, const u32 *rows) {
+    const Node *node = &nodes[at & REF_INDEX];
+    const Slot *slot = &slots[node->slot];
+    return node_edge(node, slot_key(slot, rows[slot->block]));
 }
 
 /* The place in a tree to which the reads of the state at hand lead: a leaf, a choice, an outcome, or unknown. */
 static inline Ref descend(const Worker *worker, Ref at) {
-    while (at & REF_NODE) {
-        const Node *node = &worker->core->node[at & REF_INDEX];
-        at = node_edge(node, node_key(node, worker->loaded.row_at));
-    }
+    while (at & REF_NODE) at = node_next(worker->core->node, worker->core->slot, at, worker->loaded);
     return at;
 }
 
 /* frontier.c */
 size_t chunk_bytes(const Core *core);
-const u8 *state_mask(const Core *core, const Chunk *chunk, u32 index);
-void decode(const Core *core, const Chunk *chunk, u32 index, u32 *rows);
+void frontier_load(const Core *core, const Chunk *chunk, u32 from, Batch *batch);
 void units_compact(Core *core);
 
-/* worker.c */
-void walks_follow(const Core *core, Walks *walks);
+/* walks.c, worker.c */
+void walks_take(Worker *worker, u32 *const *states, u32 *count, bool of_predicates);
 void miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
-void visit(Worker *worker, u32 n, const u32 *rows, const u64 *predicates);
-void visited(Worker *worker, u32 states);
 
 /* successors.c */
-void emit(Worker *worker);
-void survey(Worker *worker, const Chunk *chunk, u32 from, u32 count);
-void expand(Worker *worker, u32 index);
+u32 expand(Worker *worker, const Chunk *chunk, u32 from, u32 count);
 bool take(Worker *worker, u32 instance, Ref at);
-void ending(Worker *worker, const u32 *rows);
+
+/* settle.c */
+void settle(Worker *worker);
+/* Takes so many successors as made, from the one under way on; they go to the seen table a little later. */
+static inline void emit(Worker *worker, u32 count) {
+    if ((worker->made->count += count) == BATCH) settle(worker);
+}
+
+/* predicates.c */
+void endings(Worker *worker, u32 *const *states, u32 count);
 
 #endif

@@ -45,6 +45,7 @@ def test_any_blocks_find_the_same(
     for name, value in {
         "AFTER": 1_000,
         "STEEP": 1,
+        "GROWTH": 1.5,
         "FEW_ROWS": few_rows,
         "STATES_PER_ROW": 999,
         "joined": joined,
