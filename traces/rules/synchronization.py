@@ -15,9 +15,9 @@ from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zookeeper.log import Stored
 from zabcheck.model.zookeeper.messages import Diff, Snap, Trunc
 from zabcheck.model.zookeeper.synchronization import decide
-from zabcheck.traces.event import ElectionBegan, Hex, Notified, SyncInputs, SyncReceived, SyncSent
+from zabcheck.traces.event import ElectionBegan, Hex, Notified, RoleTaken, SyncInputs, SyncReceived, SyncSent
 from zabcheck.traces.ledger import Rule, evidence
-from zabcheck.traces.members import UNSET
+from zabcheck.traces.members import UNSET, is_unset
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -63,6 +63,9 @@ class Synchronization(Rule):
         self._received: dict[int, list[tuple[SyncReceived, set[int]]]] = defaultdict(list)
         """by learner, what it got, and from whom it may have it"""
         self._had: dict[int, set[int]] = defaultdict(set)
+        self._electing: set[int | None] = set()
+        self._appointed: set[int | None] = set()
+        """the servers that took a role without having told their last zxid in an election"""
 
     def handlers(self) -> Handlers:
         """The lines that leaders and learners print."""
@@ -72,11 +75,18 @@ class Synchronization(Rule):
             Notified: self._notified,
             SyncReceived: lambda e: self._received[e.server].append((e, {*self._leaders[e.server]})),
             ElectionBegan: self._began,
+            RoleTaken: self._took,
         }
 
     def _began(self, event: ElectionBegan) -> None:
         self._had[event.server or 0].add(int(event.zxid))
         self._leaders[event.server].clear()
+        if not is_unset(event.zxid):
+            self._electing.add(event.server)
+
+    def _took(self, event: RoleTaken) -> None:
+        self._appointed |= {event.server} - self._electing
+        self._electing.discard(event.server)
 
     def _notified(self, event: Notified) -> None:
         """The last vote for another, and all that lead, by their own word."""
@@ -150,7 +160,7 @@ class Synchronization(Rule):
     def _reported(self, learner: int, inputs: SyncInputs) -> None:
         had = self._had[learner]
         last = int(inputs.peer_last)
-        if self.members.succession and last not in had:
+        if self.members.succession and learner in self._appointed and last not in had:
             return  # after a change, a server takes its new role without an election
         if not self.ledger.judge(AGREEMENT, last in had or last >= UNSET):
             self.report(
