@@ -242,7 +242,8 @@ typedef struct Worker {
     u32 fixed[BATCH]; /* the permutations that leave it as it is */
     u32 *loaded;      /* the state at hand; its mask: transitions that are enabled or not known yet */
     Walks transitions, predicates;
-    Sight *sights;
+    Sight *sights; /* of its latest walks: two to the power of sight_bits */
+    u32 sight_bits;
     Change *changes;
     Chunk *output;
     Buffer misses, *outbox; /* outbox: by rank */

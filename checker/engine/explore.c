@@ -97,6 +97,7 @@ int explore(Core *core, double seconds) {
         u32 workers = core->unit_count < 8 * core->workers || core->parents || core->trail ? 1 : core->workers;
         core->one_by_one = core->seen.count + workers * UNTOLD >= state_limit;
         if (core->one_by_one) workers = 1;
+        for (u32 w = 0; w < workers; w++) sights_fit(&core->worker[w]);
         int why = STOP_NONE;
         if (!ensure_room(core, state_limit, workers, &why)) return why;
         atomic_store(&core->stop, STOP_NONE);

@@ -35,13 +35,15 @@ void judge(Worker *worker, u32 predicate, Ref value, const u32 *rows) {
 static void evaluate(Worker *worker, u32 *const *states, u32 count) {
     const Tree *trees = worker->core->tree + worker->core->transitions;
     Walks *walks = &worker->predicates;
-    walks_take(worker, states, &count, true);
-    for (const Walk *walk = walks->first; walk < walks->end; walk++) {
-        if (!RARELY(walk->at != trees[walk->instance].idle)) continue;
-        if (walk->at == REF_UNKNOWN)
-            miss(worker, MISS_PREDICATE, walk->instance, walk->rows);
-        else
-            judge(worker, walk->instance, walk->at, walk->rows);
+    for (u32 done = 0; done < count;) {
+        done += walks_take(worker, states + done, count - done, true);
+        for (const Walk *walk = walks->first; walk < walks->end; walk++) {
+            if (!RARELY(walk->at != trees[walk->instance].idle)) continue;
+            if (walk->at == REF_UNKNOWN)
+                miss(worker, MISS_PREDICATE, walk->instance, walk->rows);
+            else
+                judge(worker, walk->instance, walk->at, walk->rows);
+        }
     }
 }
 

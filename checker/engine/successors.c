@@ -197,7 +197,7 @@ u32 expand(Worker *worker, const Chunk *chunk, u32 from, u32 count) {
     batch->count = count;
     frontier_load(core, chunk, from, batch);
     rows_filter(core, batch->rows, count, 0, core->transition_words);
-    walks_take(worker, batch->rows, &batch->count, false);
+    batch->count = walks_take(worker, batch->rows, count, false);
     u64 successors = 0;
     Walk **end = select_enabled(worker, &successors);
     if (successors <= 2 * WIDE || worker->alone) {

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #define MISS_LIMIT 4096 /* per worker and phase */
-#define SIGHT_BYTES (sizeof(Sight) << SIGHT_BITS)
 
 static void walks_open(Walks *walks, size_t size) {
     *walks = (Walks){.first = own_lines(size + 1, sizeof(Walk)),
@@ -22,10 +21,10 @@ void worker_open(Core *core, Worker *worker) {
     for (size_t i = 0; i < 3 * BATCH; i++)
         batches[i / BATCH].rows[i % BATCH] = (u32 *)(worker->states + i * core->pairs + core->words / 2);
     worker->keys = own_lines(BATCH * key_room(core), sizeof(u64));
-    worker->sights = memset(core_reserve(core, NULL, 0, SIGHT_BYTES), 0xff, SIGHT_BYTES); /* no tree has such a stamp */
+    sights_fit(worker);
     worker->changes = own_lines(BATCH * core->blocks + AT_ONCE, sizeof(Change));
     walks_open(&worker->transitions, (size_t)WIDE + core->transitions);
-    walks_open(&worker->predicates, (size_t)BATCH * core->predicates);
+    walks_open(&worker->predicates, (size_t)WIDE + core->predicates);
     worker->outbox = own_lines(core->ranks, sizeof(Buffer));
     worker->fired = own_lines(core->transitions, sizeof(u64));
 }
@@ -33,7 +32,7 @@ void worker_open(Core *core, Worker *worker) {
 void worker_close(Core *core, Worker *worker) {
     free(worker->states), free(worker->keys), free(worker->changes), free(worker->fired);
     walks_close(&worker->transitions), walks_close(&worker->predicates);
-    if (worker->sights) core_free(core, worker->sights, SIGHT_BYTES);
+    if (worker->sights) core_free(core, worker->sights, sizeof(Sight) << worker->sight_bits);
     core_free(core, worker->hits, worker->hit_room * sizeof(Hit));
     core_free(core, worker->hit_rows, (size_t)worker->hit_room * core->blocks * sizeof(u32));
     core_free(core, worker->misses.items, worker->misses.size);

@@ -8,8 +8,7 @@
 
 #include "core.h"
 
-#define WIDE 2048         /* successors with which a batch ends early; more than twice as many, one thread makes alone */
-#define SIGHT_BITS 16     /* a worker remembers two to this power */
+#define WIDE 2048 /* successors with which a batch ends early; more than twice as many, one thread makes alone */
 
 static inline Ref node_next(const Node *nodes, const Slot *slots, Ref at, const u32 *rows) {
     const Node *node = &nodes[at & REF_INDEX];
@@ -29,7 +28,8 @@ void frontier_load(const Core *core, const Chunk *chunk, u32 from, Batch *batch)
 void units_compact(Core *core);
 
 /* walks.c, worker.c */
-void walks_take(Worker *worker, u32 *const *states, u32 *count, bool of_predicates);
+void sights_fit(Worker *worker);
+u32 walks_take(Worker *worker, u32 *const *states, u32 count, bool of_predicates);
 void miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
 
 /* successors.c */

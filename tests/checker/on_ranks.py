@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import signal
 import sys
 import tempfile
 from pathlib import Path
@@ -15,11 +17,12 @@ from tests.checker.agreement import STORES, TWO_PHASE_COMMIT, bounded, facts, fi
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Model, blocks
 from zabcheck.checker.errors import CheckpointError
-from zabcheck.checker.ranks import World, together
+from zabcheck.checker.ranks import World, launched, together
 from zabcheck.model import NAMES, shipped
 
 if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
+    from zabcheck.checker.result import Progress
 
 ALONE = patch.object(World, "current", None)
 
@@ -77,5 +80,27 @@ def checkpoints() -> None:
                 native(model, scope, store=store, resume=file)
 
 
+def loss(file: str) -> None:
+    """Lose rank 1 once there is a checkpoint."""
+
+    def listen(progress: Progress) -> None:
+        if progress.distinct_states > 10_000 and Path(file).exists():
+            os.kill(int(Path(f"{file}.pid").read_text()), signal.SIGKILL)
+
+    with (
+        patch.multiple("zabcheck.checker.native", CHECKPOINT_EVERY=0, PAUSE=1e9, REPORT_EVERY=0),
+        patch("zabcheck.checker.search.REPORT_EVERY", 0),
+    ):
+        native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(6), checkpoint=Path(file), on_progress=listen)
+
+
+def after_loss(file: str) -> None:
+    model, scope = TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(6)
+    assert facts(native(model, scope, resume=Path(file))) == facts(same(model, scope))
+
+
 if __name__ == "__main__":
-    sys.exit(together(lambda: globals()[sys.argv[1]]() or 0))
+    _, name, *arguments = sys.argv
+    if name == "loss" and launched() == 1:
+        Path(f"{arguments[0]}.pid").write_text(str(os.getpid()))
+    sys.exit(together(lambda: globals()[name](*arguments) or 0))

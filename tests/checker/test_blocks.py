@@ -19,7 +19,6 @@ from zabcheck.checker import Limits, blocks
 from zabcheck.model import shipped
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
 pytestmark = needs_core
@@ -55,16 +54,8 @@ def test_any_blocks_find_the_same(
     assert len(set(chosen[0])) < len(chosen[0])
 
 
-@pytest.fixture
-def compact_early() -> Iterator[None]:
-    from zabcheck.checker import _core  # noqa: PLC0415 - it may not be built
-
-    _core.narrow(7)
-    yield
-    _core.narrow(0)
-
-
-@pytest.mark.usefixtures("compact_early")
+@pytest.mark.parametrize("narrowed", [7], indirect=True)
+@pytest.mark.usefixtures("narrowed")
 @pytest.mark.parametrize("workers", [1, 2])
 def test_a_compact_table_grows_and_is_resumed(workers: int, tmp_path: Path) -> None:
     model, file, states = TWO_PHASE_COMMIT, tmp_path / "search", TWO_PHASE_COUNTS[8]

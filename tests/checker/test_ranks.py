@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 from importlib.util import find_spec
@@ -41,6 +42,12 @@ def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[st
 @pytest.mark.parametrize("what", ["shipped_models", "random_models", "runs", "checkpoints"])
 def test_ranks_agree_with_one_process(what: str, ranks: int) -> None:
     done = mpirun(ranks, "tests.checker.on_ranks", what)
+    assert done.returncode == 0, done.stderr
+
+
+def test_a_lost_rank_ends_the_search_and_it_is_resumed(tmp_path: Path) -> None:
+    assert mpirun(3, "tests.checker.on_ranks", "loss", tmp_path / "search").returncode == 128 + signal.SIGKILL
+    done = mpirun(3, "tests.checker.on_ranks", "after_loss", tmp_path / "search")
     assert done.returncode == 0, done.stderr
 
 

@@ -1,0 +1,121 @@
+"""Walks that a worker remembers, and rows that workers make side by side, change no result. Sanitizers run this too."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from itertools import permutations
+
+import pytest
+
+from tests.checker.agreement import CONFIGURATIONS, agree, native, needs_core
+from tests.checker.protocols import Scope, people
+from zabcheck.checker import Channel, Model, require
+
+pytestmark = needs_core
+
+
+@dataclass
+class Post:
+    height: int = 0
+    painted: bool = False
+
+
+@dataclass
+class Fence:
+    posts: dict[int, Post]
+
+
+fence = Model("fence", "steps read more records than a tree has lenses, and some fields only late", Scope)
+
+
+@fence.initial
+def flat(scope: Scope) -> Fence:
+    return Fence({i: Post() for i in range(scope.size)})
+
+
+@fence.transition(over=people)
+def lift(s: Fence, i: int) -> None:
+    require(s.posts[i].height < 3 and all(post.height >= s.posts[i].height for post in s.posts.values()))
+    s.posts[i].height += 1
+
+
+@fence.transition(over=lambda _: (0, 1))
+def paint(s: Fence, i: int) -> None:
+    s.posts[i].painted = True
+
+
+@fence.transition(over=lambda _: permutations(range(3), 2))
+def wash(s: Fence, i: int, j: int) -> None:
+    require(s.posts[i].height == 2 and s.posts[j].height == 3 and s.posts[j].painted)
+    s.posts[j].painted = False
+
+
+@fence.invariant()
+def unfinished(s: Fence) -> bool:
+    return any(post.height < 3 for post in s.posts.values()) or not s.posts[0].painted
+
+
+@pytest.mark.parametrize("narrowed", [0, 14], ids=["all classes", "two classes"], indirect=True)
+@pytest.mark.usefixtures("narrowed")
+def test_reads_beyond_the_lenses() -> None:
+    result = agree(fence, Scope(6), all_violations=True)
+    assert result.distinct_states == (3 * 63 + 1) * 4
+    assert result.properties["unfinished"].depth == 1 + 3 * 6 + 1
+
+
+@dataclass
+class Line:
+    queue: Channel[int]
+    waited: int = 0
+
+
+line = Model("line", "a view of a field is asked for long after the field has had its values", Scope)
+
+
+@line.initial
+def empty(_: Scope) -> Line:
+    return Line(Channel())
+
+
+@line.transition(over=people)
+def join(s: Line, i: int) -> None:
+    require(len(s.queue) < 3)
+    s.queue.send(i)
+
+
+@line.transition()
+def wait(s: Line) -> None:
+    require(s.waited < 5 or (s.waited < 7 and bool(s.queue) and s.queue.head == 1))
+    s.waited += 1
+
+
+def test_views_that_are_not_known_yet() -> None:
+    assert agree(line, Scope(3)).distinct_states == 6 * 40 + 2 * 13
+
+
+@dataclass
+class Dial:
+    a: int = 0
+    b: int = 0
+    c: int = 0
+    d: int = 0
+    e: int = 0
+
+
+dial = Model("dial", "each state is a row of its own", Scope)
+
+
+@dial.initial
+def zeros(_: Scope) -> Dial:
+    return Dial()
+
+
+@dial.transition(over=lambda _: list("abcde"))
+def turn(s: Dial, wheel: str) -> None:
+    setattr(s, wheel, (getattr(s, wheel) + 1) % 10)
+
+
+@pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
+def test_rows_outgrow_two_bytes_while_workers_make_them(workers: int, store: str) -> None:
+    result = native(dial, Scope(), workers=workers, store=store)
+    assert (result.distinct_states, result.generated_states, result.depth) == (100_000, 500_001, 46)
