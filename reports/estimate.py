@@ -1,6 +1,6 @@
 """An estimate of the states that a search has yet to find, from the sizes of its levels.
 
-The levels of a finite state space grow, level off and shrink. While they grow, nothing can be said. Once they
+The levels of a finite state space grow, level off and shrink. While they grow fast, nothing can be said. Once they
 shrink, their ratios usually fall in a steady line, and following that line to the end gives the number of
 states to come, right to a factor of two or so.
 """
@@ -21,21 +21,24 @@ WINDOW = 6
 LONGEST = 10_000
 """Levels to look ahead before giving up."""
 
+SLOW, HIGHEST = 1.15, 10
+"""Growth of levels below which the line tells roughly, too, unless it leads to a level so many times the last."""
 
-def states_left(levels: Sequence[int]) -> float | None:
-    """States in levels yet to come, given the complete ones, or ``None`` while that is unknown."""
+
+def states_left(levels: Sequence[int], growth: float = 1) -> float | None:
+    """States in levels yet to come, given the complete ones, or ``None`` while they grow by ``growth`` or more."""
     if len(levels) < WINDOW + 1 or min(levels[-WINDOW - 1 :]) <= 0:
         return None
     logarithms = [math.log(n) for n in levels[-WINDOW - 1 :]]
     ratios = [b - a for a, b in pairwise(logarithms)]
-    if sum(ratios[-3:]) >= 0 or ratios[-1] >= 0:
+    if max(fmean(ratios[-3:]), ratios[-1]) >= math.log(growth):
         return None
     mean, middle = fmean(ratios), (WINDOW - 1) / 2
     slope = min(linear_regression(range(WINDOW), ratios).slope, 0.0)
     left, level = 0.0, logarithms[-1]
     for ahead in range(1, LONGEST):
         ratio = mean + slope * (middle + ahead)
-        if ratio >= 0:
+        if ratio >= math.log(growth) or level > logarithms[-1] + math.log(HIGHEST):
             return None
         level += ratio
         if level < 0:

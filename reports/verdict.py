@@ -8,9 +8,9 @@ from rich.text import Text
 
 from zabcheck.reports.brief import Brief, unfinished
 from zabcheck.reports.console import say
-from zabcheck.reports.estimate import states_left
+from zabcheck.reports.estimate import SLOW, states_left
 from zabcheck.reports.legible import bounded
-from zabcheck.reports.quantities import count, duration, listed
+from zabcheck.reports.quantities import count, duration, listed, size
 from zabcheck.reports.trace import clause_of, show_story
 
 if TYPE_CHECKING:
@@ -121,9 +121,10 @@ def _rest(result: CheckResult) -> tuple[str, ...]:
     levels = result.states_by_depth[:-1]
     if len(levels) < 2 or not any(note.startswith("what would help") for note in result.notes):
         return ()
-    if (left := states_left(levels)) is not None:
+    if (left := states_left(levels, SLOW)) is not None:
         times = max(1, (sum(levels) + left) / result.distinct_states)
-        return (f"levels shrink: the whole has about {times:.1f} times these states",)
+        memory = size(times * result.distinct_states * result.bytes_per_state)
+        return (f"by its levels, the whole has roughly {times:.1f} times these states, in {memory}",)
     growth = levels[-1] / levels[-2]
     return (f"levels still grow ×{growth:.2f}: expect at least twice these states",) if growth > 1 else ()
 

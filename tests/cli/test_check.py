@@ -106,6 +106,18 @@ def test_limits_leave_it_undecided(
     assert " ".join(outcome.out.split()).startswith(" ".join(said.split()))
 
 
+@pytest.mark.skipif(not native_available(), reason="the native core is not built")
+def test_a_search_that_runs_out_of_memory_says_what_would_help(
+    zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("zabcheck.checker.memory.MemoryBudget.for_core", lambda *_: 20 << 20)
+    outcome = zabcheck("check", "zab", "--timeouts", 3, "--workers", 1, "--no-cache", "--max-memory", "99G")
+    said = " ".join(outcome.out.split())
+    assert outcome.status == 3
+    assert "expect at least twice these states" in said
+    assert "what would help: --symmetry leaves up to 6 times fewer states; N machines hold N times" in said
+
+
 def test_unreached_goal_that_was_asked_for_is_a_violation(
     zabcheck: Callable[..., Any], model_file: Callable[..., Path]
 ) -> None:

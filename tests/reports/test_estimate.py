@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from zabcheck.reports.estimate import states_left
+from zabcheck.reports.estimate import SLOW, states_left
 
 ZAB = (
     "1 3 8 12 8 18 38 66 90 120 164 220 308 408 532 662 848 1080 1318 1624 2016 2454 2922 3228 3270 3008 "
@@ -35,3 +35,13 @@ def test_slow_decay_ends() -> None:
     levels = [int(1e9 * 0.999**i) for i in range(20)]
     estimate = states_left(levels)
     assert estimate is None or estimate > 1e9
+
+
+def test_the_whole_within_a_factor_while_the_levels_grow_slowly() -> None:
+    sizes = list(map(int, ZAB.split()))
+    peak = sizes.index(max(sizes))
+    assert states_left(sizes[: peak - 2], SLOW) is None
+    left = states_left(sizes[: peak + 1], SLOW)
+    assert left is not None
+    assert sum(sizes) / 2 < sum(sizes[: peak + 1]) + left < 2 * sum(sizes)
+    assert states_left([round(1000 * 1.1**n) for n in range(30)], SLOW) is None
