@@ -18,13 +18,14 @@ spec:
           containers:
             - name: launcher
               image: zabcheck-mpi
+              imagePullPolicy: IfNotPresent
               workingDir: /search
               command:
                 - bash
                 - -c
                 - |
                   [ -e checkpoint ] && set -- --resume checkpoint
-                  mpirun -q --allow-run-as-root --bind-to none zabcheck check zab --timeouts 3 --symmetry \
+                  TERM=dumb mpirun -q -x TERM --allow-run-as-root --bind-to none zabcheck check zab --timeouts 3 --symmetry \
                     --no-liveness --max-memory 3G --checkpoint checkpoint --json result.json "$@"
                   [ -e result.json ]
               volumeMounts: &mounts
@@ -33,11 +34,13 @@ spec:
             - { name: search, persistentVolumeClaim: { claimName: zabcheck } }
     Worker:
       replicas: 4
+      restartPolicy: OnFailure
       template:
         spec:
           containers:
             - name: worker
               image: zabcheck-mpi
+              imagePullPolicy: IfNotPresent
               resources:
                 limits: { cpu: 2, memory: 8Gi }
               volumeMounts: *mounts
