@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-AFTER, STEEP = 300_000, 1.15
+AFTER, STEEP = 300_000, 1.1
 """States after which a search whose levels still grow by that factor chooses its blocks, and begins anew."""
 SAMPLE = 4000
 """States that they are chosen by."""

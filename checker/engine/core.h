@@ -73,7 +73,8 @@ typedef struct {
     const u32 *ids; /* the component in the first row of its block */
     const u32 *to;  /* Map.to of the projection, or a 1 */
     u32 mapped;     /* all ones with a projection, or 0 */
-    u32 component, next; /* next: another slot of the component, or NO_ID */
+    u32 component;
+    u32 next; /* another slot of the component, or NO_ID */
     u16 block, stride;
 } Slot;
 
@@ -364,14 +365,8 @@ void seen_close(Core *core, Seen *seen);
 bool seen_grow(Core *core);
 bool seen_has_room(Core *core, size_t more);
 bool seen_insert(const Seen *seen, const u64 *key);
-void seen_insert_all(const Seen *seen, const u64 *keys, size_t count, bool *is_new);
-static inline u64 seen_home(const Seen *seen, u64 word) {
-    return (u64)(((unsigned __int128)word * seen->capacity) >> 64);
-}
-static inline void seen_prefetch(const Seen *seen, u64 word, u32 lines) {
-    const u64 *slot = &seen->slots[seen_home(seen, word) * seen->words];
-    for (u32 line = 0; line < lines; line++) __builtin_prefetch(slot + 8 * line, 1, 1);
-}
+void seen_expect(const Core *core, const u64 *keys, size_t count);
+void seen_insert_all(const Core *core, const u64 *keys, size_t count, bool *is_new);
 
 /* keys.c */
 /* More words than a key can have: no row number takes more than 31 bits. */

@@ -22,7 +22,8 @@ static void work(void *argument, u32 thread) {
         u32 first = unit->from, from = first;
         u32 total = unit->chunk->count; /* once consumed, the chunk may be another's */
         while (from < unit->to && !atomic_load_explicit(&core->stop, memory_order_relaxed)) {
-            from += expand(worker, unit->chunk, from, core->one_by_one ? 1 : unit->to - from < BATCH ? unit->to - from : BATCH);
+            u32 most = core->one_by_one ? 1 : BATCH;
+            from += expand(worker, unit->chunk, from, unit->to - from < most ? unit->to - from : most);
             if (core->one_by_one) worker_flush(worker);
             u64 found = worker->new_states - told;
             if (found >= WIDE || worker->alone) {

@@ -38,7 +38,7 @@ Hash fingerprint_of(const Core *core, const u32 *rows, u32 *fixed) {
 }
 
 static u64 scramble(u64 x, u64 salt) {
-    x = (x + salt) * 0x9e3779b97f4a7c15u;
+    x = (x + salt) * GOLDEN;
     x ^= x >> 32;
     x *= 0xd6e8feb86659fd93u;
     x ^= x >> 32;

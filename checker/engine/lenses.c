@@ -109,8 +109,12 @@ bool classify(Core *core, Lens *lens, u32 row) {
     core_lock();
     if (2 * lens->classes >= lens->index_size) index_grow(core, lens);
     u32 *place = index_place(core, lens, row);
-    class = *place ? class_of(lens, *place - 1) : lens->classes + 1 < (u32)NO_CLASS >> core_narrowed ? (u16)++lens->classes : NO_CLASS;
-    if (!*place && class != NO_CLASS) *place = row + 1;
+    if (*place)
+        class = class_of(lens, *place - 1);
+    else if (lens->classes + 1 < (u32)NO_CLASS >> core_narrowed)
+        class = (u16)++lens->classes, *place = row + 1;
+    else
+        class = NO_CLASS;
     __atomic_store_n(&lens->class[row], class, __ATOMIC_RELAXED);
     core_unlock();
     return class != NO_CLASS;

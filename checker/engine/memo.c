@@ -8,7 +8,7 @@ static bool memo_is_full(const Core *core) { return (core->memo_count + 1) * 2 >
 static u32 mask_intern(Core *core, const u64 *mask) {
     size_t words = core->words;
     u64 hash = 0;
-    for (u32 w = 0; w < words; w++) hash = (hash ^ mask[w]) * 0x9e3779b97f4a7c15u;
+    for (u32 w = 0; w < words; w++) hash = (hash ^ mask[w]) * GOLDEN;
     hash ^= hash >> 32;
     if (masks_are_full(core)) {
         size_t old = core->mask_index ? (size_t)core->mask_index_mask + 1 : 0, size = old ? old * 2 : 256;

@@ -61,9 +61,12 @@ bool seen_open(Core *core, size_t capacity) {
     return true;
 }
 
-/* With a slot for each expected state, or else with few. So the table grows once, when the largest levels are past and
- * the frontier has given back much of its memory. */
-bool seen_open_for(Core *core, size_t states) { return seen_open(core, states + (1 << 15)) || seen_open(core, 0); }
+/* The slots for so many states in the end. A compact table gets one for each, and so grows once more: when the largest
+ * levels are past, and the frontier has given back much of its memory. */
+static size_t slots_for(const Core *core, size_t states) { return planned(core, states).told ? states : states + states / 4; }
+
+/* With as many slots as so many expected states want, or else with few. */
+bool seen_open_for(Core *core, size_t states) { return seen_open(core, slots_for(core, states) + (1 << 15)) || seen_open(core, 0); }
 
 void seen_close(Core *core, Seen *seen) {
     if (!seen->slots) return;
@@ -72,18 +75,22 @@ void seen_close(Core *core, Seen *seen) {
     seen->slots = NULL;
 }
 
-/* The first and last words of a key are never 0: the first claims the slot, the last tells that all are written. */
-static bool insert_whole(const Seen *seen, const u64 *key) {
-    u32 words = seen->words;
-    u64 *slot = seen->slots + seen_home(seen, key[0]) * words;
-    for (;; slot += words) {
+static inline u64 seen_home(const Seen *seen, u64 word) { return (u64)(((unsigned __int128)word * seen->capacity) >> 64); }
+
+enum { OLD, NEW, FURTHER };
+
+/* Adds a key unless it is there; with `near`, it gives up beyond the cache lines that were asked for. The first and
+ * last words of a key are never 0: the first claims the slot, the last tells that all are written. */
+static inline int insert_whole(const Seen *seen, const u64 *key, bool near) {
+    size_t words = seen->words, home = seen_home(seen, key[0]) * words;
+    for (u64 *slot = seen->slots + home, *end = seen->slots + (home | 7) + 8; !near || slot <= end; slot += words) {
         u64 first = __atomic_load_n(&slot[0], __ATOMIC_RELAXED);
         if (!first) {
             u64 empty = 0;
             if (__atomic_compare_exchange_n(&slot[0], &empty, key[0], false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
                 for (u32 i = 1; i + 1 < words; i++) __atomic_store_n(&slot[i], key[i], __ATOMIC_RELAXED);
                 __atomic_store_n(&slot[words - 1], key[words - 1], __ATOMIC_RELEASE);
-                return true;
+                return NEW;
             }
             first = empty;
         }
@@ -93,14 +100,13 @@ static bool insert_whole(const Seen *seen, const u64 *key) {
             }
             bool same = last == key[words - 1];
             for (u32 i = 1; same && i + 1 < words; i++) same = __atomic_load_n(&slot[i], __ATOMIC_RELAXED) == key[i];
-            if (same) return false;
+            if (same) return OLD;
         }
     }
+    return FURTHER;
 }
 
-enum { OLD, NEW, FURTHER };
-
-/* The same in a compact table; with `near`, only within the cache line of its home. */
+/* The same in a compact table. */
 static inline int insert_compact(const Seen *seen, const u64 *key, bool near) {
     u64 word = key[0] << seen->told | (key[1] & ((1u << seen->told) - 1)), home = seen_home(seen, key[0]);
     word += !word;
@@ -112,20 +118,36 @@ static inline int insert_compact(const Seen *seen, const u64 *key, bool near) {
     return FURTHER;
 }
 
-/* Adds a key unless it is there; says whether it was new. */
-bool seen_insert(const Seen *seen, const u64 *key) { return seen->told ? insert_compact(seen, key, false) : insert_whole(seen, key); }
+static inline int insert(const Seen *seen, const u64 *key, bool near) {
+    return seen->told ? insert_compact(seen, key, near) : insert_whole(seen, key, near);
+}
 
-/* The same for a batch of keys whose first lines were asked for. Those that lie further wait for more, together. Of two
- * equal keys the first is the new one. */
-void seen_insert_all(const Seen *table, const u64 *keys, size_t count, bool *is_new) {
-    const Seen seen = *table;
-    size_t later[BATCH], left = 0;
+/* True if a key was new. */
+bool seen_insert(const Seen *seen, const u64 *key) { return insert(seen, key, false); }
+
+/* Asks for the lines at the home of a key: for those that are near, or so many times as many. */
+static inline __attribute__((always_inline)) void prefetch(const Seen *seen, u64 word, size_t times) {
+    const u64 *slot = &seen->slots[seen_home(seen, word) * seen->words];
+    for (size_t line = 0; line < times; line++) __builtin_prefetch(slot + 8 * line, 1, 1);
+    for (size_t line = times; !seen->told && line < 2 * times; line++) __builtin_prefetch(slot + 8 * line, 1, 1);
+}
+
+/* Asks for the slots of a batch of keys all at once: the processor then waits for several at a time. */
+void seen_expect(const Core *core, const u64 *keys, size_t count) {
+    for (size_t i = 0; i < count; i++) prefetch(&core->seen, keys[i * core->key_words], 1);
+}
+
+/* Adds keys that were expected. Those that lie further wait for more lines, together. Of two equal keys the first is
+ * the new one. */
+void seen_insert_all(const Core *core, const u64 *keys, size_t count, bool *is_new) {
+    const Seen seen = core->seen;
+    size_t words = core->key_words, later[BATCH], left = 0;
     for (size_t i = 0; i < count; i++) {
-        int outcome = seen.told ? insert_compact(&seen, keys + 2 * i, true) : insert_whole(&seen, keys + seen.words * i);
+        int outcome = insert(&seen, keys + words * i, true);
         is_new[i] = outcome;
-        if (outcome == FURTHER) seen_prefetch(&seen, keys[2 * (later[left++] = i)], 4);
+        if (outcome == FURTHER) prefetch(&seen, keys[words * (later[left++] = i)], 4);
     }
-    for (size_t i = 0; i < left; i++) is_new[later[i]] = insert_compact(&seen, keys + 2 * later[i], false);
+    for (size_t i = 0; i < left; i++) is_new[later[i]] = insert(&seen, keys + words * later[i], false);
 }
 
 typedef struct {
@@ -152,14 +174,14 @@ static void move_segments(void *argument, u32 thread) {
     }
 }
 
-/* A slot for each state of the whole search, if its levels go on as levels do; at least a fifth more, at most twice. */
+/* The slots for the whole search, if its levels go on as levels do; at least a fifth more, at most twice. */
 static size_t wanted(const Core *core) {
     double capacity = (double)core->seen.capacity, level = (double)core->current_count;
     if (capacity < 1 << 20 || !core->previous_count) return 2 * core->seen.capacity;
     double states = (double)(core->seen.count - new_states(core));
     for (double ratio = level / (double)core->previous_count; level >= 1 && states < 2 * capacity; states += level)
         level *= ratio *= DECAY;
-    double factor = states / capacity;
+    double factor = (double)slots_for(core, (size_t)states) / capacity;
     return (size_t)(capacity * (factor < LEAST_GROWTH ? LEAST_GROWTH : factor > 2 ? 2 : factor));
 }
 

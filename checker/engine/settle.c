@@ -9,7 +9,7 @@ static void insert(Worker *worker) {
     if (worker->alone && !seen_has_room(core, batch->count)) core->out_of_memory = true;
     if (core->out_of_memory) return;
     bool is_new[BATCH];
-    seen_insert_all(&core->seen, worker->keys, batch->count, is_new);
+    seen_insert_all(core, worker->keys, batch->count, is_new);
     u32 found = 0, number[BATCH], *fresh[BATCH];
     for (u32 i = 0; i < batch->count; found += is_new[i++]) number[found] = i, fresh[found] = batch->rows[i];
     if (!found) return;
@@ -22,8 +22,7 @@ static void insert(Worker *worker) {
     visit(worker, fresh, found);
 }
 
-/* Moves both batches of successors on by one stage. Slots are asked for all at once: the processor then translates
- * several addresses at a time, which is most of the wait. */
+/* Moves both batches of successors on by one stage. */
 void settle(Worker *worker) {
     Core *core = worker->core;
     insert(worker);
@@ -34,7 +33,7 @@ void settle(Worker *worker) {
     if (worker->alone) keys_fit(core);
     keys_make(core, batch, worker->keys, worker->fixed);
     if (core->ranks > 1) send_away(worker);
-    for (size_t i = 0; i < batch->count; i++) seen_prefetch(&core->seen, worker->keys[i * core->key_words], core->seen.told ? 1 : 2);
+    seen_expect(core, worker->keys, batch->count);
 }
 
 void worker_flush(Worker *worker) {

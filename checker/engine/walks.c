@@ -35,7 +35,7 @@ static inline Sight sight_of(const Tree *tree, const u32 *rows, u32 bits) {
 }
 
 /* Brings walks as far as the worker remembers. Selects those that it does not, which are at REF_UNKNOWN then, and
- * those that have further to go; returns their number. */
+ * those that have further to go; returns their number. No sight has the class 0 of a row that was never asked about. */
 static size_t recall(const Worker *worker, const Walks *walks, const Tree *trees) {
     const Sight *sights = worker->sights;
     u32 bits = worker->sight_bits;
