@@ -8,7 +8,8 @@
 #define MAP_POPULATE 0
 #endif
 
-#define UNIT 256
+#define UNIT 256  /* states, at least */
+#define SHARES 64 /* units of a large level for each worker, at least */
 #define SPARE 4 /* chunks of a worker that are kept from one level to the next */
 #define CHUNK_BYTES ((size_t)256 << 10)
 
@@ -145,11 +146,13 @@ static void unit_add(Core *core, Unit unit) {
     core->units[core->unit_count++] = unit;
 }
 
+/* Neighbours in a level read the same rows and have the same successors: large units keep them in one cache. */
 void units_for_level(Core *core) {
+    u64 size = (core->current_count / (SHARES * core->workers * UNIT) + 1) * UNIT;
     core->unit_count = 0;
     for (Chunk *chunk = core->current; chunk; chunk = chunk->next)
-        for (u32 from = 0; from < chunk->count; from += UNIT)
-            unit_add(core, (Unit){chunk, from, from + UNIT < chunk->count ? from + UNIT : chunk->count});
+        for (u64 from = 0; from < chunk->count; from += size)
+            unit_add(core, (Unit){chunk, (u32)from, from + size < chunk->count ? (u32)(from + size) : chunk->count});
     atomic_store(&core->unit_next, 0);
 }
 
