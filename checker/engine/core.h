@@ -246,6 +246,8 @@ typedef struct Worker {
     Sight *sights; /* of its latest walks: two to the power of sight_bits */
     u32 sight_bits;
     Change *changes;
+    atomic_uint unit_next; /* its stretch of the units, with which the others help when they have done theirs */
+    u32 unit_end;
     Chunk *output;
     Buffer misses, *outbox; /* outbox: by rank */
     u64 *fired;
@@ -310,7 +312,7 @@ typedef struct Core {
 
     Unit *units;
     u32 unit_count, unit_size;
-    Chunk *current, *following, *following_tail, *free_chunks, *made_chunks;
+    Chunk *current, *following, *free_chunks, *made_chunks;
     u64 current_count, previous_count;
     u32 row_bytes; /* of a state in a new chunk */
     atomic_int stop;
@@ -331,7 +333,6 @@ typedef struct Core {
 
     u8 apart[128]; /* all workers write what follows, all the time */
     u64 allocated, memory_limit, memo_count;
-    atomic_uint unit_next;
     atomic_ullong filled; /* states in the seen table */
 } Core;
 

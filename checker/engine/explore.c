@@ -14,11 +14,14 @@ static void work(void *argument, u32 thread) {
     Core *core = argument;
     Worker *worker = &core->worker[thread];
     u64 looked = worker->generated, told = worker->new_states;
-    for (;;) {
-        if (atomic_load_explicit(&core->stop, memory_order_relaxed)) break;
-        u32 index = atomic_fetch_add(&core->unit_next, 1);
-        if (index >= core->unit_count) break;
-        Unit *unit = &core->units[index]; /* beside those of other workers, so it is written once */
+    for (u32 helped = 0; helped < core->workers && !atomic_load_explicit(&core->stop, memory_order_relaxed);) {
+        Worker *owner = &core->worker[(thread + helped) % core->workers];
+        u32 index = atomic_fetch_add(&owner->unit_next, 1);
+        if (index >= owner->unit_end) {
+            helped++;
+            continue;
+        }
+        Unit *unit = &core->units[index];
         u32 first = unit->from, from = first;
         u32 total = unit->chunk->count; /* once consumed, the chunk may be another's */
         while (from < unit->to && !atomic_load_explicit(&core->stop, memory_order_relaxed)) {
@@ -101,6 +104,10 @@ int explore(Core *core, double seconds) {
         for (u32 w = 0; w < workers; w++) sights_fit(&core->worker[w]);
         int why = STOP_NONE;
         if (!ensure_room(core, state_limit, workers, &why)) return why;
+        for (u64 w = 0; w < core->workers; w++) {
+            atomic_store(&core->worker[w].unit_next, (u32)(core->unit_count * w / core->workers));
+            core->worker[w].unit_end = (u32)(core->unit_count * (w + 1) / core->workers);
+        }
         atomic_store(&core->stop, STOP_NONE);
         core->worker[0].alone = workers == 1;
         u64 before = new_states(core);

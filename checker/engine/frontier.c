@@ -65,7 +65,8 @@ void frontier_load(const Core *core, const Chunk *chunk, u32 from, Batch *batch)
     }
 }
 
-static Chunk *chunk_take(Core *core) {
+/* An empty chunk of the next level, behind the one that the worker has filled: its states stay together. */
+static Chunk *chunk_take(Core *core, Chunk *filled) {
     core_lock();
     Chunk *chunk = core->free_chunks;
     if (chunk)
@@ -77,14 +78,11 @@ static Chunk *chunk_take(Core *core) {
         chunk->made = core->made_chunks;
         core->made_chunks = chunk;
     }
-    chunk->next = NULL;
     chunk_format(core, chunk);
     atomic_store_explicit(&chunk->consumed, 0, memory_order_relaxed);
-    if (core->following_tail)
-        core->following_tail->next = chunk;
-    else
-        core->following = chunk;
-    core->following_tail = chunk;
+    Chunk **link = filled ? &filled->next : &core->following;
+    chunk->next = *link;
+    *link = chunk;
     core_unlock();
     return chunk;
 }
@@ -94,9 +92,9 @@ void frontier_append(Worker *worker, u32 *const *states, u32 count) {
     Core *core = worker->core;
     size_t blocks = core->blocks, pairs = core->words / 2, of_transitions = core->transition_words / 2;
     Chunk *chunk = worker->output;
-    if (!chunk || chunk->stride != stride(core)) chunk = chunk_take(core);
+    if (!chunk || chunk->stride != stride(core)) chunk = chunk_take(core, chunk);
     for (u32 i = 0; i < count; i++) {
-        if (chunk->count == chunk->room) chunk = chunk_take(core);
+        if (chunk->count == chunk->room) chunk = chunk_take(core, chunk);
         u8 *at = state_at(core, chunk, chunk->count++);
         const u32 *rows = states[i];
 #pragma GCC unroll 2
@@ -131,7 +129,7 @@ static void frontier_trim(Core *core) {
 
 void frontier_clear(Core *core) {
     while (core->made_chunks) chunk_free(core, &core->made_chunks);
-    core->current = core->following = core->following_tail = core->free_chunks = NULL;
+    core->current = core->following = core->free_chunks = NULL;
     core->current_count = core->previous_count = 0;
     core->unit_count = 0;
     for (u32 w = 0; w < core->workers; w++) core->worker[w].output = NULL;
@@ -153,14 +151,13 @@ void units_for_level(Core *core) {
     for (Chunk *chunk = core->current; chunk; chunk = chunk->next)
         for (u64 from = 0; from < chunk->count; from += size)
             unit_add(core, (Unit){chunk, (u32)from, from + size < chunk->count ? (u32)(from + size) : chunk->count});
-    atomic_store(&core->unit_next, 0);
 }
 
 void next_level(Core *core) {
     frontier_trim(core);
     core->previous_count = core->current_count;
     core->current = core->following; /* the chunks of the old level are on the free list */
-    core->following = core->following_tail = NULL;
+    core->following = NULL;
     core->current_count = 0;
     for (u32 w = 0; w < core->workers; w++) {
         core->current_count += core->worker[w].new_states;
@@ -177,5 +174,4 @@ void units_compact(Core *core) {
     for (u32 i = 0; i < core->unit_count; i++)
         if (core->units[i].from < core->units[i].to) core->units[kept++] = core->units[i];
     core->unit_count = kept;
-    atomic_store(&core->unit_next, 0);
 }
