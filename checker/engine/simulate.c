@@ -20,8 +20,11 @@ static int step(Core *core, Simulation *s) {
     Worker *worker = &core->worker[0];
     u64 random = s->random;
     worker_load(worker, s->rows);
+    rows_filter(core, &worker->loaded, 1, 0, core->transition_words);
+    const u64 *open = mask_of(core, worker->loaded);
     u32 total = 0, instance;
     for (instance = 0; instance < core->transitions; instance++) {
+        if (!has_bit(open, instance)) continue;
         s->instance = instance;
         walk_count(worker, core->tree[instance].root);
         if (!worker->knows) return WALK_MISS;
@@ -41,6 +44,7 @@ static int step(Core *core, Simulation *s) {
     }
     u32 wanted = (u32)(draw(s) % total), seen = 0;
     for (instance = 0;; instance++) {
+        if (!has_bit(open, instance)) continue;
         Ref from = core->tree[instance].root;
         walk_count(worker, from);
         if (seen + worker->leaves > wanted) {
