@@ -33,7 +33,7 @@ NOT_RUN = {
     ".venv-dev/bin/python -m tests.implementation.campaign *": "a campaign; tests/implementation has a short one",
     ".venv-dev/bin/python -m tests.implementation.changing *": "as above",
     "mpirun *": "Open MPI; tests/checker/test_ranks.py has it",
-    "zabcheck check zab * --max-memory 20G*": "billions of states",
+    "zabcheck check * --max-memory * --no-cache": "billions of states",
     "zabcheck run *": "it runs until somebody ends it; tests/cli/test_run.py does",
     "zabcheck explore *": "as above; tests/cli/test_explore.py does",
     "zabcheck completion *": "it writes into the home folder; tests/cli/test_completion.py has the shells",
