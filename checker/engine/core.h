@@ -54,7 +54,7 @@ enum { REF_UNKNOWN = 0, REF_FALSE = 1, REF_TRUE = 2 };
 /* Rows take up to 31 bits of an exact key. */
 #define MOST_ROWS 0x7fffffffu
 #define MOST_INSTANCES (1u << 24) /* a mask of them fits on the stack */
-#define MOST_FIELDS UINT16_MAX    /* of a record, and of records: what a node holds of them */
+#define MOST_FIELDS UINT16_MAX    /* of a record, and of records: what a slot holds of them */
 #define MOST_WORKERS 1024
 
 typedef struct {
@@ -134,8 +134,8 @@ typedef struct Lens {
 
 /* The rows of a block, with an array for each thing that is known of them. */
 typedef struct {
-    Pair *hash;      /* per permutation */
-    Pair *open;      /* a mask of all instances but those that the row settles by itself */
+    Pair *hash; /* per permutation */
+    Pair *open; /* a mask of all instances but those that the row settles by itself */
     u32 *ids;
     u32 components, count, size;
     u32 *member; /* its components */
@@ -211,6 +211,7 @@ typedef struct {
     LeafOp op;
 } Change;
 
+/* The walks of a batch, in the order of its states. */
 typedef struct {
     Walk *first, *end;
     Sight *sought;         /* by walk; at: its place among those of the worker */
@@ -273,7 +274,7 @@ enum { STORE_FINGERPRINT, STORE_EXACT };
 
 typedef struct Core {
     u32 components, blocks, transitions, predicates, permutations, workers;
-    u32 pairs; /* of a state with its mask */
+    u32 pairs; /* of a state with its mask: at least one each for transitions, predicates and rows */
     u32 transition_words, predicate_words, words; /* of masks: transitions, predicates, both */
     u32 rank, ranks;
     int store;

@@ -66,7 +66,7 @@ void lens_release(Core *core, Lens *lens) {
 
 /* Gives a tree the lenses for its slots, the first one again where they are fewer than LENSES, and a new stamp. */
 void tree_focus(Core *core, Tree *tree) {
-    u32 blocks[LENSES + 2] = {tree->block}, count = blocks_of(core, tree, blocks);
+    u32 blocks[LENSES + 2] = {tree->slots ? core->slot[tree->slot[0]].block : 0}, count = blocks_of(core, tree, blocks);
     for (u32 k = 0; k < LENSES; k++) {
         Lens *old = tree->lens[k];
         tree->lens[k] = lens_take(core, blocks[k < count ? k : 0], tree->slot, tree->slots);

@@ -14,7 +14,7 @@ static inline bool apply(Core *core, Change change, size_t pairs, bool alone) {
     u32 *row = &change.rows[change.op.block];
     u64 key = memo_key(*row, change.op.op);
     const Memo *memo = &core->memo[memo_home(core->memo_bits, key)];
-    memo += memo_holds(memo) != key;
+    memo += memo_holds(memo) != key; /* a second look that costs no branch */
     if (RARELY(memo_holds(memo) != key) && !(memo = memo_for(core, key, alone))) return false;
     const Pair *affected = (const Pair *)core->masks + memo->mask;
     Pair *mask = (Pair *)change.rows - pairs;
@@ -171,7 +171,8 @@ static void fire_all(Worker *worker, Walk **next, Walk **end) {
         Walk **run = next, **full = end - next < BATCH - worker->made->count ? end : next + BATCH - worker->made->count;
         while (next < full && (*next)->at & plain) next++;
         if (next > run && fire_leaves(worker, run, (u32)(next - run))) continue;
-        for (next += next == run; run < next; run++) {
+        if (next == run) next++;
+        for (; run < next; run++) {
             at_hand(worker, (*run)->rows);
             if (!take(worker, (*run)->instance, (*run)->at)) miss(worker, MISS_TRANSITION, (*run)->instance, (*run)->rows);
         }

@@ -10,7 +10,8 @@ void sights_fit(Worker *worker) {
     while (bits < 20 && 1u << bits < 3 * worker->core->nodes) bits++;
     if (bits == worker->sight_bits) return;
     size_t before = worker->sights ? sizeof(Sight) << worker->sight_bits : 0, after = sizeof(Sight) << bits;
-    worker->sights = memset(core_reserve(worker->core, worker->sights, before, after), 0xff, after); /* no tree has such a stamp */
+    worker->sights = core_reserve(worker->core, worker->sights, before, after);
+    memset(worker->sights, 0xff, after); /* no tree has such a stamp */
     worker->sight_bits = bits;
 }
 

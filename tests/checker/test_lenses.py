@@ -65,7 +65,7 @@ def test_reads_beyond_the_lenses() -> None:
 
 @dataclass
 class Line:
-    queue: Channel[int]
+    queues: dict[int, Channel[int]]
     waited: int = 0
 
 
@@ -74,23 +74,23 @@ line = Model("line", "a view of a field is asked for long after the field has ha
 
 @line.initial
 def empty(_: Scope) -> Line:
-    return Line(Channel())
+    return Line({0: Channel()})
 
 
 @line.transition(over=people)
 def join(s: Line, i: int) -> None:
-    require(len(s.queue) < 3)
-    s.queue.send(i)
+    require(s.waited > 0 and len(s.queues[0]) < 3)
+    s.queues[0].send(i)
 
 
 @line.transition()
 def wait(s: Line) -> None:
-    require(s.waited < 5 or (s.waited < 7 and bool(s.queue) and s.queue.head == 1))
+    require(0 < s.waited < 5 or (s.waited < 7 and s.queues[0].head == (1 if s.waited else None)))
     s.waited += 1
 
 
 def test_views_that_are_not_known_yet() -> None:
-    assert agree(line, Scope(3)).distinct_states == 6 * 40 + 2 * 13
+    assert agree(line, Scope(3)).distinct_states == 1 + 5 * 40 + 2 * 13
 
 
 @dataclass
