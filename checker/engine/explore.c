@@ -27,7 +27,7 @@ static void work(void *argument, u32 thread) {
         while (from < unit->to && !atomic_load_explicit(&core->stop, memory_order_relaxed)) {
             u32 most = core->one_by_one ? 1 : BATCH;
             from += expand(worker, unit->chunk, from, unit->to - from < most ? unit->to - from : most);
-            if (core->one_by_one) worker_flush(worker);
+            if (core->one_by_one && worker->made->count >= BATCH / 2) worker_flush(worker); /* small levels end whole */
             u64 found = worker->new_states - told;
             if (found >= WIDE || worker->alone) {
                 told += found;
