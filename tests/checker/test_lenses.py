@@ -67,6 +67,7 @@ def test_reads_beyond_the_lenses() -> None:
 class Line:
     queues: dict[int, Channel[int]]
     waited: int = 0
+    has_sighed: bool = False
 
 
 line = Model("line", "a view of a field is asked for long after the field has had its values", Scope)
@@ -89,8 +90,14 @@ def wait(s: Line) -> None:
     s.waited += 1
 
 
+@line.transition()
+def sigh(s: Line) -> None:
+    """The same situations once more, when what was learned of them can be remembered."""
+    s.has_sighed = True
+
+
 def test_views_that_are_not_known_yet() -> None:
-    assert agree(line, Scope(3)).distinct_states == 1 + 5 * 40 + 2 * 13
+    assert agree(line, Scope(3)).distinct_states == 2 * (1 + 5 * 40 + 2 * 13)
 
 
 @dataclass

@@ -45,7 +45,10 @@ def test_ranks_agree_with_one_process(what: str, ranks: int) -> None:
     assert done.returncode == 0, done.stderr
 
 
-def test_a_lost_rank_ends_the_search_and_it_is_resumed(tmp_path: Path) -> None:
+def test_a_lost_rank_ends_the_search_and_it_is_resumed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PYTHONHASHSEED", "0")  # as the command does: a checkpoint is of one order of sets
     assert mpirun(3, "tests.checker.on_ranks", "loss", tmp_path / "search").returncode == 128 + signal.SIGKILL
     done = mpirun(3, "tests.checker.on_ranks", "after_loss", tmp_path / "search")
     assert done.returncode == 0, done.stderr
