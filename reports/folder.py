@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from zabcheck.format_versions import EVIDENCE_FOLDER, FormatVersionError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-_IGNORED, _MARK = ".gitignore", b"# Made by zabcheck, which replaces all of this folder.\n*\n"
+_IGNORED, _MARK = ".gitignore", "# Made by zabcheck, which replaces all of this folder.\n*\n"
 """A file that keeps the folder out of commits, and by which it is known as one that may be replaced."""
+_VERSIONED_MARK = re.compile(re.escape(_MARK) + r"(?:# zabcheck \S+, format version (\d{1,9})\n)?")
+"""Folders written by 0.1.0 have no version line. Changing `_MARK` would make them unrecognisable."""
 
 
 class Folder:
@@ -24,14 +30,14 @@ class Folder:
 
     def check(self) -> None:
         """Raise the `OSError` that writing would raise, as far as it can be known now."""
-        if self._path.exists() and not self._is_ours:
-            raise FileExistsError("it is there already, and was not made by zabcheck; take another name")
+        self._require_replaceable()
         parent = next(folder for folder in self._path.parents if folder.exists())
         tempfile.TemporaryFile(dir=parent).close()
 
     def remove(self) -> None:
         """Remove what an earlier run left, and nothing else."""
-        if self._is_ours:
+        with suppress(OSError):
+            self._require_replaceable()
             shutil.rmtree(self._path, ignore_errors=True)
 
     def write(self, files: Mapping[str, bytes]) -> None:
@@ -39,18 +45,23 @@ class Folder:
         self._path.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=f".{self._path.name[:60]}.", dir=self._path.parent) as made:
             whole = Path(made, "whole")
-            for name, content in {_IGNORED: _MARK, **files}.items():
+            mark = f"{_MARK}# {EVIDENCE_FOLDER.comment}\n".encode()
+            for name, content in {_IGNORED: mark, **files}.items():
                 (whole / name).parent.mkdir(parents=True, exist_ok=True)
                 (whole / name).write_bytes(content)
             self.remove()
             whole.rename(self._path)
 
-    @property
-    def _is_ours(self) -> bool:
-        """True if there is no such folder, an empty one, or one that was made here."""
+    def _require_replaceable(self) -> None:
+        """Raise `FileExistsError` unless the folder is missing, empty, or evidence in a supported format."""
+        mark = None
+        with suppress(OSError, UnicodeDecodeError):
+            if not self._path.exists() or not any(self._path.iterdir()):
+                return
+            mark = _VERSIONED_MARK.fullmatch((self._path / _IGNORED).read_text(encoding="utf-8-sig"))
+        if mark is None:
+            raise FileExistsError("it is there already, and was not made by zabcheck; take another name")
         try:
-            return not any(self._path.iterdir()) or (self._path / _IGNORED).read_bytes() == _MARK
-        except FileNotFoundError:
-            return not self._path.exists()
-        except OSError:
-            return False
+            EVIDENCE_FOLDER.require_supported(int(mark[1]) if mark[1] else None)
+        except FormatVersionError as error:
+            raise FileExistsError(str(error)) from None

@@ -6,6 +6,8 @@ import json
 from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.format_versions import RESULT
+
 if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, Performance, Step, Trace
 
@@ -54,6 +56,17 @@ def performance_document(performance: Performance) -> dict[str, Any]:
 
 
 def encode(document: object) -> bytes:
-    """A JSON document as UTF-8, indented, with a final newline."""
+    """Encode a command's result with the format and tool versions; in a list, each entry carries them."""
+    return encode_verbatim(_add_versions(document))
+
+
+def _add_versions(document: object) -> object:
+    if isinstance(document, list | tuple):
+        return [_add_versions(entry) for entry in document]
+    return RESULT.fields | document if isinstance(document, dict) else document
+
+
+def encode_verbatim(document: object) -> bytes:
+    """Encode a JSON document as UTF-8, indented, with a final newline."""
     text = json.dumps(document, indent=2, ensure_ascii=False, allow_nan=False)
     return text.encode("utf-8", "backslashreplace") + b"\n"

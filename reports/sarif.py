@@ -10,7 +10,7 @@ from urllib.parse import quote
 from zabcheck import __version__
 from zabcheck.reports.cases import LEVELS
 from zabcheck.reports.fingerprint import fingerprint
-from zabcheck.reports.json import encode
+from zabcheck.reports.json import encode_verbatim
 from zabcheck.reports.legible import bounded, passage
 from zabcheck.reports.places import Location, in_checkout
 
@@ -30,7 +30,7 @@ def sarif(suites: Sequence[Suite]) -> bytes:
     rules = {passage(case.name): case.about for _, case in shown}
     driver = {"name": "zabcheck", "version": __version__, "rules": [_rule(*rule) for rule in rules.items()]}
     results = [_result(suite, case, list(rules)) for suite, case in shown]
-    return encode(
+    return encode_verbatim(
         {"$schema": SCHEMA, "version": "2.1.0", "runs": [{"tool": {"driver": driver}, "results": results}]}
     )
 

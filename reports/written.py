@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from codecs import BOM_UTF8
 from typing import TYPE_CHECKING, Annotated
 
 import msgspec
@@ -9,6 +10,7 @@ import msgspec
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.followed import Followed  # noqa: TC001 - read by msgspec
 from zabcheck.checker.result import Step, Trace
+from zabcheck.format_versions import RESULT, FormatVersionError
 from zabcheck.reports.verdict import wrong
 
 if TYPE_CHECKING:
@@ -75,10 +77,20 @@ class WrittenResult(msgspec.Struct):
         return f"{self.subject or self.model} {wrong(name, broken.fault, broken.sentence)}"
 
 
+class _Versioned(msgspec.Struct):
+    """Decoded first, because a newer format may not match `WrittenResult`."""
+
+    format_version: object = None
+
+
 def read_result(path: Path) -> WrittenResult:
     """The result in a file; a `UsageError` where there is none, or no run in it."""
     try:
-        read = msgspec.json.decode(path.read_bytes(), type=WrittenResult)
+        content = path.read_bytes().removeprefix(BOM_UTF8)
+        RESULT.require_supported(msgspec.json.decode(content, type=_Versioned).format_version)
+        read = msgspec.json.decode(content, type=WrittenResult)
+    except FormatVersionError as error:
+        raise UsageError(f"{path}: {error}") from error
     except OSError as error:
         raise UsageError(f"cannot read {path}: {error.strerror}") from error
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:

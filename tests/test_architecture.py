@@ -159,7 +159,10 @@ def is_module(name: str) -> bool:
 
 
 def may_import(folder: str, module: str) -> bool:
-    if module.partition(".")[0] in sys.stdlib_module_names or module == "zabcheck":
+    if module.partition(".")[0] in sys.stdlib_module_names or module in (
+        "zabcheck",
+        "zabcheck.format_versions",
+    ):
         return True
     return any(
         module == name

@@ -6,11 +6,13 @@ connection. What a line has besides is counted, not refused, so that a harness m
 
 from __future__ import annotations
 
+import json
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from zabcheck.format_versions import CLIENT_HISTORY, FORMAT_KEY, TOOL_KEY
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
@@ -57,8 +59,13 @@ class _Line(msgspec.Struct):
     shared: bool = False
 
 
-_USED = frozenset(_Line.__struct_encode_fields__)
+_USED = frozenset((*_Line.__struct_encode_fields__, *CLIENT_HISTORY.fields))
 _DECODER = msgspec.json.Decoder(dict[str, Any])
+
+
+def format_line(fields: dict[str, Any]) -> str:
+    """Format one history entry. Histories have no header, so every line carries the versions."""
+    return json.dumps(fields | CLIENT_HISTORY.fields) + "\n"
 
 
 def read(
@@ -75,6 +82,8 @@ def read(
             raise UnreadableError(name, where, f"a line has more than {LONGEST_LINE} bytes")
         try:
             fields = _DECODER.decode(line)
+            if TOOL_KEY in fields:  # another harness may use the format key for its own purposes
+                CLIENT_HISTORY.require_supported(fields.get(FORMAT_KEY))
             counted.update(fields.keys() - _USED)
             found = msgspec.convert(fields, _Line)
             track = tracks.setdefault(found.client, Track(f"client/{found.client}"))

@@ -15,7 +15,9 @@ from typing import Literal
 
 import msgspec
 
-SCHEMA = 1
+from zabcheck.format_versions import EVENT_LOG
+
+SCHEMA = EVENT_LOG.version
 """The version of the schema. It grows when a field or a kind changes its meaning or goes away."""
 
 

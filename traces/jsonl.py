@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from zabcheck.format_versions import EVENT_LOG, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import SCHEMA, Event, Hex, Recording
 
@@ -35,7 +36,6 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
 
     Of a file that is still being written the last line may be cut off: that is no event, and no error.
     """
-    decode = _decoder.decode
     number = 0
     while line := stream.readline(LONGEST):
         number += 1
@@ -46,26 +46,47 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
         if line == b"\n":
             continue
         try:
-            event: Base = decode(line)
-        except (msgspec.ValidationError, msgspec.DecodeError) as error:
+            event = _decode(line)
+        except FormatVersionError as error:
+            raise UnreadableError(name, f"line {number}", str(error)) from None
+        except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
             raise UnreadableError(
                 name, f"line {number}", f"not an event of schema {SCHEMA}: {error}"
             ) from None
-        if isinstance(event, Recording) and event.schema != SCHEMA:
-            raise UnreadableError(
-                name, f"line {number}", f"schema {event.schema}; this version reads schema {SCHEMA}"
-            )
         yield event
+
+
+def _decode(line: bytes) -> Base:
+    try:
+        event: Base = _decoder.decode(line)
+    except msgspec.ValidationError:
+        # Only a header may have extra keys: the tool version, or those of a newer schema.
+        fields = msgspec.json.decode(line)
+        if not isinstance(fields, dict) or fields.get("kind") != "recording":
+            raise
+        EVENT_LOG.require_supported(fields.get(EVENT_LOG.key))
+        fields.pop(TOOL_KEY, None)
+        event = _decoder.decode(_encoder.encode(fields))
+    if isinstance(event, Recording):
+        EVENT_LOG.require_supported(event.schema)
+    return event
+
+
+def _add_versions(event: Base) -> object:
+    """Add both versions to a header. The tool version describes the file, so it is not a field of the event."""
+    if not isinstance(event, Recording):
+        return event
+    return msgspec.to_builtins(event, enc_hook=hex) | EVENT_LOG._replace(version=event.schema).fields
 
 
 def line(event: Base) -> bytes:
     """An event as a line."""
-    return _encoder.encode(event) + b"\n"
+    return _encoder.encode(_add_versions(event)) + b"\n"
 
 
 def lines(events: Iterable[Base]) -> bytes:
     """Events as lines."""
-    return _encoder.encode_lines(events)
+    return _encoder.encode_lines(map(_add_versions, events))
 
 
 def write(events: Iterable[Base], stream: BinaryIO) -> int:
@@ -86,6 +107,7 @@ def schema() -> dict[str, Any]:
         return {"type": "string", "pattern": "^-?0x[0-9a-f]+$"}
 
     made = msgspec.json.schema(Event, schema_hook=hexadecimal)
+    made["$defs"]["Recording"]["properties"][TOOL_KEY] = {"type": "string"}
     for kind in made["$defs"].values():  # releases of msgspec differ in the indentation
         if "description" in kind:
             kind["description"] = cleandoc(kind["description"])

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import time
 from contextlib import suppress
 from functools import partial
@@ -18,6 +17,7 @@ from zabcheck.implementation.local.layout import HOST
 from zabcheck.implementation.recipes.driver import SILENT
 from zabcheck.implementation.stage.writes import path_of
 from zabcheck.model.quorums import Majority
+from zabcheck.traces.client_history import format_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -87,7 +87,7 @@ class Writer:
                     kept = _kept([sid for sid in servers if self._has(sid, path_of(number), file)], servers)
                 except FAILED:
                     kept = f"in the end a server that serves does not answer in {PATIENCE:.0f} s"
-                print(json.dumps(line), file=file)
+                file.write(format_line(line))
                 lines.append(f"{told}; {kept}")
         return lines
 
@@ -99,7 +99,7 @@ class Writer:
         with suppress(NoNodeError):
             value, stat = client.get(path)
             line |= {"ok": True, "value": value.decode(), "mzxid": stat.mzxid, "version": stat.version}
-        print(json.dumps({"ok": False, "error": "NoNodeError", "end": time.time()} | line), file=file)
+        file.write(format_line({"ok": False, "error": "NoNodeError", "end": time.time()} | line))
         return "mzxid" in line
 
     def _line(self, op: str, sid: int, path: str, name: str, client: KazooClient) -> dict[str, Any]:

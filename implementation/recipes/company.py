@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import threading
 from collections import Counter
 from contextlib import suppress
@@ -19,6 +18,7 @@ from zabcheck.implementation.recipes.paths import written
 from zabcheck.model.recipes.requests import Use
 from zabcheck.model.recipes.service import clients
 from zabcheck.model.recipes.telling import waits
+from zabcheck.traces.client_history import format_line
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -197,4 +197,4 @@ class Company:
             if line["op"] == "say":
                 self.played.beliefs[line["belief"]] += 1
             if not self._history.closed:
-                self._history.write(json.dumps(line) + "\n")
+                self._history.write(format_line(line))

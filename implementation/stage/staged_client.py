@@ -6,11 +6,11 @@ It is connected to the leader that proposes its write, and is answered when that
 
 from __future__ import annotations
 
-import json
 from typing import TYPE_CHECKING, BinaryIO
 
 from zabcheck.formats.zxids import number
 from zabcheck.implementation.stage.writes import SESSION, path_of
+from zabcheck.traces.client_history import format_line
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -52,7 +52,7 @@ class StagedClient:
             "zxid": hex(number(txn.zxid)),
             "session": hex(SESSION),
         }
-        self._file.write(json.dumps(line).encode() + b"\n")
+        self._file.write(format_line(line).encode())
         self._file.flush()
 
     def left(self, server: int) -> None:

@@ -22,7 +22,7 @@ else:
         return getattr(import_module(f"zabcheck.{homes.get(name, 'checker')}"), name)
 
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 __all__ = [
     "CheckResult",
     "CheckerError",

@@ -25,7 +25,7 @@ from zabcheck.numbers import memory, whole
 from zabcheck.reports.destination import Destination
 from zabcheck.reports.folder import Folder
 from zabcheck.reports.gate import Board, brief_of_gate, document, show_gate, verdict
-from zabcheck.reports.json import encode
+from zabcheck.reports.json import encode_verbatim
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -65,7 +65,7 @@ def run(arguments: Sequence[str]) -> int:
     """Run the command."""
     parsed = parser().read(arguments)
     if parsed.schema:
-        write(Destination("-"), encode(schema()))
+        write(Destination("-"), encode_verbatim(schema()))
         return Status.HOLDS
     path = Path(parsed.file)
     if parsed.init:

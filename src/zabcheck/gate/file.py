@@ -7,8 +7,10 @@ import tomllib
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from zabcheck import __version__
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.guess import closest
+from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY, FormatVersionError
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -19,9 +21,12 @@ EVIDENCE = "evidence"
 HEADER = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
 KEY = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
 
-EXAMPLE = """\
+EXAMPLE = f"""\
 # Each table is a question and what is expected of it; `zabcheck gate` asks all of them.
 # Keys are the options of `zabcheck check` and `zabcheck validate`. A list multiplies: a check for each value.
+
+{FORMAT_KEY} = {GATE_FILE.version}
+{TOOL_KEY} = "{__version__}"  # the release that created this file; not a requirement
 
 [[check]]
 model = "zab"
@@ -81,7 +86,7 @@ class GateFile:
 def read(path: Path) -> GateFile:
     """The content of the file at ``path``; whatever is wrong with it is a `UsageError` that names the line."""
     try:
-        text = path.read_text(encoding="utf-8")
+        text = path.read_text(encoding="utf-8-sig")
         content = tomllib.loads(text)
     except FileNotFoundError:
         raise UsageError(f"there is no {path}; zabcheck gate --init writes one") from None
@@ -92,6 +97,14 @@ def read(path: Path) -> GateFile:
         ) from None
     except (OSError, UnicodeDecodeError) as error:
         raise UsageError(f"{path}:1: cannot read it: {error}") from None
+    try:
+        GATE_FILE.require_supported(content.pop(FORMAT_KEY, None))
+    except FormatVersionError as error:
+        raise UsageError(f"{path}:{_line_of(FORMAT_KEY, text)}: {error}") from None
+    if not isinstance(content.pop(TOOL_KEY, ""), str):
+        raise UsageError(
+            f'{path}:{_line_of(TOOL_KEY, text)}: {TOOL_KEY} must be a string, such as "{__version__}"'
+        )
     places = _places(text)
     evidence = content.pop(EVIDENCE, None)
     if evidence is not None and not (isinstance(evidence, str) and evidence):
@@ -100,8 +113,9 @@ def read(path: Path) -> GateFile:
     for name, tables in content.items():
         if name not in COMMANDS:
             what = "table" if isinstance(tables, (dict, list)) else "key"
+            suggestion = closest(name, (*COMMANDS, EVIDENCE, *GATE_FILE.fields))
             raise UsageError(
-                f"{path}:{_line_of(name, text)}: unknown {what} {name}{closest(name, (*COMMANDS, EVIDENCE))}; "
+                f"{path}:{_line_of(name, text)}: unknown {what} {name}{suggestion}; "
                 f"there are [[check]] and [[validate]], and before them {EVIDENCE}"
             )
         if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY
 from zabcheck.gate.expectation import FORMS
 from zabcheck.gate.options import NOT_OF_CHECKS, SUBJECTS, is_repeatable, options, value
 from zabcheck.model import NAMES, OF_ZOOKEEPER, models
@@ -42,6 +43,13 @@ def schema() -> Schema:
         "minLength": 1,
         "default": "zabcheck-evidence",
     }
+    tables[FORMAT_KEY] = {
+        "description": "the version of this file's format",
+        "type": "integer",
+        "minimum": 1,
+        "maximum": GATE_FILE.version,
+    }
+    tables[TOOL_KEY] = {"description": "the zabcheck release that created this file", "type": "string"}
     return {
         "$schema": "http://json-schema.org/draft-07/schema#",
         "title": "zabcheck.toml",
