@@ -152,11 +152,13 @@ class Replay:
     parted: str
     """the first difference from the run that was written down; empty if there is none"""
     reason: str
-    """the reason why there is no violation any more; empty if there is one"""
+    """why the stored trace shows no violation; empty if it shows one"""
     fault: str = ""
     """as in a `PropertyResult`"""
     known_bugs: tuple[KnownBug, ...] = ()
     """the bugs that the violation shows"""
+    search: CheckResult | None = None
+    """the result of re-running the stored query, if the stored trace shows no violation"""
 
 
 @dataclass(frozen=True)

@@ -55,6 +55,14 @@ class WrittenDifference(msgspec.Struct):
     seed: int
 
 
+class WrittenSimulation(msgspec.Struct):
+    """The parameters of the random walks that produced a result."""
+
+    seed: int
+    walks: int
+    length: int
+
+
 class WrittenResult(msgspec.Struct):
     """The question that a result answers, and the runs that it shows."""
 
@@ -66,6 +74,10 @@ class WrittenResult(msgspec.Struct):
     subject: str = ""
     property_details: dict[str, WrittenProperty] = {}
     differences: tuple[WrittenDifference, ...] = ()
+    properties: dict[str, str] = {}
+    simulation: WrittenSimulation | None = None
+    store: str = "fingerprint"
+    symmetric_states: int | None = None
 
     @property
     def claim(self) -> str:
