@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.search import MOST_WORKERS
 from zabcheck.cli.arguments import Parser, add
-from zabcheck.cli.options import add_engine, add_memory, add_question, add_seconds, question
+from zabcheck.cli.options import add_engine, add_limits, add_question, question
 from zabcheck.cli.output import destination, write
 from zabcheck.cli.session import add_output, conduct
 from zabcheck.cli.status import STATUSES, Status, tell
@@ -53,11 +53,7 @@ def parser() -> Parser:
         "do not use or keep what was learned about the model, nor a search that was cut off",
     )
     add(how, "--no-liveness", "leave out what is about whole runs, which takes memory")
-    limits = made.add_argument_group("limits (reaching one makes the verdict incomplete)")
-    add(limits, "--max-depth N", "levels; the initial states are the first", type=whole(1))
-    add(limits, "--max-states N", "distinct states", type=whole(1))
-    add_memory(limits)
-    add_seconds(limits)
+    add_limits(made)
     going_on = made.add_argument_group("stopping and going on")
     add(going_on, "--checkpoint FILE", "write the search here every few minutes, and when it stops early")
     add(going_on, "--resume FILE", "go on from a checkpoint of the same question")

@@ -12,7 +12,7 @@ from zabcheck.cli.arguments import add, given_scope
 from zabcheck.cli.status import tell
 from zabcheck.loading import load
 from zabcheck.model import NAMES
-from zabcheck.numbers import memory, seconds
+from zabcheck.numbers import memory, seconds, whole
 from zabcheck.words import options_in
 
 if TYPE_CHECKING:
@@ -88,6 +88,15 @@ def add_memory(group: argparse._ActionsContainer) -> None:
 def add_seconds(group: argparse._ActionsContainer) -> None:
     """Add the limit on time."""
     add(group, "--max-seconds S", "seconds from the start", type=seconds)
+
+
+def add_limits(parser: Parser) -> None:
+    """Add the limits of an exhaustive search."""
+    limits = parser.add_argument_group("limits (reaching one makes the verdict incomplete)")
+    add(limits, "--max-depth N", "levels; the initial states are the first", type=whole(1))
+    add(limits, "--max-states N", "distinct states", type=whole(1))
+    add_memory(limits)
+    add_seconds(limits)
 
 
 def add_recording(parser: Parser) -> None:
