@@ -72,7 +72,10 @@ class Exact(tuple[Any, ...]):
         return (
             isinstance(other, tuple)
             and len(self) == len(other)
-            and (all(map(is_, self, other)) or all(map(same, self, other)))
+            and (
+                all(map(is_, self, other))
+                or all(one is item or same(one, item) for one, item in zip(self, other, strict=True))
+            )
         )
 
     def __ne__(self, other: object) -> bool:

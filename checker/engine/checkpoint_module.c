@@ -8,9 +8,7 @@
 /* The value ids of the rows of a block from one on, as bytes. */
 PyObject *rows_from(const Block *block, u32 first) {
     size_t row = block->components * sizeof(u32);
-    PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)((block->count - first) * row));
-    for (u32 r = first; bytes && r < block->count; r++) memcpy(PyBytes_AsString(bytes) + (r - first) * row, row_ids(block, r), row);
-    return bytes;
+    return PyBytes_FromStringAndSize((const char *)row_ids(block, first), (Py_ssize_t)((block->count - first) * row));
 }
 
 /* All of a search but frontier and keys, as `load` takes it: rows by block, the number of states left of the level and
@@ -20,6 +18,7 @@ PyObject *Core_dump(Object *self, PyObject *Py_UNUSED(unused)) {
     if (core->out_of_memory) return PyErr_NoMemory(); /* and states are missing */
     PyObject *blocks = PyList_New(core->blocks);
     for (u32 b = 0; blocks && b < core->blocks; b++) PyList_SetItem(blocks, b, rows_from(&core->block[b], 0));
+    if (!blocks) return NULL;
     u64 counts[2] = {0, 0};
     for (u32 i = 0; i < core->unit_count; i++) counts[0] += core->units[i].to - core->units[i].from;
     for (Chunk *chunk = core->following; chunk; chunk = chunk->next) counts[1] += chunk->count;

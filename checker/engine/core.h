@@ -43,11 +43,11 @@ static inline bool hash_equal(Hash a, Hash b) { return a.lo == b.lo && a.hi == b
 /* A place in a tree: unknown, an outcome, a node that reads, a node that goes on every way, or a leaf. */
 typedef u32 Ref;
 enum { REF_UNKNOWN = 0, REF_FALSE = 1, REF_TRUE = 2 };
-#define REF_FAR 0x10000000u /* with REF_NODE: the first on its way that reads what the lenses of the tree do not show */
 #define REF_NODE 0x20000000u
 #define REF_CHOICE 0x40000000u
 #define REF_LEAF 0x80000000u
-#define REF_INDEX 0x0fffffffu
+#define REF_INDEX 0x1fffffffu
+#define REF_FAR REF_LEAF /* with REF_NODE: the first on its way that reads what the lenses of the tree do not show */
 
 #define NO_ID 0xffffffffu
 
@@ -398,9 +398,9 @@ static inline Ref node_follow(const Node *node, u32 id) { return node_edge(node,
 static inline u32 map_get(const Map *map, u32 id) { return map->to[id] - 1; }
 
 /* The value id that a slot reads in a row of its block, and the key that it makes of it. */
-static inline const u32 *slot_id(const Slot *slot, u32 row) { return slot->ids + (size_t)row * slot->stride; }
+static inline u32 slot_id(const Slot *slot, u32 row) { return slot->ids[(size_t)row * slot->stride]; }
 static inline u32 slot_key(const Slot *slot, u32 row) {
-    u32 id = *slot_id(slot, row), projected = id & slot->mapped;
+    u32 id = slot_id(slot, row), projected = id & slot->mapped;
     return slot->to[projected] + (id ^ projected);
 }
 

@@ -1,13 +1,17 @@
 /* The breadth-first search: phases in which workers expand units, and between them what to do about things not known. */
 #include "worker.h"
 
-#define STRETCH 4096 /* new states for which a phase has room at least */
+#define LEAST_ROOM 4096 /* new states for which a phase has room at least */
 #define UNTOLD ((size_t)3 * WIDE + 2 * BATCH) /* new states that a worker may find before it tells of them */
 #define LOOK 16384 /* successors between two looks at the clock */
 
 static void stop_for(Core *core, int reason) {
     int none = STOP_NONE;
     atomic_compare_exchange_strong(&core->stop, &none, reason);
+}
+
+static void look_at_the_clock(Core *core) {
+    if (now() > core->deadline) stop_for(core, STOP_TIME);
 }
 
 static void work(void *argument, u32 thread) {
@@ -35,7 +39,7 @@ static void work(void *argument, u32 thread) {
             }
             if (worker->generated - looked < LOOK) continue;
             looked = worker->generated;
-            if (now() > core->deadline) stop_for(core, STOP_TIME);
+            look_at_the_clock(core);
         }
         unit->from = from;
         u32 states = from - first;
@@ -46,7 +50,7 @@ static void work(void *argument, u32 thread) {
             core->free_chunks = unit->chunk;
             core_unlock();
         }
-        if (worker == core->worker && now() > core->deadline) stop_for(core, STOP_TIME);
+        if (worker == core->worker) look_at_the_clock(core);
     }
     worker_flush(worker);
 }
@@ -71,7 +75,7 @@ u64 new_states(const Core *core) {
 /* Room for what workers find before they next tell of it: they do so between two batches. */
 static bool ensure_room(Core *core, u64 state_limit, u32 workers, int *why) {
     size_t spare = workers * UNTOLD;
-    while (core->seen.count + STRETCH + spare > core->seen.limit)
+    while (core->seen.count + LEAST_ROOM + spare > core->seen.limit)
         if (!seen_grow(core)) {
             *why = STOP_MEMORY;
             return false;

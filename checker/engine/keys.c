@@ -26,12 +26,9 @@ Hash fingerprint_of(const Core *core, const u32 *rows, u32 *fixed) {
     Hash hash[n];
     for (; p + 6 <= n; p += 6) sum_hashes(core, rows, p, 6, hash);
     for (; p < n; p++) sum_hashes(core, rows, p, 1, hash);
-    u64 high = hash[0].hi;
     for (p = 1; p < n; p++) {
-        if (RARELY(hash[p].hi == high) && hash[p].lo < hash[least].lo) least = p;
-        if (RARELY(hash[p].hi == hash[0].hi)) same += hash[p].lo == hash[0].lo;
-        least ^= (least ^ p) & -(u32)(hash[p].hi < high);
-        high = hash[p].hi < high ? hash[p].hi : high;
+        least = hash_less(hash[p], hash[least]) ? p : least;
+        same += hash_equal(hash[p], hash[0]);
     }
     if (fixed) *fixed = same;
     return hash[least];

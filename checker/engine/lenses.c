@@ -78,7 +78,7 @@ void tree_focus(Core *core, Tree *tree) {
 /* The key of a slot in a row. Where a projection is not known yet, only the same value is sure to look the same. */
 static u32 shown(const Core *core, u32 slot, u32 row) {
     u32 key = slot_key(&core->slot[slot], row);
-    return key ? key : ~*slot_id(&core->slot[slot], row);
+    return key ? key : ~slot_id(&core->slot[slot], row);
 }
 
 /* The entry in the index of a lens with a row that looks like this one, or the empty one where that belongs. */

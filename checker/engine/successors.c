@@ -123,7 +123,7 @@ static Walk *examine(Worker *worker, Walk *walk, u64 *successors) {
  * selection; the batch ends early where choices lead to WIDE successors. */
 static Walk **select_enabled(Worker *worker, u64 *successors) {
     const Walks *walks = &worker->transitions;
-    size_t words = worker->core->words;
+    const Core *core = worker->core;
     Walk **enabled = walks->some;
     for (Walk *walk = walks->first, *examined = walk, *end = walks->end; walk < end; walk++) {
         if (RARELY(walk->at == REF_UNKNOWN || walk->at & REF_CHOICE) && walk >= examined) {
@@ -132,7 +132,7 @@ static Walk **select_enabled(Worker *worker, u64 *successors) {
             if (*successors >= WIDE) end = examined, worker->expanded->count = index + 1;
         }
         Ref at = walk->at;
-        ((u64 *)(void *)walk->rows - words)[walk->instance / 64] ^= (u64)(at == REF_FALSE) << walk->instance % 64;
+        mask_of(core, walk->rows)[walk->instance / 64] ^= (u64)(at == REF_FALSE) << walk->instance % 64;
         *enabled = walk;
         enabled += at > REF_FALSE;
     }

@@ -53,7 +53,7 @@ static size_t recall(const Worker *worker, const Walks *walks, const Tree *trees
         bool is_other = RARELY(known->classes != sought->classes || known->stamp != sought->stamp);
         others[left] = walk;
         walk->at = is_other ? REF_UNKNOWN : known->at;
-        left += is_other ? 1 : (walk->at & REF_FAR) != 0;
+        left += is_other ? 1 : (walk->at & REF_NODE) != 0;
     }
     return left;
 }
