@@ -18,7 +18,7 @@ from typing import Any
 
 from zabcheck.checker.explorer import Explorer
 from zabcheck.explorer.questions import Questions
-from zabcheck.explorer.server import LOOPBACK, Server
+from zabcheck.explorer.server import LOOPBACK, PageServer
 from zabcheck.model import models
 
 JSON = {"Content-Type": "application/json"}
@@ -33,7 +33,7 @@ def main() -> None:
     parser.add_argument("--steps", type=int, default=60, help="how long each is, at most")
     given = parser.parse_args()
     for name, model in models().items():
-        with Server(Questions(Explorer(model, model.scope()), name), 0) as server:
+        with PageServer(Questions(Explorer(model, model.scope()), name), 0) as server:
             threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}).start()
             connection = http.client.HTTPConnection(LOOPBACK, server.server_port)
             places, diagrams = walked(connection, given.walks, given.steps)

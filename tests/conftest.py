@@ -7,15 +7,11 @@ import sys
 from typing import TYPE_CHECKING
 
 import pytest
-from hypothesis import settings
 
 if TYPE_CHECKING:
     from types import ModuleType
 
-settings.register_profile("untimed", deadline=None)  # the machine's load decides nothing
-settings.load_profile("untimed")
-
-pytest_plugins = ["tests.browser"]
+pytest_plugins = ["tests.browser", "tests.environment"]
 
 
 def pytest_configure() -> None:

@@ -33,7 +33,7 @@ def connected() -> Any:
 def lose_connection(client: Any) -> None:
     """Break a client's connection, and wait until it has another one."""
     back = threading.Event()
-    client.add_listener(lambda state: state == KazooState.CONNECTED and back.set())
+    client.add_listener(lambda state: back.set() if state == KazooState.CONNECTED else None)
     client._connection._socket.shutdown(socket.SHUT_RDWR)  # noqa: SLF001
     back.wait(30)
 

@@ -117,8 +117,8 @@ class Servers:
 
     def can_be_slow(self) -> None:
         """Let the disks of servers that are started from now on be slow when `slow` says so."""
-        build = ["gcc", "-shared", "-fPIC", "-o", self.folder / "disk.so", self.folder / "disk.c", "-ldl"]
-        subprocess.run(build, check=True)
+        build = ["gcc", "-shared", "-fPIC", "-o", "disk.so", "disk.c", "-ldl"]
+        subprocess.run(build, cwd=self.folder, check=True)
 
     def slow(self, sid: int, *, slow: bool) -> None:
         """Let no write to a server's log end, or all of them."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+import time
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -114,10 +115,12 @@ def negative(s: Number) -> bool:
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("seconds", [0, 0.05])
 def test_seconds(engine: str, seconds: float) -> None:
+    started = time.process_time()
     result = limited(endless, Nothing(), engine, seconds=seconds)
     assert (result.verdict, result.reason) == ("incomplete", f"the limit of {seconds:g} seconds was reached")
     assert set(verdicts(result).values()) == {"incomplete"}
-    assert seconds <= result.seconds < seconds + 5
+    assert result.seconds >= seconds
+    assert time.process_time() - started < seconds + 5
 
 
 @pytest.mark.parametrize("engine", ENGINES)

@@ -32,12 +32,9 @@ class Outcome:
 
 @pytest.fixture(autouse=True)
 def own_surroundings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keep learned tables out of the user's cache, and the terminal's width and colour out of the tests."""
+    """Give each test an empty cache and 80 columns."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("COLUMNS", "80")
-    monkeypatch.setenv("TERM", "xterm")
-    for name in ("NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE", "TTY_INTERACTIVE", "ZABCHECK_DEBUG"):
-        monkeypatch.delenv(name, raising=False)
 
 
 @pytest.fixture

@@ -6,16 +6,17 @@ import json
 import os
 import pty
 import signal
-import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.cli.interrupting import run_interrupted
+from tests.waiting import wait_until
 from zabcheck.checker import native_available
 from zabcheck.checker.result import Progress
 from zabcheck.checker.search import Stop
-from zabcheck.cli.interruption import Interruption
+from zabcheck.cli.interruption import NOTICE, Interruption
 
 if TYPE_CHECKING:
     import subprocess
@@ -40,7 +41,18 @@ print("begun", flush=True)
 time.sleep(60)
 """
 
-SLOW = """
+# Ctrl-C gives a partial result only after the first progress report, which is normally timed.
+REPORT_AT_ONCE = """
+from zabcheck.checker import search
+search.REPORT_EVERY = 0
+"""
+
+SEARCHING = f"""{REPORT_AT_ONCE}{ENDLESS}
+    if s.n == 100:
+        open(__file__ + ".searching", "w").close()
+"""
+
+SLOW = f"""{REPORT_AT_ONCE}
 @model.initial
 def initial(scope):
     return State(scope)
@@ -48,7 +60,7 @@ def initial(scope):
 @model.transition()
 def count(s):
     s.n += 1
-    if s.n == 30000:
+    if s.n == 100:
         print("begun", flush=True)
         while True:
             pass
@@ -79,9 +91,10 @@ def test_during_the_search(
     if engine == "native" and not native_available():
         pytest.skip("the core was not built")
     report = tmp_path / "result.json"
-    process = start("check", model_file(ENDLESS), "--engine", engine, "--json", report)
+    model = model_file(SEARCHING)
+    process = start("check", model, "--engine", engine, "--json", report)
     begun(process)
-    time.sleep(1)  # let it search
+    wait_until(model.with_suffix(".py.searching").exists, "the search is under way")
     process.send_signal(signum)
     out, err = ended(process)
     assert process.returncode == 3
@@ -129,7 +142,7 @@ def test_twice(start: Callable[..., subprocess.Popen[str]], model_file: Callable
     process = start("check", model_file(SLOW), "--engine", "interpreted")
     begun(process)
     process.send_signal(signal.SIGINT)
-    time.sleep(0.5)
+    assert NOTICE.decode() in iter(process.stderr.readline, "")
     assert process.poll() is None
     process.send_signal(signal.SIGINT)
     out, _ = ended(process)
@@ -137,20 +150,23 @@ def test_twice(start: Callable[..., subprocess.Popen[str]], model_file: Callable
     assert out == ""
 
 
-@pytest.mark.parametrize("delay", [0.02, 0.05, 0.1, 0.15, 0.2, 0.3, 0.5])
-def test_at_start(
-    start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path], delay: float
-) -> None:
-    """Wherever the start has got to; before our first line runs, Python itself answers."""
-    process = start("check", model_file(ENDLESS), "--quiet", "--max-seconds", 5)
-    time.sleep(delay)
-    process.send_signal(signal.SIGINT)
-    out, err = process.communicate(timeout=60)
-    if process.returncode in (1, -signal.SIGINT):
-        assert "zabcheck/cli" not in err
-    else:
-        assert process.returncode == 3
-        assert "Traceback" not in out + err
+@pytest.mark.parametrize(
+    "point",
+    [
+        "zabcheck.cli.main:<module>",
+        "zabcheck.cli.commands:<module>",
+        "argparse:parse_known_args",
+        "zabcheck.checker.search:<module>",
+        "rich.console:<module>",
+        "zabcheck.loading:load",
+        "zabcheck.checker.search:watched",
+    ],
+)
+def test_at_start(counter, point):
+    process = run_interrupted(point, "check", counter, "--quiet")
+    assert process.returncode == 3
+    assert "interrupted" in process.stdout + process.stderr
+    assert "Traceback" not in process.stdout + process.stderr
 
 
 def test_ignored_signals_stay_ignored() -> None:

@@ -3,20 +3,17 @@
 from __future__ import annotations
 
 import json
-import os
-import signal
-import subprocess
-import sys
-import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.interrupting import run_interrupted
 from tests.traces.story import ONE, legal
 from zabcheck.cli.main import main
 from zabcheck.traces import event as e
 from zabcheck.traces import jsonl
+from zabcheck.traces.validate import CHECKED
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -222,26 +219,29 @@ def test_memory_is_used_up(zabcheck: Callable[..., Any], conforming: Path) -> No
     assert "the limit of 1,048,576 bytes of memory was reached" in " ".join(outcome.out.split())
 
 
-@pytest.mark.parametrize("wait", [0.4, 1.0, 2.0])
-def test_interrupted(tmp_path: Path, wait: float) -> None:
-    pipe = tmp_path / "events.jsonl"
-    line = jsonl.line(e.Looking(track="s1/log", seq=0, server=1)).decode()
-    with pipe.open("w") as file:
-        file.write(jsonl.line(HEADER).decode())
-        file.writelines(line.replace('"seq":0', f'"seq":{n}') for n in range(1_500_000))
-    command = [sys.executable, "-m", "zabcheck", "validate", str(pipe)]
-    process = subprocess.Popen(
-        command,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        env={**os.environ, "COLUMNS": "80"},
-    )
-    time.sleep(wait)
-    process.send_signal(signal.SIGINT)
-    out, err = process.communicate(timeout=60)
-    assert process.returncode == 3, (out, err)
-    assert "Traceback" not in err
+@pytest.mark.parametrize(
+    "point",
+    [
+        "zabcheck.traces.validate:<module>",
+        "zabcheck.traces.recording:open_recording",
+        "zabcheck.traces.validate:judge",
+    ],
+)
+def test_interrupted(conforming, point):
+    process = run_interrupted(point, "validate", conforming)
+    assert (process.returncode, process.stdout, process.stderr) == (3, "", "zabcheck: interrupted\n")
+
+
+def test_interrupted_while_reading_reports_a_partial_result(tmp_path):
+    events = [HEADER, *(e.Looking(track="s1/log", seq=n, server=1) for n in range(2 * CHECKED))]
+    path = tmp_path / "events.jsonl"
+    path.write_bytes(b"".join(map(jsonl.line, events)))
+    process = run_interrupted("zabcheck.cli.validate:show", "validate", path, "--json", "-")
+    assert process.returncode == 3
+    assert "Traceback" not in process.stderr
+    result = json.loads(process.stdout)
+    assert result["verdict"] == "inconclusive"
+    assert "interrupted" in result["reason"]
 
 
 def test_a_zxid_is_written_as_zookeeper_writes_it(zabcheck: Callable[..., Any], conforming: Path) -> None:

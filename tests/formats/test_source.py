@@ -10,6 +10,7 @@ import socket
 import tarfile
 import zipfile
 from pathlib import Path
+from random import Random
 from struct import pack
 from typing import TYPE_CHECKING
 
@@ -277,7 +278,7 @@ def test_bombs(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
 
 def test_the_absolute_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "LARGEST", 1000)
-    (tmp_path / "a.gz").write_bytes(gzip.compress(os.urandom(2000)))
+    (tmp_path / "a.gz").write_bytes(gzip.compress(Random(0).randbytes(2000)))
     (tmp_path / "b").write_bytes(bytes(2000))
     packed, plain = walk(tmp_path)
     with pytest.raises(UnreadableError, match="more than 1000 bytes"):
@@ -346,8 +347,8 @@ def test_anything_is_read_or_refused(
 
 
 def test_a_truncated_file_says_so(tmp_path: Path) -> None:
-    (tmp_path / "a.gz").write_bytes(gzip.compress(os.urandom(5000))[:3000])
-    (tmp_path / "b.tar.gz").write_bytes(tar({"x": os.urandom(5000)}, "w:gz")[:3000])
+    (tmp_path / "a.gz").write_bytes(gzip.compress(Random(0).randbytes(5000))[:3000])
+    (tmp_path / "b.tar.gz").write_bytes(tar({"x": Random(0).randbytes(5000)}, "w:gz")[:3000])
     found = walk(tmp_path)
     with pytest.raises(UnreadableError, match=r"a\.gz at byte \d+: it ends in the middle"):
         content(next(found))

@@ -7,10 +7,12 @@ from pathlib import Path
 from zabcheck import validate
 from zabcheck.reports.validated import validation_suite
 
-LOST = Path(__file__).parents[2] / "src/zabcheck/recordings/lost-write.zip"
+RECORDINGS = Path(__file__).parents[2] / "src/zabcheck/recordings"
+LOST = Path("lost-write.zip")
 
 
-def test_one_cause_is_one_finding() -> None:
+def test_one_cause_is_one_finding(monkeypatch) -> None:
+    monkeypatch.chdir(RECORDINGS)  # locations repeat the given path and are never wrapped
     outcome = validate(LOST)
     violated = {judged.property.name for judged in outcome.properties if judged.verdict == "violated"}
     assert len(violated) > 1

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import gzip
 import io
-import os
 import re
 import sys
 import tarfile
 from pathlib import Path
+from random import Random
 from struct import pack
 from typing import TYPE_CHECKING
 
@@ -201,7 +201,7 @@ def test_nothing_but_what_nobody_owns(tmp_path: Path) -> None:
 
 
 def test_snappy() -> None:
-    blocks = [os.urandom(10) * 100, b"", b"end"]
+    blocks = [Random(0).randbytes(10) * 100, b"", b"end"]
     packed = b"\x82SNAPPY\0" + pack(">ii", 1, 1)
     for block in blocks:
         made = bytes(cramjam.snappy.compress_raw(block))

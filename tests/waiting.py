@@ -1,0 +1,14 @@
+"""Polling for a condition, so that machine load changes a test's duration and not its result."""
+
+import time
+
+TIMEOUT = 60
+"""Seconds after which a test is considered to hang."""
+
+
+def wait_until(condition, description):
+    """Return once ``condition()`` is true; fail after `TIMEOUT`."""
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        assert time.monotonic() < deadline, f"timed out waiting until {description}"
+        time.sleep(0.01)
