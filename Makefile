@@ -4,11 +4,17 @@ ARGS ?=
 
 # .venv holds an ordinary installation, as a user has it; .venv-dev an editable one with the tools.
 PIP := -m pip --disable-pip-version-check -q install
+LOCKED := $(PIP) --no-compile --require-hashes -r
 DEV := .venv-dev/bin/python
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
 CORE_SOURCES := $(wildcard checker/engine/*.[ch]) pyproject.toml setup.py
 
-CLIENTS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/zabcheck/clients
+# Without cached bytecode, each of the tests' subprocesses would compile zabcheck again.
+unexport PYTHONDONTWRITEBYTECODE
+
+# Spaces are escaped with a backslash, which works in targets and in the shell.
+SPACE := $() $()
+CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
 .PHONY: check test test-all test-servers test-clients newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
@@ -45,12 +51,12 @@ lint: .venv-dev/installed
 docs: .venv-docs/installed  ## the site, in site/; fails where a link leads nowhere
 	.venv-docs/bin/python docs/site/pages.py .site
 	.venv-docs/bin/zensical build --strict
-	.venv-docs/bin/lychee --offline --include-fragments --no-progress --root-dir $(CURDIR)/site 'site/**/*.html'
+	.venv-docs/bin/lychee --offline --include-fragments --no-progress --root-dir "$(CURDIR)/site" 'site/**/*.html'
 
 dist: .venv-dev/installed  ## the source distribution, and a wheel made from it that runs on other Linux systems
 	rm -rf build dist
 	ZABCHECK_CORE=required $(DEV) -m build
-	PATH=$(CURDIR)/.venv-dev/bin:$$PATH auditwheel repair --wheel-dir dist dist/*.whl
+	PATH="$(CURDIR)/.venv-dev/bin:$$PATH" auditwheel repair --wheel-dir dist dist/*.whl
 	rm dist/*-linux_*.whl
 
 # Without --capture=sys pytest would keep the report of a sanitizer to itself.
@@ -90,30 +96,30 @@ $(CLIENTS)/node_modules: tests/real/clients/package-lock.json
 	mkdir -p $(CLIENTS)
 	cp tests/real/clients/package*.json $(CLIENTS)
 	npm ci --no-audit --no-fund --prefix $(CLIENTS)
-	@touch $@
+	@touch "$@"
 
 $(CLIENTS)/jars: tests/real/clients/spark.txt
 	mkdir -p $(CLIENTS)
 	$(DEV) -m pip -q download --no-deps --require-hashes -r $< -d $(CLIENTS)/download
 	tar -xzf $(CLIENTS)/download/pyspark-*.tar.gz -C $(CLIENTS) --strip-components 2 --wildcards '*/deps/jars'
 	rm -r $(CLIENTS)/download
-	@touch $@
+	@touch "$@"
 
 # The versions and hashes of requirements/; what `make test` needs is there before the rest.
 .venv-dev/tests: requirements/test.txt $(CORE_SOURCES)
 	rm -f checker/_core*.so
 	$(PYTHON) -m venv .venv-dev
-	$(DEV) $(PIP) --require-hashes -r $<
+	$(DEV) $(LOCKED) $<
 	ZABCHECK_CORE=required $(DEV) $(PIP) --no-build-isolation --no-deps -e .
 	@touch $@
 
 .venv-dev/installed: requirements/dev.txt .venv-dev/tests
-	$(DEV) $(PIP) --require-hashes -r $<
+	$(DEV) $(LOCKED) $<
 	@touch $@
 
 .venv-docs/installed: requirements/docs.txt
 	$(PYTHON) -m venv .venv-docs
-	.venv-docs/bin/python $(PIP) --require-hashes -r $<
+	.venv-docs/bin/python $(LOCKED) $<
 	@touch $@
 
 # No address of an index, no path and no name of this machine: they are anybody's files.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import signal
 import sys
 from typing import TYPE_CHECKING
@@ -15,7 +16,8 @@ pytest_plugins = ["tests.browser", "tests.environment"]
 
 
 def pytest_configure() -> None:
-    """SIGINT, which a shell ignores in its background jobs and all their processes: here it has its meaning."""
+    """Tune the garbage collector, and restore SIGINT, which a shell ignores in background jobs."""
+    gc.set_threshold(50_000)  # searches allocate millions of objects and few cycles
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
 
@@ -25,6 +27,8 @@ _models: dict[str, ModuleType] = {}
 
 
 def pytest_collection_finish() -> None:
+    gc.collect()
+    gc.freeze()  # modules and test items live to the end: later collections need not scan them
     _models.update(
         (name, module) for name, module in sys.modules.items() if name.startswith("zabcheck_user_")
     )

@@ -12,3 +12,11 @@ def wait_until(condition, description):
     while not condition():
         assert time.monotonic() < deadline, f"timed out waiting until {description}"
         time.sleep(0.01)
+
+
+def wait_until_logged(home, path):
+    """Wait until the server in the directory ``home`` has written a transaction on the znode ``path``."""
+    wait_until(
+        lambda: any(path.encode() in log.read_bytes() for log in home.glob("data/version-2/log.*")),
+        f"{path} is in the transaction log of {home.name}",
+    )

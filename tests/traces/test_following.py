@@ -110,8 +110,12 @@ def test_outages(name: str, tmp_path: Path) -> None:
     assert incident == expected
 
 
-def test_until_when(logs: dict[int, list[bytes]], tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_until_when(logs, tmp_path, capsys, monkeypatch):
     """Files do not end, so time does; with JSON on standard output there is nothing else."""
+    pauses = []  # the clock advances only while the command waits for more input
+    clock = SimpleNamespace(monotonic=lambda: sum(pauses), sleep=pauses.append)
+    monkeypatch.setattr("zabcheck.cli.follow.time", clock)
+    monkeypatch.setattr("zabcheck.traces.validate.time", clock)
     path = tmp_path / "zookeeper.log"
     path.write_bytes(b"".join(logs[1]))
     assert main(["validate", "--follow", str(path), "--max-seconds", "0.5", "--json", "-"]) == 0
