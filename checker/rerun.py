@@ -1,8 +1,7 @@
-"""A counterexample that was written down, taken again: does the model still go there, and is it still a violation?
+"""Replay a stored counterexample in the current model.
 
-What was written down are words: names of transitions, arguments as people see them, and what changed. They are
-matched with the instances that the model has now, so a model that was changed since parts from the run at some step,
-and that step is the answer.
+Steps are matched by transition name and rendered arguments. A trace that no longer ends in a violation rules out
+only that schedule: it is no evidence that the property holds.
 """
 
 from __future__ import annotations
@@ -11,8 +10,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.bounds import validate
+from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluate import Evaluator, Taken
 from zabcheck.checker.glossary import NO_ENTRY
+from zabcheck.checker.guess import closest
 from zabcheck.checker.model import LIVENESS, Kind, Violated
 from zabcheck.checker.result import Replay
 from zabcheck.checker.selection import select
@@ -59,6 +60,27 @@ def rerun(model: Model[Any], scope: Any, written: Trace) -> Rerun:
         model.glossary.entries.get(prop.name, NO_ENTRY).fault,
     )
     return Rerun(evaluator, tuple(path), tuple(states), result)
+
+
+def require_known_steps(evaluator: Evaluator, trace: Trace, source: str) -> None:
+    """Raise `UsageError` unless the model defines every step of ``trace``, which was read from ``source``."""
+    domains: dict[str, list[dict[str, str]]] = {name: [] for name in evaluator.model.transitions}
+    for instance in evaluator.selection.transitions:
+        domains[instance.name].append(evaluator.shown(instance))
+    for number, step in enumerate(trace.steps, 1):
+        name, domain = step.transition, domains.get(step.transition)
+        if domain is None:
+            problem = f"has no transition {name}{closest(name, domains)}"
+        elif step.arguments in domain:
+            continue
+        elif domain and domain[0].keys() != step.arguments.keys():
+            problem = f"declares {name}({', '.join(domain[0])}), not {name}({', '.join(step.arguments)})"
+        else:
+            problem = f"has no step {_words(step)} in this scope"
+        raise UsageError(
+            f"{source}: step {number}: model {evaluator.model.name} {problem} "
+            "(if the model changed, run the command that wrote this file again)"
+        )
 
 
 def violated_by(model: Model[Any], run: Trace, variants: tuple[str, ...]) -> Violated[Any]:

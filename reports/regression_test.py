@@ -1,7 +1,7 @@
-"""A violation as a test that a user keeps: Python for pytest, which takes the same steps again.
+"""Generate a pytest regression test from a counterexample.
 
-Of a defect that was found, the test claims that the schedule keeps the property: it fails until the defect is fixed.
-Of one that was put in on purpose it claims a violation: it passes as long as the known defect is still caught.
+The test for a discovered defect fails until the defect is fixed. The test for an injected defect (a variant) passes
+as long as the checker detects it.
 """
 
 from __future__ import annotations
@@ -9,6 +9,8 @@ from __future__ import annotations
 import re
 import textwrap
 from typing import TYPE_CHECKING
+
+from zabcheck.format_versions import GENERATED_TEST
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -44,11 +46,11 @@ def regression_test(result: CheckResult, model: str, initial: int = 0) -> str | 
         steps = [f"    {literal(step.name)}," for step in trace.steps]
         lines += ["STEPS = (", *steps, ")", ""] if steps else ["STEPS = ()", ""]
     begin = f", initial={initial}" if initial else ""
-    along = f".along(*STEPS{begin})" if follows else ""
+    along = f".along(*STEPS{begin}, search=True)" if follows else ""
     lines += [
         "",
-        f"def test_{_identifier(name)}(check):",
-        "    question = check(",
+        f"def test_{_identifier(name)}(zabcheck):",
+        "    question = zabcheck(",
         *(f"        {argument}," for argument in _arguments(result, model, name)),
         "    )",
         f"    question{along}.{claim}",
@@ -66,17 +68,16 @@ def _violated(result: CheckResult) -> str | None:
 
 
 _WORDS = {
-    "keeps": "The test takes the steps below as far as they are possible, and fails while {name} is false "
-    "on the way: it passes once the defect is fixed. To expect the defect instead, let it claim violates.",
-    "violates": "The defect is there on purpose. The test takes the steps below and passes as long as {name} "
-    "is false on the way: it fails when the model is no longer caught. For a defect to be fixed, let it "
-    "claim keeps.",
-    "holds": "No single schedule shows this, so the test explores the whole scope. It fails until the defect "
-    "is fixed; to expect the defect instead, let it claim violated_by.",
-    "reaches": "No single schedule shows this, so the test explores the scope. It fails until the goal is "
-    "reached; to expect that it is not, let it claim violated_by.",
-    "violated_by": "The defect is there on purpose. No single schedule shows it, so the test explores the "
-    "whole scope, and fails when the model is no longer caught.",
+    "keeps": "The test replays the steps below and, if they do not violate {name}, searches the whole scope. "
+    "It fails until the defect is fixed. To expect the defect, change keeps to violates.",
+    "violates": "The defect is intentional. The test replays the steps below and, if they do not violate {name}, "
+    "searches the whole scope. It fails if no violation is found. To require a fix, change violates to keeps.",
+    "holds": "No finite schedule shows this violation, so the test searches the whole scope. It fails until the "
+    "defect is fixed. To expect the defect, use violated_by.",
+    "reaches": "The test searches the scope and fails until the goal is reached. To expect an unreachable goal, "
+    "use violated_by.",
+    "violated_by": "The defect is intentional. No finite schedule shows it, so the test searches the whole "
+    "scope. It fails if no violation is found.",
 }
 
 
@@ -103,6 +104,7 @@ def _wrapped(words: str, sentence: str) -> Iterator[str]:
         yield from map(_escaped, textwrap.wrap(paragraph, _WIDTH))
         yield ""
     yield "Written by zabcheck check --write-test."
+    yield f"{GENERATED_TEST.comment}."
 
 
 def _arguments(result: CheckResult, model: str, name: str) -> Iterator[str]:
@@ -114,6 +116,8 @@ def _arguments(result: CheckResult, model: str, name: str) -> Iterator[str]:
         yield f"variant={literal(result.variants[0])}"
     elif result.variants:
         yield f"variant=[{', '.join(map(literal, result.variants))}]"
+    if result.symmetric_states is not None:
+        yield "symmetry=True"
     if result.counterexample and result.counterexample.since is not None:
         yield f"property={literal(name)}"
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from shlex import quote
 from typing import TYPE_CHECKING, Any
 
@@ -10,42 +10,61 @@ from rich.text import Text
 
 from zabcheck.reports.brief import Brief, show_verdict
 from zabcheck.reports.console import beside, heading, say
-from zabcheck.reports.json import trace_document
+from zabcheck.reports.json import document, trace_document
 from zabcheck.reports.legible import bounded
 from zabcheck.reports.quantities import count, listed
 from zabcheck.reports.trace import clause_of, show_clause, show_steps, show_story
-from zabcheck.reports.verdict import wrong
+from zabcheck.reports.verdict import brief_of, wrong
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from rich.console import Console
 
-    from zabcheck.checker.result import Replay
+    from zabcheck.checker.result import Replay, Verdict
     from zabcheck.implementation.stage.reenacted import Reenactment
     from zabcheck.traces.outcome import Outcome
 
 
+def _decide_verdict(again: Replay, played: Reenactment | None) -> Verdict:
+    """Return the verdict for the text, the JSON and the exit code. Only a complete search gives ``holds``."""
+    if played and not played.agrees:
+        return "incomplete"
+    if again.search:
+        return again.search.verdict
+    return "violated" if again.trace else "incomplete"
+
+
 def brief_of_replay(again: Replay, about: str, played: Reenactment | None, outcome: Outcome | None) -> Brief:
-    """The short answer: whether ``about`` still violates the property, and whether servers do what the model does."""
-    run = again.trace
-    claim = f"{about} no longer violates {again.property}: {again.reason}"
-    if run:
+    """Summarize whether ``about`` still has a violation, and whether servers agree with the model."""
+    verdict, run = _decide_verdict(again, played), again.trace
+    if again.search:
+        brief = brief_of(again.search)
+        if not again.search.distinct_states:  # a simulation does not count states
+            brief = replace(brief, size="")
+    elif run:
         what = wrong(again.property, again.fault, again.sentence)
-        claim = f"{about} can still {what.removeprefix('can ')}" if again.fault else f"{about} still {what}"
+        brief = Brief(
+            verdict,
+            f"{about} can still {what.removeprefix('can ')}" if again.fault else f"{about} still {what}",
+            known=tuple(map(str, again.known_bugs)),
+            story=lambda console: show_story(console, run, clause_of(run, "", "is false")),
+        )
+    else:
+        brief = Brief(verdict, f"{about} was not searched: {again.reason}")
+    claim = brief.claim
     if played and not played.agrees:
         claim = f"servers do not do what the model does in this run: {_parting(played)}"
-    return Brief(
-        "incomplete" if played and not played.agrees else "violated" if run else "holds",
-        bounded(claim),
-        known=tuple(map(str, again.known_bugs)),
-        story=(lambda console: show_story(console, run, clause_of(run, "", "is false"))) if run else None,
-        open=tuple(_besides(again, played, outcome)),
-    )
+    notes = (*_besides(again, played, outcome), *brief.open)
+    return replace(brief, verdict=verdict, claim=bounded(claim), open=notes)
 
 
 def _besides(again: Replay, played: Reenactment | None, outcome: Outcome | None) -> Iterator[str]:
-    """The differences of the run from the one before, and its outcome on real servers."""
+    """Describe how the replay differs from the stored trace, and its outcome on real servers."""
+    if again.search:
+        yield bounded(
+            f"the query was run again, because the stored trace no longer violates {again.property}: {again.reason}"
+        )
     if again.parted and again.parted != again.reason:
         yield f"it is another run than the one in the file: {again.parted}"
     if played and played.agrees:
@@ -78,12 +97,17 @@ def show_replay(
     show_verdict(console, brief)
     for sentence in (*brief.known, *brief.open):
         say(console, Text(sentence), hanging=2)
-    if again.trace:
-        heading(console, "The run", _progress(again.taken, again.steps))
-        show_steps(console, again.trace, whole=True)
-        show_clause(console, again.trace, again.sentence, "is false")
+    if run := again.trace:
+        heading(
+            console, "The new counterexample" if again.search else "The run", count(len(run.steps), "step")
+        )
+        show_steps(console, run, whole=True)
+        sentence = again.search.properties[run.property].sentence if again.search else again.sentence
+        show_clause(console, run, sentence, "is false")
     if played is not None:
-        (_show_servers if played.rows else _show_clients)(console, again, played)
+        (_show_servers if played.rows else _show_clients)(
+            console, len(run.steps) if run else again.taken, played
+        )
     if outcome is not None:
         _show_outcome(console, outcome, folder)
 
@@ -92,9 +116,9 @@ def _progress(taken: int, asked: int) -> str:
     return count(asked, "step") if taken == asked else f"{taken} of {count(asked, 'step')}"
 
 
-def _show_servers(console: Console, again: Replay, played: Reenactment) -> None:
+def _show_servers(console: Console, steps: int, played: Reenactment) -> None:
     heading(console, "The same by servers", "files, databases and packets are real, only time is not")
-    same = f"{_progress(played.steps, again.taken)}, and after each of them all was as in the model"
+    same = f"{_progress(played.steps, steps)}, and after each of them all was as in the model"
     say(console, Text(same, style="green" if played.agrees else "default"))
     if played.difference:
         say(console, Text(f"not any more in {played.difference}", style="bold red"), hanging=2)
@@ -115,12 +139,12 @@ def _show_servers(console: Console, again: Replay, played: Reenactment) -> None:
         before = row.server
 
 
-def _show_clients(console: Console, again: Replay, played: Reenactment) -> None:
+def _show_clients(console: Console, steps: int, played: Reenactment) -> None:
     heading(console, "The same on real servers", "kazoo's clients wait for their steps, links are held up")
     if played.difference:
         say(console, Text(f"Not shown: {played.difference}", style="bold red"), hanging=2)
     else:
-        same = f"{_progress(played.steps, again.taken)}, and each client was told what it is in the model"
+        same = f"{_progress(played.steps, steps)}, and each client was told what it is in the model"
         say(console, Text(same, style="green"))
     for line in played.clients:
         say(console, Text(line), hanging=2)
@@ -147,12 +171,13 @@ def replay_document(
     return {
         "model": again.model,
         "property": again.property,
-        "verdict": "violated" if again.trace else "holds",
+        "verdict": _decide_verdict(again, played),
         "reason": again.reason,
         "steps": again.steps,
         "taken": again.taken,
         "parted": again.parted,
         "counterexample": trace_document(again.trace),
+        "search": None if again.search is None else document(again.search),
         "servers": None
         if played is None
         else {

@@ -63,8 +63,9 @@ def test_a_mended_release_parts_from_it(zabcheck: Callable[..., Any], counterexa
     assert outcome.status == 0
     said = " ".join(outcome.out.split())
     assert said.startswith(
-        "holds: ZooKeeper without its known bugs with --transactions 2 --counter 1 no longer violates LogContiguity: "
+        "holds: ZooKeeper without its known bugs with --transactions 2 --counter 1 keeps LogContiguity "
     )
+    assert "the stored trace no longer violates LogContiguity: " in said
     assert " it is another run than the one in the file: " in said
     assert " servers with real files took the same " in said
 
@@ -87,6 +88,7 @@ def test_a_recipe_that_no_servers_take_is_not_decided(zabcheck: Callable[..., An
     outcome = zabcheck("replay", path)
     assert outcome.status == 3
     assert outcome.out.startswith("incomplete: servers do not do what the model does in this run: ")
+    assert json.loads(zabcheck("replay", path, "--json", "-").out)["verdict"] == "incomplete"
     assert "it takes too long to make 2147483647 nodes before" in " ".join(outcome.out.split())
     assert zabcheck("replay", path, "--release", "fixed").status == 2
 

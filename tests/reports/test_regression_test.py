@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.models.two_phase_commit import Scope, model
+from zabcheck import __version__
 from zabcheck.checker import Options, check
 from zabcheck.reports.regression_test import literal, regression_test
 
@@ -30,9 +31,21 @@ def last_line(result: CheckResult) -> str:
 
 
 def test_the_claim_follows_from_whether_the_violation_was_wanted(violated: CheckResult) -> None:
-    assert last_line(violated) == 'question.along(*STEPS).violates("consistent")'
+    assert last_line(violated) == 'question.along(*STEPS, search=True).violates("consistent")'
     found = dataclasses.replace(violated, variants=())
-    assert last_line(found) == 'question.along(*STEPS).keeps("consistent")'
+    assert last_line(found) == 'question.along(*STEPS, search=True).keeps("consistent")'
+
+
+def test_the_header_has_both_versions(violated):
+    header = ast.get_docstring(ast.parse(regression_test(violated, "zab")))
+    assert header.endswith(
+        f"Written by zabcheck check --write-test.\nzabcheck {__version__}, format version 2."
+    )
+
+
+def test_the_search_keeps_symmetry_reduction(violated):
+    assert "symmetry" not in regression_test(violated, "zab")
+    assert "symmetry=True," in regression_test(dataclasses.replace(violated, symmetric_states=9), "zab")
 
 
 def test_a_goal_that_is_not_reached() -> None:

@@ -116,9 +116,35 @@ def test_a_schedule_that_is_not_possible_any_more(ask: Check, request: pytest.Fi
     assert "step 4 of 5 is not possible any more: decide_commit(): require(promised" in section
     with pytest.raises(FAILED) as caught:
         good.violates("consistent")
-    assert "it does not violate consistent: step 4 is not possible: decide_commit(): require" in failure(
-        caught
-    )
+    assert "it does not violate consistent: two-phase-commit keeps consistent" in failure(caught)
+
+
+BLOCKED = STEPS[::-1]
+
+
+def test_a_blocked_schedule_searches_by_default_only_for_violates(ask):
+    schedule = ask(two_phase_commit, variant="hasty").along(*BLOCKED)
+    schedule.keeps("consistent")
+    schedule.violates("consistent")
+
+
+@pytest.mark.parametrize("steps", [BLOCKED, STEPS[:2], STEPS])
+def test_a_requested_search_decides_the_whole_scope(ask, steps):
+    broken = ask(two_phase_commit, variant="hasty").along(*steps, search=True)
+    fixed = ask(two_phase_commit).along(*steps, search=True)
+    broken.violates("consistent")
+    fixed.keeps("consistent")
+    with pytest.raises(FAILED, match=r"it does not (hold|keep)"):
+        broken.keeps("consistent")
+    with pytest.raises(FAILED, match="it does not violate"):
+        fixed.violates("consistent")
+
+
+@pytest.mark.parametrize("claim", ["keeps", "violates"])
+def test_a_search_that_reaches_a_limit_fails(ask, claim):
+    schedule = ask(two_phase_commit, variant="hasty", max_depth=2).along(*BLOCKED, search=True)
+    with pytest.raises(FAILED, match="not decided"):
+        getattr(schedule, claim)("consistent")
 
 
 def test_a_schedule_without_a_violation(ask: Check) -> None:

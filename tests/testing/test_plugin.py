@@ -61,6 +61,28 @@ def test_models_in_tests(pytester: pytest.Pytester) -> None:
     assert "checking.py" not in text
 
 
+@pytest.mark.parametrize("order", [("check", "zabcheck"), ("zabcheck", "check")])
+def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypatch, order):
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    shutil.copy(ROOT / "tests/models/two_phase_commit.py", pytester.path)
+    pytester.makepyfile(
+        # pytest-check registers both its plugin and its fixture as "check".
+        check="""
+        import pytest
+
+        @pytest.fixture
+        def check():
+            return "pytest-check"
+        """,
+        test_both="""
+        def test_both(check, zabcheck):
+            assert check == "pytest-check"
+            zabcheck("two_phase_commit.py", rms=1).holds()
+        """,
+    )
+    run(pytester, "-p", order[0], "-p", order[1]).assert_outcomes(passed=1)
+
+
 def test_recordings_as_tests(pytester: pytest.Pytester) -> None:
     folder = pytester.mkdir("kept")
     shutil.copy(RECORDINGS / "zxid-rollover.tar.gz", folder)
@@ -112,7 +134,7 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
-        (["--variant", "hasty"], 'question.along(*STEPS).violates("consistent")'),
+        (["--variant", "hasty"], 'question.along(*STEPS, search=True).violates("consistent")'),
         (["--property", "all_committed", "--max-depth", "3"], ""),
     ],
 )
@@ -137,6 +159,7 @@ def test_a_written_test_passes(pytester: pytest.Pytester, arguments: list[str], 
     assert result.ret == 1
     source = target.read_text(encoding="utf-8")
     assert said in source
+    assert "def test_consistent(zabcheck):" in source
     assert '"models/two_phase_commit.py",' in source
     run(pytester, str(target)).assert_outcomes(passed=1)
     target.write_text(source.replace("violates(", "keeps("), encoding="utf-8")

@@ -1,4 +1,4 @@
-"""``zabcheck replay``: take a counterexample again, by the model and by servers with real files."""
+"""``zabcheck replay``: replay a counterexample in the model and on servers with real files."""
 
 from __future__ import annotations
 
@@ -10,16 +10,19 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.api import question, validate
+from zabcheck.checker.bounds import typed
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.question import values_set
-from zabcheck.checker.rerun import rerun, taken_again, violated_by
+from zabcheck.checker.rerun import require_known_steps, rerun, taken_again, violated_by
 from zabcheck.checker.result import KnownBug
+from zabcheck.checker.walk import Walk
 from zabcheck.cli.arguments import Parser, add
 from zabcheck.cli.arguments import again as again_with
 from zabcheck.cli.delivery import Delivery, add_detail, add_json
-from zabcheck.cli.options import add_written_model, needing_kazoo, tell_remarks, written_model
+from zabcheck.cli.options import add_limits, add_written_model, needing_kazoo, tell_remarks, written_model
 from zabcheck.cli.output import empty_folder
-from zabcheck.cli.status import Status, tell
+from zabcheck.cli.status import STATUSES, tell
+from zabcheck.cli.stored_query import run_stored_query
 from zabcheck.implementation.local.apache import ensemble_of, installed
 from zabcheck.implementation.stage.reenacted import Reenactment
 from zabcheck.model import shipped
@@ -32,21 +35,23 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator, Sequence
 
+    from zabcheck.checker.question import Question
     from zabcheck.checker.rerun import Rerun
-    from zabcheck.reports.written import WrittenDifference
+    from zabcheck.checker.result import Trace
+    from zabcheck.reports.written import WrittenDifference, WrittenResult
     from zabcheck.traces.outcome import Outcome
 
 DESCRIPTION = """\
-Take a counterexample again: the file that `zabcheck check MODEL --json FILE` writes. The steps are
-taken in the model as it is now, and the property is decided anew. Of model zookeeper, an ensemble
-in this process takes them as well, with real files, databases and bytes on the wire, and is
-compared with the model after every step; it records what it does, and that is validated. Of a
-recipe, clients of an ensemble on this machine take them, through kazoo: each waits for its step,
-and links are held up where a server is behind."""
+Replay the counterexample that `zabcheck check MODEL --json FILE` wrote, in the current model. If
+the trace no longer shows the violation, run the stored query again and report its result.
+For model zookeeper, an in-process ensemble with real files and packets also executes the trace.
+It is compared with the model after every step, and its recording is validated. For a recipe,
+kazoo clients execute the trace against a local ensemble."""
 
 EPILOG = """\
-exit status: 0 it is no violation any more, 1 it is one again, 2 wrong usage or bad input,
-             3 the servers do not do what the model does"""
+exit status: 0 a complete search found no violation, 1 a property is violated,
+             2 wrong usage or bad input, such as a step that the model does not define,
+             3 inconclusive (a limit, a simulation, or servers that diverge from the model)"""
 
 
 def parser() -> Parser:
@@ -61,6 +66,8 @@ def parser() -> Parser:
     add(made, "--data DIR", "keep what the servers write in this empty folder")
     text = "print an expression over the state where it changes, such as 'len(servers[1].to_log) > 0' (repeatable)"
     add(made, "--watch EXPR...", text)
+    add_limits(made)
+    add(made, "--no-cache", "do not read or write any cache when the stored query runs again")
     add_json(made)
     add_detail(made)
     return made
@@ -76,7 +83,7 @@ def run(arguments: Sequence[str]) -> int:
     if written.counterexample is None:
         raise UsageError(f"{parsed.file}: there is no counterexample in it: nothing was violated")
     recorded = written.counterexample.trace()
-    expressions = watched(recorded, parsed.watch)
+    watched(recorded, parsed.watch)  # reject a mistyped expression before a long search
     model = written_model(parsed.file, written.model, parsed.of)
     recipe = model if isinstance(model, Coordination) else None
     is_zookeeper = model.name == "zookeeper" and model is shipped("zookeeper")
@@ -89,23 +96,20 @@ def run(arguments: Sequence[str]) -> int:
         if getattr(parsed, option) is not None and not has_it:
             raise UsageError(f"--{option}: only {whose} servers that take it, not {model.name}")
     asked = question(model, written.scope, variant=written.variants)
+    require_known_steps(Walk(model, asked.varied).evaluator, recorded, parsed.file)
     if parsed.release is not None:
         asked = question(model, written.scope | {"release": parsed.release})
         tell_remarks(asked, parsed)
     asked = replace(asked, given=frozenset(values_set(model, asked.scope)))  # a file has all of them
-    again = rerun(model, asked.varied, recorded)
-    if (trace := again.result.trace) is not None:
-        said = model.remarks_on(asked.varied, violated_by(model, trace, asked.variants))
-        bugs = tuple(remark for remark in said if isinstance(remark, KnownBug))
-        run = turning(asked, trace, bugs)
-        again = replace(again, result=replace(again.result, trace=run, known_bugs=bugs))
+    can_act = is_zookeeper and not (parsed.on or parsed.jars) and _can_act(asked.varied, parsed)
+    again = _replay_or_search(asked, written, recorded, parsed)
     played: Reenactment | None = None
     outcome: Outcome | None = None
     if recipe and again.result.trace:
         played, outcome = _by_clients(recipe, again, parsed)
     elif is_zookeeper and (parsed.on or parsed.jars):
         played, outcome = _by_apache(again, parsed)
-    elif is_zookeeper and _can_act(again.evaluator.scope, parsed):
+    elif can_act:
         from zabcheck.implementation.stage.reenactment import reenact
 
         with _folder(parsed) as folder:
@@ -114,19 +118,45 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.reports.replay import brief_of_replay, replay_document, show_replay
 
     about, found = asked.subject, (played, outcome, parsed.data)
+    brief = brief_of_replay(again.result, about, played, outcome)
     delivery.deliver(
         replay_document(again.result, *found),
         lambda console: show_replay(console, again.result, about, *found),
-        brief=replace(
-            brief_of_replay(again.result, about, played, outcome), next=tuple(_next(parsed, played))
-        ),
+        brief=replace(brief, next=tuple(_next(parsed, played))),
     )
-    if expressions and not parsed.quiet:
+    if parsed.watch and not parsed.quiet:
         run = again.result.trace or recorded
-        delivery.show(lambda console: show_watched(console, run, expressions))
-    if played is not None and not played.agrees:
-        return Status.UNDECIDED
-    return Status.VIOLATED if again.result.trace else Status.HOLDS
+        delivery.show(lambda console: show_watched(console, run, watched(run, parsed.watch)))
+    return STATUSES[brief.verdict]
+
+
+def _replay_or_search(
+    query: Question, stored: WrittenResult, recorded: Trace, parsed: argparse.Namespace
+) -> Rerun:
+    """Replay ``recorded``, and run the stored query again unless the trace still shows its violation.
+
+    The returned path, which servers execute, is the new counterexample if the search found one.
+    """
+    model, scope = query.model, query.varied
+    replayed = rerun(model, scope, recorded)
+    result = replayed.result
+    if result.trace is not None:
+        remarks = model.remarks_on(scope, violated_by(model, result.trace, query.variants))
+        bugs = tuple(remark for remark in remarks if isinstance(remark, KnownBug))
+        trace = turning(query, result.trace, bugs)
+        return replace(replayed, result=replace(result, trace=trace, known_bugs=bugs))
+    if not (prop := model.properties[result.property]).applies(scope):
+        raise UsageError(
+            f"{parsed.file}: property {prop.name} cannot be checked in the stored scope: "
+            f"run zabcheck check with {typed(prop.needs)}"
+        )
+    with _folder(parsed):  # reject an unusable --data before a long search
+        pass
+    search = run_stored_query(query, stored, result.property, parsed)
+    if search.counterexample is not None:
+        replayed = rerun(model, scope, search.counterexample)
+    result = replace(result, search=search, trace=search.counterexample, known_bugs=search.known_bugs)
+    return replace(replayed, result=result)
 
 
 def _conform(written: Sequence[WrittenDifference], parsed: argparse.Namespace) -> int:
@@ -137,6 +167,9 @@ def _conform(written: Sequence[WrittenDifference], parsed: argparse.Namespace) -
         raise UsageError("--data: only of a counterexample the files are kept")
     from zabcheck.cli.conform import conduct, evaluator
     from zabcheck.implementation.debugged.conformance import Run
+
+    for each in written:
+        require_known_steps(evaluator(each.scope, lambda: None), each.trace.trace(), parsed.file)
 
     def runs(pause: Callable[[], None]) -> Iterator[tuple[int, Run]]:
         for each in written:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 class Check:
-    """The fixture ``check``: called with a model and options, it gives something to make a claim about."""
+    """The fixture ``zabcheck``: called with a model and options, it gives something to make a claim about."""
 
     def __init__(self, folder: Path, item: pytest.Item) -> None:
         self._folder = folder
@@ -83,21 +83,28 @@ class Claims:
     def violated_by(self, name: str) -> CheckResult:
         """The property ``name`` is violated in the scope; others are not looked at, unless asked for."""
         asked, result = self._search(name)
-        if result.properties[name].verdict not in ("violated", "unreached"):
+        if result.properties[self.model.property_name(name)].verdict not in ("violated", "unreached"):
             _refuse(self, asked, result, f"violate {name}")
         return result
 
     def reaches(self, name: str) -> CheckResult:
         """The goal ``name`` is reached in the scope, or in as much of it as was explored."""
         asked, result = self._search(name, witness=name)
-        if result.properties[name].verdict != "reached":
+        if result.properties[self.model.property_name(name)].verdict != "reached":
             _refuse(self, asked, result, f"reach {name}")
         return result
 
-    def along(self, *steps: str, initial: int = 0) -> Schedule:
-        """The run that takes ``steps``, by their names such as ``deliver(s1, s2)``, from an initial state."""
+    def along(self, *steps: str, initial: int = 0, search: bool = False) -> Schedule:
+        """Return the schedule that takes ``steps``, such as ``deliver(s1, s2)``, from an initial state.
+
+        With ``search``, a search of the whole scope decides a claim whenever the schedule shows no violation.
+        """
         with one_line_for_mistakes():
-            return Schedule(self._ask(), steps, initial, self.item)
+            return Schedule(self._ask(), steps, initial, self.item, self._select, search=search)
+
+    def _select(self, name: str) -> Claims:
+        """Return the same query, restricted to the property ``name``."""
+        return replace(self, words=self.words | {"property": name})
 
     def _ask(self, *properties: str, witness: str | None = None) -> Question:
         variants = (*several(self.words.get("variant")), *several(self.words.get("bug")))

@@ -34,8 +34,21 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 @pytest.fixture
-def check(request: pytest.FixtureRequest) -> Check:
-    """Ask a model something: ``check("zab", servers=3).holds()``."""
+def zabcheck(request: pytest.FixtureRequest) -> Check:
+    """Check a model: ``zabcheck("zab", servers=3).holds()``."""
+    return _create_check(request)
+
+
+@pytest.fixture
+def check(request: pytest.FixtureRequest) -> object:
+    """Alias of the fixture ``zabcheck``, unless pytest-check, which uses this name, is active."""
+    if request.config.pluginmanager.has_plugin("check"):
+        # Plugins load in directory order. Delegate, so that the order does not decide which fixture a test gets.
+        return request.getfixturevalue("check")
+    return _create_check(request)
+
+
+def _create_check(request: pytest.FixtureRequest) -> Check:
     from zabcheck.testing.checking import Check  # noqa: PLC0415 - only where it is used
 
     return Check(request.path.parent, request.node)

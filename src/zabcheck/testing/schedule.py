@@ -2,22 +2,43 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.walk import Impossible, Judgement, Walk
 from zabcheck.testing.verdicts import one_line_for_mistakes, refuse
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     import pytest
 
     from zabcheck.checker.question import Question
 
 
+class _Search(Protocol):
+    """The claims that a search of the whole scope decides."""
+
+    def holds(self) -> object: ...
+
+    def violated_by(self, name: str) -> object: ...
+
+
 class Schedule:
     """A run of a model by the names of its steps, to be taken as far as it is possible."""
 
-    def __init__(self, asked: Question, steps: tuple[str, ...], initial: int, item: pytest.Item) -> None:
+    def __init__(
+        self,
+        asked: Question,
+        steps: tuple[str, ...],
+        initial: int,
+        item: pytest.Item,
+        select: Callable[[str], _Search] | None = None,
+        *,
+        search: bool = False,
+    ) -> None:
+        self._select = select
+        self._search = search
         self._asked = asked
         self._steps = steps
         self._item = item
@@ -27,26 +48,35 @@ class Schedule:
         self._initial = initial
 
     def keeps(self, name: str) -> None:
-        """The property ``name`` is false nowhere on the way: what a defect that was found must do once it is fixed.
+        """Assert that the property ``name`` holds along the schedule, up to the first disabled step.
 
-        Steps are taken up to the first that is not possible any more, which is then a section of pytest's report.
-        A step that the model has under no circumstances is a mistake, for such a schedule says nothing.
+        With ``search``, it must also hold in the whole scope. A step that the model does not define fails the test.
         """
-        false, reached, why = self._follow(name)
-        if false is not None:
-            refuse(f"keep {name}", f"after step {reached}, {false}", self._asked.title)
-        if why:
-            said = f"step {reached + 1} of {len(self._steps)} is not possible any more: {why}"
-            self._item.add_report_section("call", "zabcheck", said)
+        violation, reached, blocked = self._follow(name)
+        if violation is not None:
+            refuse(f"keep {name}", f"after step {reached}, {violation}", self._asked.title)
+        self._report_blocked(reached, blocked)
+        if self._select and self._search:
+            self._select(name).holds()
 
     def violates(self, name: str) -> None:
-        """All steps are possible up to one after which ``name`` is false: what a known defect does."""
-        false, reached, why = self._follow(name)
-        if false is None:
-            instead = (
-                f"step {reached + 1} is not possible: {why}" if why else f"true after all {reached} steps"
-            )
-            refuse(f"violate {name}", instead, self._asked.title)
+        """Assert that the schedule violates the property ``name``.
+
+        If a step is disabled, or with ``search``, a violation anywhere in the scope is accepted too.
+        """
+        violation, reached, blocked = self._follow(name)
+        if violation is not None:
+            return
+        self._report_blocked(reached, blocked)
+        if self._select and (blocked or self._search):
+            self._select(name).violated_by(name)
+        else:
+            refuse(f"violate {name}", blocked or f"true after all {reached} steps", self._asked.title)
+
+    def _report_blocked(self, reached: int, blocked: str) -> None:
+        if blocked:
+            note = f"step {reached + 1} of {len(self._steps)} is not possible any more: {blocked}"
+            self._item.add_report_section("call", "zabcheck", note)
 
     def _follow(self, name: str) -> tuple[Judgement | None, int, str]:
         """The judgement that contradicts the property, or `None`; the steps taken; the reason why no more were."""
