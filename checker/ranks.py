@@ -92,7 +92,7 @@ def together(command: Callable[[], int]) -> int:
     except (ImportError, RuntimeError) as error:
         if launched():
             return 0
-        raise UsageError("under mpirun, zabcheck needs mpi4py: pip install 'zabcheck[mpi]'") from error
+        raise UsageError("under mpirun, zabcheck needs mpi4py: pip install 'mpi4py>=4.1'") from error
     world = World(MPI.COMM_WORLD)
     if world.comm.rank:
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # rank 0 ends the search, and needs all for a checkpoint

@@ -123,7 +123,7 @@ def model_of_client(work: FunctionType) -> Model[Any]:
     try:
         from zabcheck.testing.kazoo.model import model_of  # noqa: PLC0415 - an extra
     except ModuleNotFoundError as error:
-        raise UsageError(f"code for kazoo needs {error.name}: pip install 'zabcheck[kazoo]'") from error
+        raise UsageError(f"code for kazoo needs {error.name}: pip install kazoo greenlet") from error
     return model_of(work, work.__globals__.get("before"), work.__globals__.get("after"))
 
 

@@ -60,7 +60,7 @@ def test_kazoo_is_missing() -> None:
     said = subprocess.run(
         [sys.executable, "-c", code, "run", "--recipe", "lock"], capture_output=True, text=True, check=True
     )
-    assert said.stderr == "zabcheck: --recipe needs kazoo: pip install 'zabcheck[kazoo]'\n"
+    assert said.stderr == "zabcheck: --recipe needs kazoo: pip install kazoo greenlet\n"
 
 
 @pytest.mark.servers

@@ -31,9 +31,7 @@ def needing_kazoo() -> Iterator[None]:
     try:
         yield
     except ModuleNotFoundError as error:
-        raise UsageError(
-            f"clients of real servers need {error.name}: pip install 'zabcheck[kazoo]'"
-        ) from error
+        raise UsageError(f"clients of real servers need {error.name}: pip install kazoo greenlet") from error
 
 
 def add_question(parser: Parser) -> None:

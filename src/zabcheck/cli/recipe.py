@@ -27,7 +27,7 @@ try:
     from zabcheck.implementation.recipes.company import PATIENCE, Company, Played
     from zabcheck.implementation.recipes.driver import kazoo_client
 except ModuleNotFoundError as error:
-    raise UsageError("--recipe needs kazoo: pip install 'zabcheck[kazoo]'") from error
+    raise UsageError("--recipe needs kazoo: pip install kazoo greenlet") from error
 
 if TYPE_CHECKING:
     from argparse import Namespace
