@@ -15,6 +15,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
+STANDARD_STREAMS = ("-", "/dev/stdout", "/dev/stderr", "/dev/fd/1", "/dev/fd/2")
+"""These may be redirected to a log, so they are appended to and never truncated."""
+
 _REMOVED: dict[Path, int] = {}
 """Permissions of the files that `Destination.remove` removed, which new ones in their place get."""
 
@@ -73,7 +76,7 @@ class Destination:
             return
         target = self._target()
         if _is_device(target):
-            with target.open("wb", buffering=0) as device:
+            with target.open("ab" if self.name in STANDARD_STREAMS else "wb", buffering=0) as device:
                 yield cast("BinaryIO", device)
             return
         descriptor, temporary = _beside(target)

@@ -15,6 +15,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from zabcheck.cli.reports import Expected
+
 COMMANDS = {
     "check": "explore a model exhaustively and decide its properties",
     "simulate": "take random walks through a model, looking for violations",
@@ -45,6 +47,9 @@ ELSEWHERE = {
     **{name: ("zabcheck.cli.releases", name) for name in ("bugs", "releases")},
 }
 """The module and function of a command that is not ``run`` in a module of its name."""
+
+IMPLICIT_PATHS = {"gate": "zabcheck.gate.paths", "demo": "zabcheck.cli.demo", "run": "zabcheck.cli.run"}
+"""Commands that use files not named on the command line, and the module whose ``check_paths`` protects those."""
 
 HELP = f"""usage: zabcheck COMMAND ...
 
@@ -89,8 +94,8 @@ def _run(arguments: Sequence[str]) -> int:
     from zabcheck.cli.reports import Expected
 
     expected = Expected(arguments, switches(*arguments[:1]))
-    expected.remove_earlier()
     try:
+        _prepare_outputs(expected)
         return _dispatch(arguments)
     except EndNow as end:
         return end.status
@@ -117,6 +122,24 @@ def _run(arguments: Sequence[str]) -> int:
     complain(message)
     expected.explain(status, message)
     return status
+
+
+def _prepare_outputs(expected: Expected) -> None:
+    """Remove the earlier reports if every output is safe to write; otherwise touch no file."""
+    from zabcheck.cli.overwrite import require_safe_outputs
+
+    paths = expected.paths
+    if paths.flags & {"-h", "--help"}:
+        expected.cancel()
+        return
+    try:
+        require_safe_outputs(paths)
+        if paths.command in IMPLICIT_PATHS:
+            import_module(IMPLICIT_PATHS[paths.command]).check_paths(paths)
+    except BaseException:
+        expected.cancel()
+        raise
+    expected.remove_earlier()
 
 
 def _introduce(text: str) -> int:

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import os
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.bounds import flag
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import add
 from zabcheck.cli.output import destination, printing, require_folder, streaming, write, write_folder
 from zabcheck.cli.status import tell
 from zabcheck.reports.folder import Folder
 from zabcheck.reports.json import encode
-from zabcheck.words import several
 
 if TYPE_CHECKING:
     import argparse
@@ -42,8 +39,6 @@ CI = {
     "markdown": "write a summary as Markdown",
 }
 """The options for reports that CI services read."""
-WRITTEN = ("json", *CI, "html", "charts", "export", "write_test", "record", "checkpoint", "resume")
-"""The arguments that name files to write, and the checkpoint that is read."""
 
 
 def add_json(group: argparse._ActionsContainer) -> None:
@@ -81,7 +76,8 @@ class Delivery:
         self, parsed: argparse.Namespace, formats: Mapping[str, str] = MappingProxyType(FORMATS)
     ) -> None:
         given = vars(parsed)
-        _refuse_same_file(given)
+        if given.get("html") in ("-", "/dev/stdout"):
+            raise UsageError("--html: a page goes to a file, not to standard output")
         self._quiet, self._verbose = given.get("quiet", False), given.get("verbose", False)
         self._json = destination(parsed.json, "--json")
         self._ci = {name: destination(given.get(name), f"--{name}") for name in CI}
@@ -198,20 +194,6 @@ def _evidence(
         return evidence(suites, page, {"run.json": encode(document)})
     recorded = jsonl.lines(events())
     return evidence(suites, page, {"events.jsonl": recorded} if recorded else {})
-
-
-def _refuse_same_file(given: Mapping[str, object]) -> None:
-    """Refuse two options that name one file, and a page among the text on standard output."""
-    if given.get("html") in ("-", "/dev/stdout"):
-        raise UsageError("--html: a page goes to a file, not to standard output")
-    owners: dict[str, str] = {}
-    for option in WRITTEN:
-        for name in several(given.get(option)):
-            is_standard_output = name in ("-", "/dev/stdout")
-            owner = owners.setdefault("-" if is_standard_output else os.path.realpath(name), option)
-            goes_on = {owner, option} in ({option}, {"checkpoint", "resume"})
-            if not goes_on and (is_standard_output or not name.startswith(("/dev/", "/proc/"))):
-                raise UsageError(f"{flag(owner)} and {flag(option)} name the same file, {name}")
 
 
 def _ending(name: str, formats: Mapping[str, str]) -> str:

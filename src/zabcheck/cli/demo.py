@@ -5,7 +5,9 @@ from __future__ import annotations
 import shutil
 from dataclasses import dataclass
 from importlib import resources
+from pathlib import Path
 from typing import TYPE_CHECKING
+from zipfile import ZipFile
 
 from rich.text import Text
 
@@ -24,6 +26,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from rich.console import Console
+
+    from zabcheck.cli.paths import CommandPaths
 
 DESCRIPTION = """\
 Show what zabcheck can show: recordings of real ensembles of Apache ZooKeeper, famous bugs step by
@@ -46,6 +50,7 @@ class Shown:
     """the status that ``command`` ends with if all is as the sentence says"""
 
 
+ARCHIVES = resources.files("zabcheck") / "recordings"
 ENSEMBLE = ("the logs of your own servers", "zabcheck validate FOLDER")
 RELEASE = ("your own release", "zabcheck releases 3.8.3")
 CODE = ("your own code for kazoo", "zabcheck check my_lock.py")
@@ -171,9 +176,24 @@ def _show(shown: Shown, parsed: argparse.Namespace) -> int:
     return Status.HOLDS if status == shown.status else status or Status.VIOLATED
 
 
+def check_paths(paths: CommandPaths) -> None:
+    """Raise a `UsageError` if unpacking a recording would change an existing file."""
+    for name in RECORDINGS.keys() & paths.positionals:
+        with (ARCHIVES / f"{name}.zip").open("rb") as stream, ZipFile(stream) as archive:
+            for path in map(Path, archive.namelist()):
+                try:
+                    differs = path.is_file() and path.read_bytes() != archive.read(str(path))
+                except OSError as error:
+                    raise UsageError(f"cannot unpack the recording into {name}: {error.strerror}") from error
+                if differs:
+                    raise UsageError(
+                        f"refusing to overwrite {path}: it differs from the demo's file; run the demo in another folder"
+                    )
+
+
 def _unpack(name: str) -> None:
     """Unpack a recording into a folder of its name."""
-    archive = resources.files("zabcheck") / "recordings" / f"{name}.zip"
+    archive = ARCHIVES / f"{name}.zip"
     try:
         with resources.as_file(archive) as path:
             shutil.unpack_archive(path)

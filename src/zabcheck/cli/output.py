@@ -95,6 +95,12 @@ def require_folder(where: Folder, option: str) -> None:
         raise UsageError(f"{option}: cannot write {where.name}: {_reason(error)}") from error
 
 
+def require_empty(folder: Path, option: str) -> None:
+    """Raise a `UsageError` if ``folder`` exists and has any content."""
+    if folder.is_dir() and any(folder.iterdir()):
+        raise UsageError(f"{option}: {folder} is not empty; take another folder, or remove it")
+
+
 @contextmanager
 def empty_folder(name: str, option: str) -> Iterator[Path]:
     """The folder that ``option`` names, to write to: a new one, or one with nothing in it."""
@@ -103,8 +109,7 @@ def empty_folder(name: str, option: str) -> Iterator[Path]:
     folder = Path(name)
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        if any(folder.iterdir()):
-            raise UsageError(f"{option}: {name} is not empty; take another folder, or remove it")
+        require_empty(folder, option)
         yield folder
     except OSError as error:
         raise UsageError(f"{option}: cannot write {name}: {_reason(error)}") from error

@@ -3,6 +3,8 @@
 Those of an earlier run are removed first, so that none is taken for the answer of a run that was killed or could not be
 done. A run that ends with a mistake writes it into each report that has a place for it. Files that say no verdict, such
 as a regression test, a recording or a checkpoint, stay until there is a new one.
+
+Nothing here may run before `overwrite.require_safe_outputs` has accepted the paths.
 """
 
 from __future__ import annotations
@@ -10,8 +12,10 @@ from __future__ import annotations
 import os
 import re
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+from zabcheck.cli.paths import CommandPaths
 from zabcheck.cli.status import Status, tell
 from zabcheck.reports.destination import Destination
 from zabcheck.reports.folder import Folder
@@ -38,29 +42,23 @@ class Expected:
     def __init__(self, arguments: Sequence[str], switches: Container[str]) -> None:
         self._title = " ".join(["zabcheck", *arguments[:1]])
         self._github = "--github" in arguments
-        self._files: list[tuple[str, Destination | Folder]] = []
-        inputs, values = ["zabcheck.toml"], []
-        words = iter(arguments[1:])
-        for word in words:
-            option, has_value, value = word.partition("=")
-            if not word.startswith("-"):
-                inputs.append(word)
-            elif option not in switches:
-                value = value if has_value else next(words, "")
-                if option in VERDICTS:
-                    self._files.append((option, (Folder if option == "--evidence" else Destination)(value)))
-                else:
-                    values.append(value)
-        self._asked = inputs[-1]
-        is_complete = len(inputs) > 1 or arguments[:1] in [[name] for name in WITHOUT_INPUT]
-        read = {os.path.realpath(name) for name in (*inputs, *values)}
+        self.paths = paths = CommandPaths.scan(arguments, switches)
+        self._asked = paths.positionals[-1] if paths.positionals else "zabcheck.toml"
+        is_complete = bool(paths.positionals) or paths.command in WITHOUT_INPUT
+        # A mistyped option may have been given an input as its value.
+        values = [value for option, value in paths.options if option not in VERDICTS]
+        read = [Path(os.path.realpath(name)) for name in ("zabcheck.toml", *values)]
         self._files = [
-            (option, file)
-            for option, file in self._files
-            if {"-h", "--help"}.isdisjoint(arguments)
-            and (is_complete or file.name.endswith(NEVER_READ))
-            and os.path.realpath(file.name) not in read
+            (option, (Folder if option == "--evidence" else Destination)(name))
+            for option, name in paths.outputs
+            if option in VERDICTS
+            and (is_complete or name.endswith(NEVER_READ))
+            and not any(path.is_relative_to(os.path.realpath(name)) for path in read)
         ]
+
+    def cancel(self) -> None:
+        """Leave all files untouched from now on, including by `explain`."""
+        self._files = []
 
     def remove_earlier(self) -> None:
         """Remove what an earlier run left; a file that may not be written stays, and is complained of later."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from dataclasses import replace
 from pathlib import Path
 from tempfile import mkdtemp
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from argparse import Namespace
     from collections.abc import Sequence
 
+    from zabcheck.cli.paths import CommandPaths
     from zabcheck.implementation.local.layout import EnsembleLayout
 
 DESCRIPTION = """\
@@ -95,6 +97,36 @@ def run(arguments: Sequence[str]) -> int:
     with claimed(ensemble.layout.folder) as orders:
         asyncio.run(Desk(ensemble, quiet=parsed.quiet).attend(orders, play))
     return play.judge() if play else Status.HOLDS
+
+
+def check_paths(paths: CommandPaths) -> None:
+    """Raise a `UsageError` if ``--data`` holds servers that this command did not create, such as collected evidence."""
+    options = dict(paths.options)
+    if not options.get("--data") or "--tell" in options:
+        return
+    folder = Path(options["--data"])
+    try:
+        foreign = [home for home in sorted(folder.glob("s[0-9]*")) if _is_foreign(home)]
+    except OSError as error:
+        raise UsageError(f"cannot use {folder}: {error.strerror}") from error
+    if foreign:
+        raise UsageError(
+            f"--data: refusing to overwrite {foreign[0]}: zabcheck run did not create this server; "
+            "choose a new or empty folder"
+        )
+
+
+def _is_foreign(home: Path) -> bool:
+    """Return whether a server's folder has a configuration or identity that `EnsembleLayout` did not write."""
+    config, myid = home / "zoo.cfg", home / "data" / "myid"
+    if not home.name[1:].isdecimal():
+        return False
+    if not config.exists():
+        return myid.exists() and myid.read_text(encoding="latin-1").strip() != home.name[1:]
+    text = config.read_text(encoding="latin-1")
+    # Only the end of dataDir is compared, because the folder may have been moved.
+    lines = (rf"^dataDir=.*/{home.name}/data$", "^(?:clientPortAddress|dynamicConfigFile)=")
+    return not all(re.search(line, text, re.MULTILINE) for line in lines)
 
 
 def _require_sense(parsed: Namespace) -> None:

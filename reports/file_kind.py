@@ -1,0 +1,105 @@
+"""Recognise files that zabcheck wrote, so that an output never replaces anything else.
+
+This is an allowlist, because logs come in too many names, layouts and encodings to recognise them all. The signatures
+do not rely on version stamps, which releases before 0.2.0 did not write.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import Enum
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+class FileKind(Enum):
+    """The content of an existing file. Each value is its description in error messages."""
+
+    EMPTY = "an empty file"
+    REPORT = "a report"
+    TEST = "a generated test"
+    CHECKPOINT = "a checkpoint"
+    EXPORTED_TRACE = "an exported trace"
+    RECORDING = "a recording"
+    OTHER = "not a zabcheck report"
+
+
+_HEAD_BYTES = 1 << 20
+_PROLOGUE = re.compile(r"(?:\s+|<\?xml.*?\?>|<!--.*?-->|(?://|%%)[^\n]*)*+", re.DOTALL)
+"""White space, comments and the XML declaration."""
+_TEXT_REPORT = re.compile(
+    "|".join(
+        (
+            r'<testsuites\b[^>]*\bname="zabcheck"',
+            r"<!doctype html>.{0,500}?default-src 'none'",
+            r'<svg\b[^>]*\bclass="(?:diagram|course)"',
+            r"<graphml\b",
+            r"### .*?\n\|(?: \| asked \| found | \| \| )\|\n",
+            r"sequenceDiagram\n.*?participant p0 ",
+            r"digraph .*?node \[shape=box fontname=monospace",
+            re.escape(r"(?<host>\S+) (?<clock>"),
+        )
+    ),
+    re.DOTALL,
+)
+_JSON_START = re.compile(r'(?:\[\s*)?\{\s*"')
+_JSON_LINES = re.compile(r"\}\s*\n\s*\{")
+_JSON_REPORT = re.compile(
+    r'"(?:zabcheck_version|verdict|sentence|same_as|multigraph|counterexample)":|"driver":\s*\{\s*"name":\s*"zabcheck"'
+)
+_OWN_ITF = re.compile(r'"format":\s*"ITF",\s*"description":|"zabcheck_version":')
+_EVENTS_HEADER = re.compile(r'\{"kind":"recording",.*"made_by":"(zabcheck[^"]*)"')
+_EVENT_WRITERS = {
+    "zabcheck": FileKind.EXPORTED_TRACE,
+    "zabcheck simulate": FileKind.EXPORTED_TRACE,
+    "zabcheck trace": FileKind.RECORDING,
+}
+_TEST_MARK = "\nWritten by zabcheck check --write-test.\n"
+_DEFINITION = re.compile(r"^(?:async def|def|class) ", re.MULTILINE)
+
+_PLACEHOLDER = re.compile(r"\s*(?:\{\}|\[\]|[A-Za-z][A-Za-z ,.']{0,39})?\s*")
+"""An empty JSON value or a few words, such as "not run", which scripts put in place of a pending report."""
+_REPORT_SUFFIXES = {"", ".json", ".xml", ".sarif", ".md", ".html", ".svg"}
+_DATA_NAME = re.compile(
+    r"^(?:myid|initialize|__init__\.py|(?:accepted|current|updating)Epoch(?:\.tmp)?)$|^(?:log|snapshot)\.[0-9a-f]+$"
+    r"|\.(?:log|out|cfg|conf|properties|toml|p?cap|pcapng)(?:$|[._-]?[0-9]|\.dynamic)"
+    r"|\.(?:gz|bz2|xz|zst|snappy|zip|tar|tgz)$",
+    re.IGNORECASE,
+)
+"""Names of files that matter even when empty: a running server may be about to append to its log."""
+
+
+def classify(path: Path) -> FileKind:
+    """Identify a regular file by its content, or by its name if it is empty.
+
+    Raises:
+        OSError: The file cannot be read.
+    """
+    with path.open("rb") as file:
+        head = file.read(_HEAD_BYTES)
+    if head.startswith(b"zabcheck checkpoint "):
+        return FileKind.CHECKPOINT
+    text = head.decode("utf-8-sig", "replace").replace("\r\n", "\n")
+    if not _PLACEHOLDER.fullmatch(text):
+        return _classify_text(text)
+    target = path.resolve()
+    if _DATA_NAME.search(path.name) or _DATA_NAME.search(target.name):
+        return FileKind.OTHER
+    if not text.strip():
+        return FileKind.EMPTY
+    return FileKind.REPORT if target.suffix in _REPORT_SUFFIXES or text.strip() == "[]" else FileKind.OTHER
+
+
+def _classify_text(text: str) -> FileKind:
+    if header := _EVENTS_HEADER.match(text):
+        return _EVENT_WRITERS.get(header[1], FileKind.OTHER)
+    if _JSON_START.match(text) and not _JSON_LINES.search(text):
+        if '"#meta":' in text:
+            return FileKind.EXPORTED_TRACE if _OWN_ITF.search(text) else FileKind.OTHER
+        return FileKind.REPORT if _JSON_REPORT.search(text) else FileKind.OTHER
+    # A second definition means that the user added code to the generated file.
+    if _TEST_MARK in text and len(_DEFINITION.findall(text.partition(_TEST_MARK)[2])) == 1:
+        return FileKind.TEST
+    return FileKind.REPORT if _TEXT_REPORT.match(_PROLOGUE.sub("", text, count=1)) else FileKind.OTHER

@@ -1,0 +1,129 @@
+"""Refuse a command line whose outputs would destroy an input or another of the user's files.
+
+The check runs before every command, and before earlier reports are removed, so a refusal leaves all files unchanged.
+"""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from itertools import combinations
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.errors import UsageError
+from zabcheck.cli.output import require_empty
+from zabcheck.cli.paths import FILE_OUTPUTS
+from zabcheck.reports.destination import STANDARD_STREAMS, Destination
+from zabcheck.reports.file_kind import FileKind, classify
+from zabcheck.reports.folder import Folder
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.cli.paths import CommandPaths
+
+_EVIDENCE_EXTRAS = (".gitignore", "README.txt", "events.jsonl", ".DS_Store")
+"""Files in an evidence folder that are not reports, but are removed with it."""
+
+
+def require_safe_outputs(paths: CommandPaths) -> None:
+    """Raise a `UsageError` unless every output is new, or replaces only an earlier output that is not an input."""
+    _require_distinct(paths.outputs)
+    for option, name in paths.outputs:
+        inputs = [path for source, path in paths.inputs if (source, option) != ("--resume", "--checkpoint")]
+        try:
+            if option in FILE_OUTPUTS:
+                _check_file(option, name, inputs)
+            elif option == "--evidence":
+                _check_evidence(name, inputs)
+            elif paths.command != "run":  # `run` reuses the folder of its own ensemble, and checks it itself.
+                require_empty(Path(name), option)
+        except FileNotFoundError:
+            continue  # Another MPI rank has just removed the earlier report.
+        except OSError as error:
+            raise UsageError(f"{option}: cannot write {name}: {error.strerror or error}") from error
+
+
+def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
+    for (option, name), (other, other_name) in combinations(outputs, 2):
+        if option == other:
+            continue
+        both_print = Destination(name).is_standard_output and Destination(other_name).is_standard_output
+        if both_print or (not _is_stream(name) and _is_same(name, other_name)):
+            raise UsageError(f"{option} and {other} name the same file, {other_name}")
+        if other == "--evidence" and _is_inside(name, other_name):
+            raise UsageError(
+                f"{option}: {name} is inside the evidence folder, which every run replaces; choose another path"
+            )
+
+
+def _check_file(option: str, name: str, inputs: Sequence[str]) -> None:
+    path = _locate(name)
+    if _is_stream(name) or path.is_dir():
+        return
+    if any(_is_same(name, each) for each in inputs):
+        raise _refuse(option, name, "it is an input of this command")
+    if not path.exists() or (option == "--markdown" and name == os.environ.get("GITHUB_STEP_SUMMARY")):
+        return
+    kind = classify(path)
+    if kind is not FileKind.EMPTY and kind not in FILE_OUTPUTS[option]:
+        expected = {"--checkpoint": FileKind.CHECKPOINT, "--write-test": FileKind.TEST}.get(option)
+        raise _refuse(option, name, f"it is not {expected.value}" if expected else f"it is {kind.value}")
+    # Commands skip the reports in an input folder, but read its traces.
+    if kind in (FileKind.RECORDING, FileKind.EXPORTED_TRACE):
+        for folder in inputs:
+            if any(_is_same(name, entry) for entry in _walk(folder)):
+                raise _refuse(option, name, f"it is part of the input {folder}")
+
+
+def _check_evidence(name: str, inputs: Sequence[str]) -> None:
+    for each in inputs:
+        if _is_inside(each, name):
+            raise _refuse("--evidence", name, f"it contains the input {each}")
+    folder = _locate(name)
+    if not folder.exists():
+        return
+    Folder(name).check()
+    for entry in _walk(folder):
+        if entry.is_file() and entry.name not in _EVIDENCE_EXTRAS and classify(entry) is not FileKind.REPORT:
+            raise _refuse("--evidence", name, f"it contains {entry}, which is {FileKind.OTHER.value}")
+
+
+def _locate(name: str) -> Path:
+    """Return the path that would be written: writers resolve ``missing/../file`` to ``file``."""
+    return Path(name if Path(name).exists() else os.path.realpath(name))
+
+
+def _refuse(option: str, name: str, reason: str) -> UsageError:
+    return UsageError(
+        f"{option}: refusing to overwrite {name}: {reason}; give {option} another path to write to"
+    )
+
+
+def _is_stream(name: str) -> bool:
+    """Return whether writing to ``name`` cannot replace stored data."""
+    with suppress(OSError):
+        return name in STANDARD_STREAMS or Path(name).is_char_device() or Path(name).is_fifo()
+    return False
+
+
+def _is_same(one: str | Path, other: str | Path) -> bool:
+    """Compare two paths, which need not exist, through symbolic and hard links."""
+    try:
+        return Path(one).samefile(other)
+    except OSError:
+        return os.path.realpath(one) == os.path.realpath(other)
+
+
+def _is_inside(name: str, folder: str) -> bool:
+    return Path(os.path.realpath(name)).is_relative_to(os.path.realpath(folder))
+
+
+def _walk(folder: str | Path) -> Iterator[Path]:
+    """Yield the files below ``folder``, following symbolic links to each directory once."""
+    seen = set()
+    for parent, folders, files in os.walk(folder, followlinks=True):
+        seen.add(os.path.realpath(parent))
+        folders[:] = [each for each in folders if os.path.realpath(Path(parent, each)) not in seen]
+        yield from (Path(parent, file) for file in files)

@@ -1,0 +1,80 @@
+"""Find the paths that a command line reads and writes.
+
+argparse cannot do this: it stops at the first mistake, and reports are removed and written even after a mistake.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from zabcheck.loading import file_of
+from zabcheck.model import NAMES
+from zabcheck.reports.file_kind import FileKind
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Sequence
+
+FILE_OUTPUTS: dict[str, tuple[FileKind, ...]] = {
+    **dict.fromkeys(("--json", "--junit", "--sarif", "--markdown", "--html", "--charts"), (FileKind.REPORT,)),
+    **dict.fromkeys(("--export", "--record"), (FileKind.REPORT, FileKind.EXPORTED_TRACE)),
+    **dict.fromkeys(("--output", "-o"), (FileKind.REPORT, FileKind.RECORDING)),
+    "--write-test": (FileKind.REPORT, FileKind.TEST),
+    "--checkpoint": (FileKind.CHECKPOINT,),
+}
+"""Options that write a file, with the kinds of non-empty file that each may replace."""
+FOLDER_OUTPUTS = ("--evidence", "--data", "--smtlib")
+INPUT_OPTIONS = ("--config", "--quorum", "--model", "--resume", "--jars")
+
+_TAKE_PATHS = ("validate", "trace", "replay", "quorum", "gate", "server")
+_TAKE_NAMES = ("demo", "bugs", "releases")
+_OPTION = re.compile(r"(?P<name>--[^= ]*(?==|$)|-o|-(?![\d.]+$)[^= ]+$)(?:=|(?=.)|(?P<bare>$))", re.DOTALL)
+"""Like argparse, treats negative numbers and words with spaces as values, and accepts ``-oFILE``."""
+
+
+@dataclass
+class CommandPaths:
+    """The arguments of a command line that may be paths."""
+
+    command: str
+    positionals: list[str] = field(default_factory=list)
+    options: list[tuple[str, str]] = field(default_factory=list)
+    """each option that has a value, with that value"""
+    flags: set[str] = field(default_factory=set)
+
+    @classmethod
+    def scan(cls, arguments: Sequence[str], switches: Container[str]) -> CommandPaths:
+        """Split a command line. Every option except the ``switches`` is assumed to take a value."""
+        paths, pending = cls("".join(arguments[:1])), None
+        words = iter(arguments[1:])
+        for word in words:
+            previous, pending, option = pending, None, _OPTION.match(word)
+            if word == "--":
+                paths.positionals += words
+            elif word in switches or word in ("-h", "--help"):
+                paths.flags.add(word)
+            elif option and option["bare"] is None:
+                paths.options.append((option["name"], word[option.end() :]))
+            elif option:
+                pending = word
+            elif previous:
+                paths.options.append((previous, word))
+            else:
+                paths.positionals.append(word)
+        return paths
+
+    @property
+    def outputs(self) -> list[tuple[str, str]]:
+        """The output options and their paths, in the order of the tables above."""
+        known = (*FILE_OUTPUTS, *FOLDER_OUTPUTS)
+        return [(option, name) for each in known for option, name in self.options if option == each and name]
+
+    @property
+    def inputs(self) -> list[tuple[str, str]]:
+        """The paths that are read, each after its option, or after an empty string if it is positional."""
+        names = [] if self.command in _TAKE_NAMES else self.positionals
+        if self.command not in _TAKE_PATHS:
+            names = [str(file_of(name)) for name in names if name not in NAMES]
+        named = [(option, name) for option, name in self.options if option in INPUT_OPTIONS]
+        return [*(("", "/dev/stdin" if name == "-" else name) for name in names), *named]

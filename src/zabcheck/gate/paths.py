@@ -1,0 +1,68 @@
+"""Extend the overwrite check to the paths that a gate file names."""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.errors import UsageError
+from zabcheck.cli.overwrite import require_safe_outputs
+from zabcheck.cli.paths import INPUT_OPTIONS
+from zabcheck.gate.command import EVIDENCE, FILE
+from zabcheck.gate.file import read
+from zabcheck.loading import file_of
+from zabcheck.model import NAMES
+from zabcheck.words import several
+
+if TYPE_CHECKING:
+    from zabcheck.cli.paths import CommandPaths
+
+
+def check_paths(paths: CommandPaths) -> None:
+    """Raise a `UsageError` if a report or the evidence folder would replace an input of any check."""
+    if paths.flags & {"--init", "--schema"}:
+        return
+    file = Path(paths.positionals[0] if paths.positionals else FILE)
+    patterns, evidence = _read_paths(file)
+    inputs = [
+        str(file.parent / name)
+        for pattern in patterns
+        if "\0" not in pattern
+        for name in glob.glob(str(file_of(pattern)), root_dir=file.parent)  # noqa: PTH207 - it may be absolute
+    ]
+    options = paths.options
+    if not dict(options).get("--evidence"):
+        options = [*options, ("--evidence", str(file.parent / evidence))]
+    require_safe_outputs(replace(paths, positionals=[str(file), *inputs], options=options))
+
+
+def _read_paths(file: Path) -> tuple[list[str], str]:
+    """Return the glob patterns of the inputs, and the evidence folder."""
+    if not os.path.isfile(file):  # noqa: PTH113 - never raises
+        return [], EVIDENCE  # A pipe can be read only once, and the gate needs it.
+    try:
+        content = read(file)
+    except UsageError:
+        return _guess_inputs(file), EVIDENCE
+    patterns = [
+        value
+        for table in content.tables
+        for key, values in table.values.items()
+        if key == "recordings" or f"--{key}" in INPUT_OPTIONS
+        for value in several(values)
+        if isinstance(value, str) and not (key == "model" and value in NAMES)
+    ]
+    return patterns, content.evidence or EVIDENCE
+
+
+def _guess_inputs(file: Path) -> list[str]:
+    """Return the quoted strings of an invalid gate file, since the gate still removes its earlier evidence."""
+    try:
+        text = file.read_text(encoding="utf-8-sig", errors="replace")
+    except OSError:
+        return []
+    return re.findall(r"""["']([^"'\n]+)["']""", re.sub(r"(?m)^\s*(?:#|evidence\b).*", "", text))
