@@ -10,6 +10,7 @@ import time
 from collections import Counter
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from functools import wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -69,6 +70,21 @@ class Options:
     resume: Path | None = None
     cache: bool = True
     on_progress: Callable[[Progress], None] | None = None
+
+
+def _accept_former_positions(init: Callable[..., None]) -> Callable[..., None]:
+    """Accept calls that predate ``all_violations``: their eighth argument is a path or ``None``, never a bool."""
+
+    @wraps(init)
+    def initialize(self: Options, *args: object, **kwargs: object) -> None:
+        if len(args) > 7 and isinstance(args[7], os.PathLike | str | None):
+            args = (*args[:7], kwargs.pop("all_violations", False), *args[7:])
+        init(self, *args, **kwargs)
+
+    return initialize
+
+
+Options.__init__ = _accept_former_positions(Options.__init__)  # type: ignore[method-assign]
 
 
 class Stop(Exception):  # noqa: N818 - a request, not an error

@@ -332,6 +332,7 @@ OF_MODELS = Glossary(
     PROPERTIES,
     former={
         "AcceptedEpochMonotone": "EpochsMonotone",
+        "CommittedLogDurability": "CommittedLogKept",  # in zab; zookeeper has a property of this name
         "CurrentEpochMonotone": "EpochsMonotone",
         "EpochOrder": "EpochFiles",
         "LaterEpochEstablished": "TwoEpochsEstablished",
@@ -339,7 +340,6 @@ OF_MODELS = Glossary(
         "PrimaryIntegrityOrder": "PrimaryIntegrity",
         "VoteOrder": "NoVoteCircle",
     },
-    changed={"CommittedLogDurability": "CommittedLogKept"},
 )
 """The names by which one asks a model."""
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import networkx as nx
 
+from zabcheck.format_versions import EXPORT
 from zabcheck.reports.diagram import xml
 from zabcheck.reports.diagram.svg import STYLE
 from zabcheck.reports.diagram.xml import element, inside, text
@@ -40,6 +41,7 @@ def labels(graph: StateGraph) -> list[list[str]]:
 def as_networkx(graph: StateGraph) -> nx.MultiDiGraph[int]:
     """The graph with its fields as attributes of nodes, and steps as labels of edges."""
     made: nx.MultiDiGraph[int] = nx.MultiDiGraph(name=bounded(graph.model))
+    made.graph.update(EXPORT.fields)
     for place, node in enumerate(graph.nodes):
         fields = {bounded(name): bounded(value) for name, value in node.fields}
         made.add_node(
@@ -60,7 +62,7 @@ def graphml(graph: StateGraph) -> str:
 def as_json(graph: StateGraph) -> str:
     """The graph as JSON: ``nodes`` and ``edges`` (the node-link format of networkx)."""
     document: dict[str, Any] = nx.node_link_data(as_networkx(graph), edges="edges")
-    return json.dumps(document, ensure_ascii=False, indent=1) + "\n"
+    return json.dumps(EXPORT.fields | document, ensure_ascii=False, indent=1) + "\n"
 
 
 def dot(graph: StateGraph) -> str:
@@ -77,7 +79,7 @@ def dot(graph: StateGraph) -> str:
     for edge in graph.edges:
         colour = ' color="#b3261e"' if edge.fault else ""
         made.append(f'  {edge.source} -> {edge.target} [label="{_escaped(bounded(edge.step))}"{colour}]')
-    return "\n".join([*made, "}"]) + "\n"
+    return "\n".join([*made, f"  // {EXPORT.comment}", "}"]) + "\n"
 
 
 def _escaped(words: str) -> str:

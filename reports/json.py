@@ -7,6 +7,7 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import RESULT
+from zabcheck.reports.property_aliases import derive_outcome, find_aliases
 
 if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, Performance, Step, Trace
@@ -14,6 +15,11 @@ if TYPE_CHECKING:
 
 def document(result: CheckResult, simulation: dict[str, int] | None = None) -> dict[str, Any]:
     """``result`` as plain JSON values; ``simulation`` are the numbers of the random walks that it comes from."""
+    aliases = find_aliases(result)
+    properties = {
+        **result.properties,
+        **{alias: derive_outcome(result, alias, name) for alias, name in aliases.items()},
+    }
     return {
         **vars(result),
         "known_bugs": [asdict(bug) for bug in result.known_bugs],
@@ -22,8 +28,9 @@ def document(result: CheckResult, simulation: dict[str, int] | None = None) -> d
         "grain": result.scope.get("grain"),
         "transitions": {name: coverage.fired for name, coverage in result.transitions.items()},
         "coverage": {name: asdict(coverage) for name, coverage in result.transitions.items()},
-        "properties": {name: outcome.verdict for name, outcome in result.properties.items()},
-        "property_details": {name: asdict(outcome) for name, outcome in result.properties.items()},
+        "properties": {name: outcome.verdict for name, outcome in properties.items()},
+        "property_details": {name: asdict(outcome) for name, outcome in properties.items()},
+        "property_aliases": aliases,
         "counterexample": trace_document(result.counterexample),
         "witness": trace_document(result.witness),
         "other_violations": [trace_document(run) for run in result.other_violations],

@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
 
+from zabcheck.format_versions import EXPORT
 from zabcheck.reports.legible import passage
 from zabcheck.reports.places import Location, in_checkout
 
@@ -29,6 +30,9 @@ def junit(suites: Sequence[Suite]) -> bytes:
             "testsuite",
             {"name": passage(suite.name), "timestamp": f"{begun:%Y-%m-%dT%H:%M:%S}", **_numbers(suite.cases)},
         )
+        properties = ET.SubElement(element, "properties")
+        for name, value in EXPORT.fields.items():
+            ET.SubElement(properties, "property", name=name, value=str(value))
         for case in suite.cases:
             _add(element, suite, case)
         if suite.remarks:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from zabcheck.format_versions import EXPORT
 from zabcheck.reports.cases import LEVELS
 from zabcheck.reports.legible import bounded, legible, passage
 
@@ -31,7 +32,9 @@ _MOST = 40
 
 def markdown(suites: Sequence[Suite]) -> bytes:
     """Suites as a table for each, and the details of what failed."""
-    return "\n".join(line for suite in suites for line in _section(suite)).encode()
+    lines = [line for suite in suites for line in _section(suite)]
+    versions = f"[//]: # ({EXPORT.comment})"  # an unused link definition, which is not rendered
+    return "\n".join([*lines, versions, ""]).encode()
 
 
 def _section(suite: Suite) -> Iterator[str]:

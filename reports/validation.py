@@ -163,6 +163,14 @@ def _say_more(console: Console, hidden: int, what: str) -> None:
 def validation_document(outcome: Outcome, recording: Recording, names: tuple[str, ...]) -> dict[str, Any]:
     """The outcome as plain JSON values. ``rejection`` is the first violation, all are in ``findings``."""
     violations = [f for f in outcome.findings if not f.doubt]
+    properties = {j.property.name: j for j in outcome.properties}
+    aliases = {
+        alias: derived
+        for j in outcome.properties
+        for alias, derived in j.derive_aliases().items()
+        if alias not in properties
+    }
+    properties |= aliases
     return {
         "recording": list(names),
         "answer": list(answer(outcome)),
@@ -174,22 +182,17 @@ def validation_document(outcome: Outcome, recording: Recording, names: tuple[str
         "events": outcome.events,
         "kinds": outcome.kinds,
         "tracks": outcome.tracks,
-        "properties": {j.property.name: j.verdict for j in outcome.properties}
-        | {
-            old: j.verdict
-            for j in outcome.properties
-            if j.verdict == "violated"
-            for old in j.property.old_names
-        },
+        "properties": {name: j.verdict for name, j in properties.items()},
+        "property_aliases": {alias: j.property.name for alias, j in aliases.items()},
         "property_details": {
-            j.property.name: {
+            name: {
                 "verdict": j.verdict,
                 "checked": j.checked,
                 "sentence": j.property.sentence,
                 "shows": j.property.shows,
                 "needs": j.property.needs,
             }
-            for j in outcome.properties
+            for name, j in properties.items()
         },
         "followed": None if outcome.followed is None else asdict(outcome.followed),
         "shown": [plain(event) for _, event in outcome.shown],

@@ -58,6 +58,8 @@ class Ledger:
     members: Members
     checked: Counter[str] = field(default_factory=Counter)
     """number of places at which each property was decided"""
+    alias_checks: Counter[str] = field(default_factory=Counter)
+    """the same by former property name, each of which covers one kind of evidence"""
     violated: Counter[str] = field(default_factory=Counter)
     doubtful: Counter[str] = field(default_factory=Counter)
     findings: list[Finding] = field(default_factory=list)
@@ -80,9 +82,11 @@ class Ledger:
         number = int(zxid)  # a `range` looks through its numbers for any other kind
         return any(number in zxids for zxids in self.left_out)
 
-    def judge(self, name: str, ok: bool) -> bool:  # noqa: FBT001 - the judged condition
+    def judge(self, name: str, ok: bool, *, alias: str = "") -> bool:  # noqa: FBT001 - the judged condition
         """Count that property ``name`` was decided at one place; what is not ``ok`` there is to be reported."""
         self.checked[name] += 1
+        if alias:
+            self.alias_checks[alias] += 1
         return ok
 
     def add(self, found: Finding) -> None:

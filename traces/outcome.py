@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from zabcheck.model.properties import OF_RECORDINGS
@@ -29,6 +29,20 @@ class Judged:
     verdict: Literal["holds", "violated", "inconclusive", "not decidable"]
     checked: int
     """at how many places it was decided"""
+    alias_checks: tuple[tuple[str, int], ...] = ()
+    """each former name of the property, with the number of those checks that it covers"""
+
+    def derive_aliases(self) -> dict[str, Judged]:
+        """Return the result under each former name. One whose kind of evidence is missing does not hold."""
+        counts = dict.fromkeys(self.property.old_names, 0) | dict(self.alias_checks)
+        return {
+            alias: replace(
+                self,
+                checked=count,
+                verdict="not decidable" if self.verdict == "holds" and not count else self.verdict,
+            )
+            for alias, count in counts.items()
+        }
 
 
 @dataclass(frozen=True)

@@ -212,7 +212,10 @@ class Validator:
         for found in (p for rule in self._rules for p in rule.properties):
             known = properties.get(found.name)
             properties[found.name] = known | found if known else found
-        judged = tuple(Judged(p, *self._verdict(p)) for p in properties.values())
+        judged = tuple(
+            Judged(p, *self._verdict(p), tuple((alias, ledger.alias_checks[alias]) for alias in p.old_names))
+            for p in properties.values()
+        )
         verdict, reason = self._overall(judged, unfinished)
         return Outcome(
             verdict=verdict,

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 
 import z3
 
+from zabcheck.format_versions import EXPORT
+
 if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
     from zabcheck.checker.proof.solving import Language
@@ -18,7 +20,7 @@ def script(language: Language, obligation: Obligation) -> str:
     solver.add(*language.premise(obligation), z3.Not(language.claim(obligation)))
     text = re.sub(r"\(set-info :status .*\)\n|^; .*\n", "", solver.to_smt2(), flags=re.MULTILINE)
     sentence = f"; {obligation.name}: {obligation.claim.sentence or 'an assertion'}\n"
-    return f"{sentence}; unsat means proved\n(set-logic UF)\n{text}"
+    return f"{sentence}; unsat means proved\n; {EXPORT.comment}\n(set-logic UF)\n{text}"
 
 
 def file_name(number: int, obligation: Obligation) -> str:

@@ -103,7 +103,7 @@ class LocalEnsemble:
         for sid in sids or self.layout.sids:
             while self._is_running(sid) and not ask(self.layout.port(sid), "ruok") and time.monotonic() < end:
                 time.sleep(0.05)
-        ended = self.ended()
+        ended = self._find_exit_reasons()
         if failed := [f"server {sid} did not start: {ended[sid]}" for sid in sids or ended if sid in ended]:
             raise ServerError("; ".join(failed))
 
@@ -191,6 +191,9 @@ class LocalEnsemble:
 
     def ended(self) -> dict[int, str]:
         """The servers that have ended by themselves or could not start, each with the reason."""
+        return self._find_exit_reasons()
+
+    def _find_exit_reasons(self) -> dict[int, str]:
         gone = {
             sid: self._last_words(sid, process.returncode)
             for sid, process in self._processes.items()
@@ -201,13 +204,17 @@ class LocalEnsemble:
     def _last_words(self, sid: int, status: int) -> str:
         if status <= 0:
             return f"somebody ended it with {signal.Signals(-status or signal.SIGTERM).name}"
-        last = ""
-        with suppress(OSError), (self.layout.home(sid) / "server.out").open("rb") as output:
-            output.seek(self._printed_before[sid])
-            last = (output.read().decode(errors="replace").splitlines() or [""])[-1]
+        last = (self._read_output(sid) or [""])[-1]
         if not last or last.startswith(f"zabcheck: server {sid}: "):  # that was its role
             return f"it could not say why; see whether {self.layout.home(sid)} is there and has room"
         return last.removeprefix("zabcheck: ")
+
+    def _read_output(self, sid: int) -> list[str]:
+        """Return the lines that a server has printed since its last start."""
+        with suppress(OSError), (self.layout.home(sid) / "server.out").open("rb") as output:
+            output.seek(self._printed_before[sid])
+            return output.read().decode(errors="replace").splitlines()
+        return []
 
     def _is_running(self, sid: int) -> bool:
         return sid in self._processes and self._processes[sid].poll() is None
@@ -216,7 +223,7 @@ class LocalEnsemble:
         """The state of a server; one that does not answer is not asked for long."""
         epoch = self._epoch(sid)
         if not self._is_running(sid):
-            return ServerState(sid, "down", epoch=epoch, reason=self.ended().get(sid))
+            return ServerState(sid, "down", epoch=epoch, reason=self._find_exit_reasons().get(sid))
         if sid in self._paused:
             return ServerState(sid, "paused", epoch=epoch)
         said = dict(

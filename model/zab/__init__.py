@@ -34,7 +34,8 @@ from zabcheck.model.zab import election, discovery, synchronization, broadcast, 
 from zabcheck.model.zab import guarantees, order, logs, published, goals, final, variants, course  # noqa: F401
 # isort: on
 
+from zabcheck.model.zab.rules import Rules
 from zabcheck.model.zab.scope import Scope, model
 from zabcheck.model.zab.state import State, initial
 
-__all__ = ["Scope", "State", "initial", "model"]
+__all__ = ["Rules", "Scope", "State", "initial", "model"]

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
 from zabcheck.model.sentences import named, zxids
-from zabcheck.model.transaction import Txn, Zxid, follows
+from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zab.checks import ack_consistent, commit_consistent, proposal_consistent
 from zabcheck.model.zab.ghosts import note_broadcast, note_commit
 from zabcheck.model.zab.history import LogEntry
@@ -60,7 +60,7 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
     require(me.role is Role.FOLLOWING)
     require(me.leader == leader)
 
-    if follows(me.history.last_zxid, txn.zxid):
+    if state.scope.rules.is_next(me.history.last_zxid, txn.zxid):
         rules.log(me.history, txn)
         narrate(lambda: f"{named(follower)} has {zxids(me.history.txns)} on disk and acknowledges {txn.zxid}")
         state.send(follower, leader, Ack(txn.zxid))
@@ -110,7 +110,7 @@ def commit(state: State, leader: Id, me: Server, upto: LastCommitted) -> None:
     """Deliver up to a transaction, and tell the followers that acknowledged NEWLEADER to."""
     me.last_committed = upto
     for peer, known in me.peers.items():
-        if peer != leader and known.learner and known.ackld.connected:
+        if peer != leader and known.learner and state.scope.rules.hears_commits(known):
             state.send(leader, peer, Commit(upto.zxid))
     note_commit(state, me, upto.index)
     narrate(lambda: f"{upto.zxid} is committed")

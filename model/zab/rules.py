@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.model.transaction import Zxid, successor
+from zabcheck.model.transaction import Zxid, follows, successor
 from zabcheck.model.zab.history import LogEntry
 
 if TYPE_CHECKING:
@@ -96,6 +96,14 @@ class Rules:
     def hears_proposals(self, peer: Peer) -> bool:
         """Proposals go to all followers that were sent NEWLEADER (issue 1 of the specification)."""
         return peer.acke.connected
+
+    def hears_commits(self, peer: Peer) -> bool:
+        """Commits go to every follower that acknowledged NEWLEADER."""
+        return peer.ackld.connected
+
+    def is_next(self, last: Zxid, proposed: Zxid) -> bool:
+        """A follower logs a proposal only if it directly follows the last logged zxid."""
+        return follows(last, proposed)
 
     def redundant_proposal_is_legal(self) -> bool:
         """A proposal may also be part of the NEWLEADER before it (issue 2 of the specification)."""

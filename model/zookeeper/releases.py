@@ -61,6 +61,7 @@ def described() -> list[dict[str, Any]]:
     for name, switches in RELEASES.items():
         same = first.setdefault((name.rpartition(".")[0] or name, switches), name)
         values = {f.name: getattr(switches, f.name) for f in dataclasses.fields(switches)}
+        aliases = {"log_writes_fail": not switches.stops_when_log_fails}
         listed.append(
             {
                 "name": name,
@@ -68,7 +69,7 @@ def described() -> list[dict[str, Any]]:
                 "bugs": [bug.name for bug in bugs_of(name)],
                 "upgrade_to": upgrade_from(name),
                 "differs": {k: shown(v) for k, v in values.items() if v != getattr(fixed, k)},
-                "switches": {k: shown(v) for k, v in values.items()},
+                "switches": {k: shown(v) for k, v in (values | aliases).items()},
             }
         )
     return listed

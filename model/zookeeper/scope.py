@@ -173,6 +173,11 @@ class Scope:
         return bool(self.reconfigurations) and self.change_by == "reconfig"
 
     @property
+    def is_fine(self) -> bool:
+        """True if the threads of a server interleave."""
+        return self.grain == "fine"
+
+    @property
     def rolls(self) -> bool:
         """True if the ensemble is changed by rolling restarts."""
         return bool(self.reconfigurations) and self.change_by == "restart"

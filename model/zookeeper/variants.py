@@ -39,3 +39,11 @@ for _bug in (*BUGS, *MUTANTS):
 for _words, (_switch, _value) in SETTINGS.items():
     _sentence = f"The switch {_switch} is {_words.partition('=')[2]}, whatever the release."
     _register(_words, _sentence, {_switch: _value})
+
+
+@model.variant("log-writes-fail=yes", "Alias of stops-when-log-fails=no, with at least one write failure.")
+def _fail_log_writes(scope: Scope) -> Scope:
+    # Queries that use this name predate the bound on failed log writes, and store write_failures=0.
+    return model.varied(
+        replace(scope, write_failures=max(scope.write_failures, 1)), ["stops-when-log-fails=no"]
+    )

@@ -7,6 +7,7 @@ import re
 import textwrap
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.format_versions import EXPORT
 from zabcheck.reports.diagram import course
 from zabcheck.reports.diagram.svg import drawn
 from zabcheck.reports.differences import shorten
@@ -36,7 +37,7 @@ def itf(diagram: Diagram) -> str:
         named = f"{row.name}({row.detail})" if row.detail else row.name
         states.append({"#meta": {"index": index}, "action": named, **values})
     made: dict[str, Any] = {
-        "#meta": {"format": "ITF", "description": diagram.clause},
+        "#meta": {"format": "ITF", "description": diagram.clause, **EXPORT.fields},
         "vars": ["action", *values],
         "states": states,
     }
@@ -50,7 +51,7 @@ def mermaid(diagram: Diagram) -> str:
 
     A message is drawn where it ends; one that is lost ends in a cross.
     """
-    lines = ["sequenceDiagram"]
+    lines = ["sequenceDiagram", f"    %% {EXPORT.comment}"]
     lines += [f"    participant p{lane} as {_plain(title)}" for lane, title in enumerate(diagram.lanes)]
     loops = diagram.cycle_from is not None and not diagram.stops
     course = diagram.followed if diagram.is_run else None

@@ -20,6 +20,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
 from zabcheck import __version__
+from zabcheck.format_versions import EXPORT
 from zabcheck.reports.diagram import course
 from zabcheck.reports.diagram.svg import STYLE, drawn, heads
 from zabcheck.reports.differences import difference
@@ -144,6 +145,7 @@ TEMPLATES = Environment(
     loader=FileSystemLoader([Path(__file__).parent, Path(__file__).parents[1] / "explorer"]),
 )
 """The templates of all pages, these and the explorer's."""
+TEMPLATES.globals["generator"] = EXPORT.comment
 
 
 def policy_hash(text: str) -> str:

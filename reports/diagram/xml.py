@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from xml.sax.saxutils import escape, quoteattr
 
+from zabcheck.format_versions import EXPORT
+
 
 def inside(content: str) -> str:
     """``content`` as it may stand between two tags."""
@@ -29,5 +31,5 @@ def svg(
     wide, high = (round(side + 2 * margin, 1) for side in (width, height))
     return (
         f'<svg xmlns="http://www.w3.org/2000/svg" class="{kind}" {role} width="{wide}" height="{high}" '
-        f'viewBox="{-margin} {-margin} {wide} {high}">{content}</svg>\n'
+        f'viewBox="{-margin} {-margin} {wide} {high}" data-generator="{EXPORT.comment}">{content}</svg>\n'
     )

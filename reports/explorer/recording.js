@@ -52,7 +52,7 @@ function drawEvents() {
   reveal(element("events"));
 }
 
-function drawEvent(fields) {
+function drawEvent({ wall, ...fields }) { // `time` shows the same clock, formatted
   const body = make("tbody");
   body.append(...Object.entries(fields).map(([name, value]) => labelled(name, name, [value])));
   element("event").replaceChildren(body);

@@ -231,7 +231,7 @@ class Activations(Rule):
             return
         self._earliest.setdefault(server, epoch)
         before = self._epochs.get(server)
-        if before is not None and not self.ledger.judge(ORDER, epoch >= before[0]):
+        if before is not None and not self.ledger.judge(ORDER, epoch >= before[0], alias="EpochOrder"):
             self.report(
                 ORDER,
                 observed=f"server {server} is in epoch {epoch}",
@@ -278,7 +278,7 @@ class Activations(Rule):
         epoch, life = int(event.epoch), self._life(event)
         reign = life.reign or LeadershipInLog(event.server or 0, life.vote, event)
         first = self._activations.get(epoch)
-        ok = self.ledger.judge(ONE_LEADER, first is None)
+        ok = self.ledger.judge(ONE_LEADER, first is None, alias="Leadership1")
         if not ok:
             self.report(
                 ONE_LEADER,
@@ -299,7 +299,9 @@ class Activations(Rule):
     def _support(self, event: e.Activated, reign: LeadershipInLog, *, known: bool) -> None:
         inside, members = frozenset(event.supporters), self.members.at(event.epoch << 32)
         lacking = None if known else "the beginning of its log is missing"
-        if not self.ledger.judge(SUPPORT, members.is_quorum(inside) and event.server in inside):
+        if not self.ledger.judge(
+            SUPPORT, members.is_quorum(inside) and event.server in inside, alias="ActivationQuorum"
+        ):
             self.report(
                 SUPPORT,
                 observed=f"server {event.server} activates epoch {event.epoch} with {_set(inside)}",
@@ -309,7 +311,7 @@ class Activations(Rule):
                 events=(event,),
             )
         absent = inside - {event.server} - reign.learners.keys()
-        if not self.ledger.judge(SUPPORT, not absent):
+        if not self.ledger.judge(SUPPORT, not absent, alias="ActivationQuorum"):
             self.report(
                 SUPPORT,
                 observed=f"epoch {event.epoch} is activated with {_set(absent)}, who never came to the leader",
@@ -363,7 +365,7 @@ class Activations(Rule):
         if sid not in self._lives or self.ledger.lacks("log", sid):
             return
         joined = self._joined.get(sid, 0)
-        if not self.ledger.judge(SUPPORT, joined >= len(activations)):
+        if not self.ledger.judge(SUPPORT, joined >= len(activations), alias="ActivationQuorum"):
             self.report(
                 SUPPORT,
                 server=sid,

@@ -248,7 +248,7 @@ class Histories(Rule):
                 self._forget()
             return
         if known[0] == body:
-            self.ledger.checked[SAME] += 1
+            self.ledger.judge(SAME, True, alias="RecordAgreement")
             return
         other = known[1]
         if isinstance(event, Sent) == isinstance(other, Sent):
@@ -256,7 +256,7 @@ class Histories(Rule):
                 return  # the rules for the wire compare proposals with one another
         elif differ_by_digest(known[0], body):
             return  # an older release proposes without the digest what it reads from its log
-        if not self.ledger.judge(SAME, False):
+        if not self.ledger.judge(SAME, False, alias="RecordAgreement"):
             self.report(
                 SAME,
                 observed=f"server {event.server} {_has(event)} other bytes under {Hex(zxid)} than server "

@@ -279,7 +279,7 @@ class Reigns(Quorums):
             return
         lost = max(earlier, key=lambda r: r.committed)
         self.ledger.left_out.append(range(link.end + 1, reign.epoch << 32))
-        if not self.ledger.judge(INITIAL, link.end >= lost.committed):
+        if not self.ledger.judge(INITIAL, link.end >= lost.committed, alias="InitialHistoryIntegrity"):
             self.report(
                 INITIAL,
                 server=reign.leader,
@@ -395,7 +395,7 @@ class Reigns(Quorums):
             text = f"proposal {event.zxid} is sent with and without a digest"
             self.ledger.remark("digest left out", text, first, event)
             return
-        if not self.ledger.judge(SAME, body == other):
+        if not self.ledger.judge(SAME, body == other, alias="ProposalAgreement"):
             self.report(
                 SAME,
                 observed=f"{event.type} {event.zxid} of server {event.server} to {event.to} has other bytes than that "

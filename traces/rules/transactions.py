@@ -139,7 +139,7 @@ class Transactions(Rule):
     def _enough(self, commit: e.Committed, zxid: int, acks: list[Ack]) -> None:
         """A quorum has what is committed on disk, by acknowledgements that still count."""
         valid = [ack for ack in acks if not ack.void]
-        if self.ledger.judge(QUORUM, self._is_quorum(zxid, valid)):
+        if self.ledger.judge(QUORUM, self._is_quorum(zxid, valid), alias="CommitQuorum"):
             return
         lacking = self.ledger.lacks("log", commit.server)
         if self._is_quorum(zxid, acks):

@@ -50,6 +50,7 @@ def parser() -> Parser:
     add_question(made)
     _add_port(made)
     add_written_model(made)
+    add(made, "--of FILE", "alias of --model")
     add_seconds(made.add_argument_group("limits (of each search for a state)"))
     return made
 

@@ -63,7 +63,9 @@ def conduct(parsed: argparse.Namespace, asked: Question, simulation: Simulation 
 
     walks = f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
     delivery.deliver(
-        document(result, dataclasses.asdict(simulation) if simulation else None),
+        document(
+            _add_skipped_properties(result, asked), dataclasses.asdict(simulation) if simulation else None
+        ),
         lambda console: show_result(console, result, walks=walks),
         [check_suite(result, asked.title, parsed.model, again(parsed))],
         lambda: page_of(result),
@@ -73,6 +75,21 @@ def conduct(parsed: argparse.Namespace, asked: Question, simulation: Simulation 
     if charts is not None:
         write(charts, statistics(result).encode("utf-8", "replace"))
     return result
+
+
+def _add_skipped_properties(result: CheckResult, asked: Question) -> CheckResult:
+    """List the properties that ``--bug`` skips once the bug's own property is violated."""
+    from zabcheck.checker.result import PropertyResult
+
+    if asked.options.properties or len(result.properties) != 1:
+        return result
+    note = "the search checked only the bug's own property; use --property or --all-violations"
+    skipped = {
+        name: PropertyResult("not checked", prop.kind.value, prop.sentence, note=note, where=prop.where)
+        for name, prop in asked.model.properties.items()
+        if name not in result.properties
+    }
+    return dataclasses.replace(result, properties={**result.properties, **skipped})
 
 
 def _next(parsed: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:

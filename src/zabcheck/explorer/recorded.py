@@ -139,7 +139,13 @@ class RecordedQuestions(Answers):
                 return None
             if wanted not in f"{sentence(event)} {event.at}".casefold():
                 return None
-            return {"index": i, "track": event.track, "label": self._label(i), "text": legible(told(event))}
+            return {
+                "index": i,
+                "track": event.track,
+                "server": event.server,
+                "label": self._label(i),
+                "text": legible(told(event)),
+            }
 
         later = islice(filter(None, map(shown, range(at, len(self._events)))), _WINDOW // 2)
         earlier = islice(
@@ -156,7 +162,7 @@ class RecordedQuestions(Answers):
         place = self._index(given)
         event, time = self._events[place], self._times[place]
         fields = plain(event) | {"track": track_title(event)}
-        if fields.pop("wall", None) is not None:
+        if event.wall is not None:
             zone = " UTC" if self._zone == 0 else ""
             fields["time"] = f"{day(time)} {clock(time)}{zone}".lstrip()
         return {"fields": {name: bounded(str(value)) for name, value in fields.items()}}

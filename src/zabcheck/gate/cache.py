@@ -1,91 +1,41 @@
-"""Results of earlier runs, each kept under a digest of all that it depends on."""
+"""Cached gate results, for shipped models and recordings."""
 
 from __future__ import annotations
 
-import hashlib
 import json
-from contextlib import suppress
-from functools import cache
-from importlib.metadata import PackageNotFoundError, version
-from pathlib import Path
+import sys
 from typing import TYPE_CHECKING, Any
 
-import platformdirs
-
-import zabcheck
-from zabcheck.checker.errors import UsageError
-from zabcheck.loading import file_of, is_path
-from zabcheck.reports.destination import Destination
+from zabcheck.checker.persistence.cache import GATE_RESULTS, make_key
+from zabcheck.gate.inputs import are_unchanged
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from pathlib import Path
 
     from zabcheck.gate.checks import Check
+    from zabcheck.gate.inputs import Input
 
-NEEDED = ("verdict", "properties", "reason", "incident", "answer", "evidence")
-"""The parts of a result that an expectation is compared with, and the files that show it."""
-SOURCES = ("*.py", "*.so", "*.json")
-
-
-def key(check: Check, folder: Path) -> str:
-    """A name for the question: the package, the command line, and every file that it names."""
-    digest = hashlib.sha256(_package().encode())
-    digest.update(json.dumps(check.command).encode())
-    named = [
-        folder / file_of(word) for word in check.command[1:] if is_path(word) or (folder / word).exists()
-    ]
-    for path in named:
-        beside = path.parent.rglob("*.py") if path.suffix == ".py" else path.rglob("*")
-        for file in [path, *sorted(beside)]:
-            if file.is_file():
-                digest.update(f"\0{file}\0".encode())
-                digest.update(_content(file))
-    return digest.hexdigest()
+STORED_KEYS = ("verdict", "properties", "reason", "incident", "answer", "evidence")
+"""The parts of a result that expectations and reports use."""
 
 
-@cache
-def _package() -> str:
-    """A digest of all of this package, and the version of kazoo, with which users' code is explored."""
-    root = Path(zabcheck.__file__).parent
-    digest = hashlib.sha256(zabcheck.__version__.encode())
-    with suppress(PackageNotFoundError):
-        digest.update(version("kazoo").encode())
-    for file in sorted(_sources(root)):
-        digest.update(_content(file))
-    return digest.hexdigest()
+def make_result_key(check: Check, folder: Path) -> str | None:
+    """Return the key of a check that runs in ``folder``, or ``None`` if its result must not be cached."""
+    if check.runs_user_code or "--no-cache" in check.command:
+        return None
+    return make_key(check.command, folder.resolve(), sys.prefix)
 
 
-def _sources(root: Path) -> Iterator[Path]:
-    """The files of the package; its folders may be links, which `rglob` does not follow."""
-    for folder in (root, *(child for child in root.iterdir() if child.is_dir())):
-        for pattern in SOURCES:
-            yield from folder.resolve().rglob(pattern)
+def load_result(key: str, folder: Path) -> dict[str, Any] | None:
+    """Return the cached result if all inputs of its run are unchanged."""
+    content = GATE_RESULTS.load(key)
+    if content is None:
+        return None
+    entry = json.loads(content)
+    return dict(entry["result"]) if are_unchanged(entry["inputs"], folder) else None
 
 
-def _content(file: Path) -> bytes:
-    try:
-        with file.open("rb") as stream:
-            return hashlib.file_digest(stream, "sha256").digest()
-    except OSError as error:
-        raise UsageError(f"cannot read {file}: {error.strerror}") from error
-
-
-def _place(name: str) -> Path:
-    return Path(platformdirs.user_cache_dir("zabcheck")) / "gate" / f"{name}.json"
-
-
-def known(name: str) -> dict[str, Any] | None:
-    """The result that is kept under a name."""
-    with suppress(OSError, ValueError):
-        found: dict[str, Any] = json.loads(_place(name).read_bytes())
-        return found
-    return None
-
-
-def keep(name: str, result: dict[str, Any]) -> None:
-    """Keep a result; where that cannot be, it is asked again next time."""
-    place = _place(name)
-    with suppress(OSError):
-        place.parent.mkdir(parents=True, exist_ok=True)
-        needed = {part: result[part] for part in NEEDED if part in result}
-        Destination(str(place)).write(json.dumps(needed).encode())
+def store_result(key: str, result: dict[str, Any], inputs: list[Input]) -> None:
+    """Cache a result together with the inputs of its run."""
+    stored = {name: result[name] for name in STORED_KEYS if name in result}
+    GATE_RESULTS.store(key, json.dumps({"result": stored, "inputs": inputs}).encode())

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.model.properties import OF_MODELS, OF_RECORDINGS
+from zabcheck.model.properties import OF_MODELS
 
 if TYPE_CHECKING:
     from zabcheck.reports.cases import Status
@@ -44,11 +44,12 @@ class Expectation:
 
     def judge(self, result: dict[str, Any]) -> tuple[Status, str]:
         """Compare with ``result``, the JSON of the command: passed or not, and the result in a few words."""
-        verdict, properties = result["verdict"], result["properties"]
+        verdict, aliases = result["verdict"], result.get("property_aliases") or {}
+        properties = {name: found for name, found in result["properties"].items() if name not in aliases}
         incident, (first, *_) = result.get("incident") or {}, result.get("answer") or ("",)
         if verdict == self.form == "conforms" and (incident.get("loss") or incident.get("out")):
             return "failed" if incident["loss"] else "passed", f"{verdict}: {first}"
-        of_name = properties.get(OF_MODELS.present(self.name, properties))
+        of_name = properties.get(OF_MODELS.present(aliases.get(self.name, self.name), properties))
         if verdict == self.form or (of_name in ("violated", "unreached") and self._wants_violation):
             return "passed", str(verdict) if verdict == self.form else f"{self.name} is {of_name}"
         if self.form == "reaches GOAL" and of_name == "reached":
@@ -57,8 +58,7 @@ class Expectation:
             return "undecided", result["reason"] or verdict
         violated = [name for name, found in properties.items() if found == "violated"]
         if verdict in ("violated", "violates") and violated:
-            former = {name for name in violated if OF_RECORDINGS.former.get(name) in violated}
-            return "failed", f"{', '.join(name for name in violated if name not in former)} violated"
+            return "failed", f"{', '.join(violated)} violated"
         unreached = [name for name, found in properties.items() if found == "unreached"]
         if verdict == "violated" and unreached:
             return "failed", f"{', '.join(unreached)} reached in no state"
