@@ -14,76 +14,73 @@ if TYPE_CHECKING:
     from zabcheck.traces.incident import Complaint, Incident
     from zabcheck.traces.outcome import Outcome
 
-LONGEST = 100
-"""Characters of a reason that are said."""
 MOST_REASONS = 4
 """Reasons that are said; JSON has all."""
 
 FOLLOWERS = re.compile("Not sufficient followers|Only [0-9]+ followers|epoch from quorum|acked by quorum")
 """The reasons of a leader that has no quorum: that is the outage itself."""
 
-REPLACE = (
-    "stop server {server}, move its version-2 away (do not delete it) and start it: the leader sends it all."
-)
-"""The way to repair one server, while the others have a leader."""
 RESOLVE = "make {host} resolve where server {server} runs."
-KEEP = "copy the data directories of all servers, before anything else. Then bring back a quorum from sound ones."
 
 
 class Remedy(NamedTuple):
-    """The next safe step after a reason that servers give."""
+    """The next step for a recognised error."""
 
     pattern: str
-    """of what it is about and the reason, see `Complaint`, and the address if there is one"""
+    """matched against the `Complaint` as ``ABOUT REASON ADDRESS``"""
     step: str
-    alone: str = ""
-    """the step if there is no leader; the same one if empty"""
+
+    def matches(self, complaint: Complaint) -> bool:
+        """Return whether this remedy applies to the complaint."""
+        return bool(re.search(self.pattern, f"{complaint.about} {complaint.reason} {complaint.address}"))
 
 
 REMEDIES = (
-    Remedy("^id", "give each server its own number in the file myid, that of its line server.N."),
-    Remedy(r"^listen.*nresolved.*(?<! None)$", RESOLVE),
     Remedy(
-        "^listen",
+        "less than accepted epoch|Epoch of leader is lower",
+        "back up server {server} and keep its data: its epoch is ahead of the leader's, "
+        "so it may hold the only copy of some writes.",
+    ),
+    Remedy("^id", "give each server its own number in the file myid, that of its line server.N."),
+    Remedy(r"^listen.*Unresolved address.*(?<! None)$", RESOLVE),
+    Remedy(
+        "^listen.*(?:Unresolved address|assign requested address|Address not available|already in use)",
         "see that the address in the line server.{server} is one of the machine where it runs, and free.",
     ),
     Remedy(
         "not in the peer list",
         "write the N of its line server.N into the file myid of server {server}, or add that line to every zoo.cfg.",
     ),
-    Remedy("[Nn]o space left", "make room on the disk of server {server}, and start it."),
+    Remedy(
+        "[Nn]o space left",
+        "make room on the disk of server {server}, and start it. Do not delete snapshots or transaction logs by hand.",
+    ),
     Remedy(
         "OutOfMemory|heap space|buffer memory",
         "give server {server} more memory, such as a larger heap (-Xmx).",
     ),
+    Remedy("Address (?:already )?in use", "find out which process is using the ports of server {server}."),
     Remedy(
-        "No snapshot found",
-        "start server {server} once with -Dzookeeper.snapshot.trust.empty=true, and then without it.",
-    ),
-    Remedy(
-        "in use|BindException", "end what listens on the ports of server {server}, perhaps its last process."
-    ),
-    Remedy(
-        "^start.*(?:rror processing|myid|is not set|serverid|nrecognised|resolve)",
+        "^start (?:Error processing |myid file is missing|[^ ]+ is not set|serverid |Unrecognised |Address unresolved)",
         "correct the configuration of server {server}, and start it.",
     ),
-    Remedy("^(?:start|stop)|less than accepted epoch|Epoch of leader is lower", REPLACE, KEEP),
-    Remedy("unknown host|nresolved|not known", RESOLVE),
+    Remedy("^reach (?:unknown host|Unresolved|.*service not known)", RESOLVE),
     Remedy(
         r"^reach.* 0\.0\.0\.0:",
         "write an address of {to} that others reach into its line server.N, in every zoo.cfg.",
     ),
-    Remedy("^reach.*refused", "start {to}, or see why nothing listens at {address}."),
+    Remedy("^reach Connection refused", "start {to}, or see why nothing listens at {address}."),
     Remedy(
-        "^reach",
+        "^reach (?:[Cc]onnect(?:ion)? timed out|No route to host|(?:Network|Host) is unreachable)",
         "see why server {server} cannot connect to {address}: a firewall, a network policy, a wrong address.",
     ),
-    Remedy(
-        "initLimit|imed out|Timeout",
-        "raise initLimit on all servers, if server {server} is slow to get the data.",
-    ),
+    Remedy("^join.*initLimit", "raise initLimit on all servers, if server {server} is slow to get the data."),
 )
-"""The first that fits the reasons of an incident is the next step."""
+"""In order of priority.
+
+Each pattern names a specific error, so that an unknown error gets no remedy. No step may remove, replace or skip
+stored data: an error message cannot show that another server has a complete copy.
+"""
 
 
 def answer(outcome: Outcome) -> tuple[str, ...]:
@@ -211,9 +208,8 @@ def _complaint(same: list[Complaint], day: str) -> str:
         "listen": "cannot listen for elections",
         "id": "is not alone",
     }[one.about]
-    reason = one.reason if len(one.reason) <= LONGEST else f"{one.reason[:LONGEST]}…"
     often = f" ({', '.join(when)})" if when else ""
-    return f"Server {one.server} {what}: {reason}{often}."
+    return f"Server {one.server} {what}: {one.reason}{often}."
 
 
 def _unreached(same: list[Complaint]) -> str:
@@ -237,37 +233,39 @@ def _targets(same: list[Complaint]) -> str:
 
 
 def next_step(found: Incident, grouped: list[list[Complaint]]) -> str:
-    """The next safe step; empty if none is needed, or said already."""
+    """Return the next safe step, or an empty string if none is needed or the cause is unknown."""
     if found.changed and "a myid of its own" in found.changed:
         return ""
     if found.loss and found.loss.still_on:
         having = servers(found.loss.still_on).lower()
-        return f"stop all servers, copy the data of {having}, which still has what is lost, and start all from that."
+        return f"stop the clients and back up all data directories: the lost writes are still on {having}."
     if found.loss:
-        return "keep the volumes and backups that are left, and restore the newest before clients write more."
-    broken = tuple(sorted({damage.server for damage in found.damages} & {*found.out}))
-    if broken and found.sound and found.leader is None:
-        sid, _ = found.sound
-        return (
-            f"copy all data directories. Stop server {sid}, put its version-2 in place of that of "
-            f"{servers(broken).lower()}, start all. Never start with empty disks: they could lead without your data."
-        )
-    if broken:
-        return REPLACE.format(server=broken[0])
+        return "stop the clients, back up all data directories, and keep every remaining volume and backup."
+    if any(damage.server in found.out for damage in found.damages):
+        return "back up all data directories before you change any of them."
+    unknown = [c for same in grouped for c in same if not any(remedy.matches(c) for remedy in REMEDIES)]
     for remedy in REMEDIES:
         for same in grouped:
-            fitting = [c for c in same if re.search(remedy.pattern, f"{c.about} {c.reason} {c.address}")]
+            fitting = [c for c in same if remedy.matches(c) and not _is_superseded(c, unknown)]
             fitting = [c for c in fitting if c.server == fitting[0].server]
             if fitting:
-                step = remedy.alone if found.leader is None and remedy.alone else remedy.step
                 addresses = sorted({str(c.address) for c in fitting})
-                return step.format(
+                return remedy.step.format(
                     server=fitting[0].server,
                     to=_targets(fitting),
                     address=listed(addresses),
                     host=listed(address.rpartition(":")[0] or address for address in addresses),
                 )
     return ""
+
+
+def _is_superseded(complaint: Complaint, others: Iterable[Complaint]) -> bool:
+    """Return whether the server later reported a fatal error, or another error for the same connection."""
+    return any(
+        other.about in ("start", "stop") or (other.about == "reach" and other.to == complaint.to)
+        for other in others
+        if other.server == complaint.server and other.first > complaint.last
+    )
 
 
 def servers(sids: tuple[int, ...]) -> str:

@@ -27,6 +27,9 @@ LONGEST = 1 << 16
 FOLLOWING_LINES = 6
 """Lines of a stack trace that are kept with their log line; the first two name the exception and its place."""
 
+CAUSED_BY = "Caused by: "
+"""Prefix of a nested exception in a Java stack trace. The last one is the innermost."""
+
 MOST_CLASSES = 1000
 """Names of classes that are remembered."""
 
@@ -54,7 +57,7 @@ class Line(NamedTuple):
     origin: str = ""
     """the container, pod or host that a collector named in front"""
     more: tuple[str, ...] = ()
-    """the first lines after it that have no head: of a stack trace, the exception"""
+    """the first continuation lines, usually of a stack trace, and its innermost cause"""
 
     @property
     def outer(self) -> str:
@@ -176,8 +179,10 @@ def log_lines(
                     held, more = (file, number, wall, "", "", "", _text(raw[thrown:]), "", whose), []
                 continue
             tally.foreign += 1
-            if held and whole and ours and len(more) < FOLLOWING_LINES:
-                more.append(_text(raw[:500]))
+            if held and whole and ours:
+                # A collector's prefix absorbs the tab that marks the cause of a suppressed exception.
+                is_indented = front is not None and front.endswith((b" \t", b"\t\t"))
+                _keep_continuation(more, b"\t" + raw if is_indented else raw)
             continue
         tally.heads += 1
         stamped = found
@@ -201,8 +206,9 @@ def log_lines(
         if text is None:
             text = raw[found.end() :]
         elif b"\n" in text:
-            text, *following = text.split(b"\n", FOLLOWING_LINES + 1)
-            more = [_text(line[:500]) for line in following[:FOLLOWING_LINES]]
+            text, *following = text.split(b"\n")
+            for line in following:
+                _keep_continuation(more, line)
         held = (
             file,
             number,
@@ -216,6 +222,12 @@ def log_lines(
         )
     if held:
         yield Line(*held, tuple(more))
+
+
+def _keep_continuation(more: list[str], raw: bytes) -> None:
+    """Append a continuation line. Beyond `FOLLOWING_LINES`, keep only the latest cause."""
+    if len(more) < FOLLOWING_LINES or raw.startswith(CAUSED_BY.encode()):
+        more[FOLLOWING_LINES:] = [_text(raw[:500])]
 
 
 def _simple(name: bytes | None, classes: Container[bytes] | None) -> str | None:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces import event as e
-from zabcheck.traces.log_lines import Line, Tally
+from zabcheck.traces.log_lines import CAUSED_BY, Line, Tally
 from zabcheck.traces.log_table import OWN_ID, TEXT_LIMIT, address, recognise
 
 if TYPE_CHECKING:
@@ -425,10 +425,11 @@ MEANINGS: dict[str, Callable[..., None]] = {
 
 
 def _exception(line: Line) -> str | None:
-    """The exception that was printed with a line, without the reason's wrapping in 3.5."""
+    """Return the innermost exception logged with a line, without the wrapper that 3.5 puts around a reason."""
     if not line.more:
         return None
-    text = line.more[0].strip()
+    causes = (more.removeprefix(CAUSED_BY) for more in reversed(line.more) if more.startswith(CAUSED_BY))
+    text = next(causes, line.more[0]).strip()
     return re.sub(r"^java\.lang\.Exception: (?:shutdown Leader! reason: )?", "", text)[:TEXT_LIMIT] or None
 
 

@@ -106,7 +106,7 @@ class Storage:
             return start
         if snapshot_files.snapshots(self.data):
             raise ServerError(
-                f"{self.data}: every snapshot is damaged; restore the folder, or empty it to start anew"
+                f"{self.data}: every snapshot is damaged; back up the folder before you change it"
             )
         if self._log.last_zxid():
             raise ServerError(
