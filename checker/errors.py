@@ -40,7 +40,15 @@ class ContractError(CheckerError):
 
 
 class CheckpointError(UsageError):
-    """A checkpoint that is damaged, or of another model, scope or version."""
+    """A checkpoint that is damaged, or belongs to another query."""
+
+
+class StaleCheckpointError(CheckpointError):
+    """The states in a checkpoint cannot be reused; the message gives the reason."""
+
+
+class TableMismatchError(StaleCheckpointError):
+    """The loaded model contradicts the content of a checkpoint."""
 
 
 def line_of(function: Callable[..., Any]) -> str:

@@ -33,6 +33,9 @@ if TYPE_CHECKING:
 Path = tuple[int, ...]
 """Flattened (slot, value id) pairs; a choice among n options is (-n, option)."""
 
+Write = tuple[int, int, int]
+"""A field, then `WRITE_SET` and a value id, or `WRITE_APPLY` and a lookup table."""
+
 FALSE, TRUE = -1, -2
 """Outcomes of a path that are not leaves: disabled or false, and true."""
 
@@ -97,6 +100,10 @@ class Teacher(Numbering):
         self._entries: dict[tuple[int, int], int] = {}
         self._ops: dict[Any, int] = {}
         self._leaves: dict[Any, int] = {}
+        self.writes: dict[int, tuple[Write, ...]] = {}
+        """by leaf"""
+        self._operations: dict[int, tuple[list[Operation], Declared]] = {}
+        """by lookup table: the operations that fill it, and a transition that uses them"""
         self._tree = TrackingTree(self)
         self._view = self.shape.view(self._tree)
         self._read_only = self.shape.view(ReadOnly(self._tree))
@@ -175,7 +182,7 @@ class Teacher(Numbering):
         self._entries[table, identity] = after
         self.core.set_map(table, identity, after)
 
-    def _add_leaf(self, *writes: tuple[int, int, int]) -> int:
+    def _add_leaf(self, *writes: Write) -> int:
         """The core has the writes to each block as one operation; the journal fits any choice of blocks."""
         self.journal.append(("leaf", *writes))
         by_block: dict[int, tuple[int, ...]] = {}
@@ -186,6 +193,7 @@ class Teacher(Numbering):
             if op not in self._ops:
                 self._ops[op] = self.core.add_op(block, op)
         leaf = self._leaves[writes] = self.core.add_leaf([self._ops[op] for op in by_block.values()])
+        self.writes[leaf] = writes
         return leaf
 
     def _add_outcome(self, tree: int, path: Path, outcome: int) -> None:
@@ -226,14 +234,14 @@ class Teacher(Numbering):
             else:
                 self._tree.original_projection(index, function, args)
 
-    def _transition(self, instance: Instance, ids: Ids) -> list[tuple[Path, int]]:
+    def _transition(self, instance: Instance, ids: Ids, branch: list[int] | None) -> list[tuple[Path, int]]:
         declared = self.evaluator.model.transitions[instance.name]
         outcomes = []
         tree = self._tree
-        self._choices = Choices(self.evaluator.pause)
+        self._choices = Choices(self.evaluator.pause, branch or ())
         previous = set_run(self)
         try:
-            for _ in self._choices.paths():
+            for _ in self._choices.paths() if branch is None else (None,):
                 self._begin(ids)
                 if self.selection.forgives:
                     tree.write(self.shape.failed, frozenset())
@@ -309,6 +317,7 @@ class Teacher(Numbering):
         table = self._effects.get(name)
         if table is None:
             table = self._add_effect(*name)
+            self._operations[table] = chain, declared
         if (table, identity) not in self._entries:
             value = self.effect_of(index, chain, self.values[index][identity], declared.where)
             self._add_entry(table, identity, self.number(index, value))
@@ -322,11 +331,11 @@ class Teacher(Numbering):
             self._changes.add(frozenset())
         return [(tuple(self._tree.path), TRUE if said else FALSE)]
 
-    def _evaluate(self, tree: int, ids: Ids) -> list[tuple[Path, int]]:
+    def _evaluate(self, tree: int, ids: Ids, branch: list[int] | None = None) -> list[tuple[Path, int]]:
         self._changes = set()
         transitions = self.selection.transitions
         if tree < len(transitions):
-            return self._transition(transitions[tree], ids)
+            return self._transition(transitions[tree], ids, branch)
         number, predicates = tree - len(transitions), len(self.selection.predicates)
         return (
             self._predicate(number, ids)
@@ -351,6 +360,23 @@ class Teacher(Numbering):
                 self._samples.append((tree, ids, self._reads, outcomes))
         for path, outcome in outcomes:
             self._add_outcome(tree, path, outcome)
+
+    def learn_branch(self, tree: int, ids: Ids, branch: list[int]) -> tuple[Path, int]:
+        """Evaluate an instance with fixed options for its choices, and add that one path to the tables."""
+        self.evaluator.pause()
+        self._look_elsewhere(tree, ids)
+        ((path, outcome),) = self._evaluate(tree, ids, branch)
+        self._add_outcome(tree, path, outcome)
+        return path, outcome
+
+    def apply_write(self, write: Write, identity: int) -> int:
+        """Return the id of a field's value after a write that this teacher has evaluated."""
+        index, kind, argument = write
+        if kind == _core.WRITE_SET:
+            return argument
+        chain, declared = self._operations[argument]
+        with blaming(declared):
+            return self._entries[self._effect(index, chain, identity, declared), identity]
 
     def _look_elsewhere(self, tree: int, ids: Ids) -> list[tuple[Image, set[frozenset[tuple[int, int]]]]]:
         """Run an instance where ids have changed places; what it reads there is read here, too.

@@ -219,10 +219,14 @@ class Model(Generic[C]):
         sentence: what it models, one sentence.
         scope: a frozen dataclass of bounds; fields declared with `option` become command-line options.
         glossary: the sentences and sources of properties that need no words of their own.
+        version: the version of the model's behaviour. Checkpoints of other versions are not resumed.
     """
 
-    def __init__(self, name: str, sentence: str, scope: type[C], glossary: Glossary = NO_GLOSSARY) -> None:
+    def __init__(
+        self, name: str, sentence: str, scope: type[C], glossary: Glossary = NO_GLOSSARY, *, version: int = 1
+    ) -> None:
         self.name = name
+        self.version = version
         self.glossary = glossary
         self.sentence = sentence
         self.scope = scope

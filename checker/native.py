@@ -8,13 +8,16 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import _core, saved
-from zabcheck.checker.errors import CheckpointError, UsageError
+from zabcheck.checker import _core
+from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, UsageError
 from zabcheck.checker.liveness import decide
 from zabcheck.checker.memory import NO_LIMIT
 from zabcheck.checker.model import Kind
 from zabcheck.checker.native_graph import NativeGraph
 from zabcheck.checker.payoff import Payoff
+from zabcheck.checker.persistence.cache import SEARCHES
+from zabcheck.checker.persistence.checkpoint import rename_to_backup, require_replaceable
+from zabcheck.checker.persistence.resume import load_search, save_search
 from zabcheck.checker.result import Progress
 from zabcheck.checker.search import REPORT_EVERY, Found, Problem, Stop, Tally, current_memory
 from zabcheck.checker.symmetry import group
@@ -61,6 +64,9 @@ class NativeSearch:
         self._kept: Path | None = None
         """the file in the cache for this search, which stays if the process is killed"""
         self._remarks: tuple[str, ...] = ()
+        self._checkpoint_notes: list[str] = []
+        self._stale: Path | None = None
+        """a checkpoint that could not be resumed, and must not be overwritten"""
 
     def _take_up(self, taught: TaughtCore) -> None:
         """Begin with a new core."""
@@ -98,6 +104,7 @@ class NativeSearch:
                 )
             elif Stop().reason not in tally.undecided.values():
                 self._forget()
+            tally.notes = (*self._checkpoint_notes, *tally.notes)
             with suppress(Stop):
                 self.teacher.recheck_samples()
         if self.levels:
@@ -106,34 +113,45 @@ class NativeSearch:
 
     def _begin(self) -> None:
         options = self.problem.options
-        if not (options.checkpoint or self.taught.spread) and (place := self.taught.place):
-            self._kept = saved.kept_search(place, options.store)
+        if options.checkpoint:
+            require_replaceable(options.checkpoint)
+        elif not self.taught.spread and (key := self.taught.table_key):
+            # A search that has passed a limit would give a verdict that a new search cannot reach.
+            limits = options.limits
+            self._kept = SEARCHES.locate(
+                f"{key}-{options.store}-{options.all_violations}-{limits.depth}-{limits.states}"
+            )
         if options.resume:
-            self._go_on(options.resume)
-            return
-        if self._kept and self._kept.exists():
             try:
-                self._go_on(self._kept)
-            except CheckpointError:
-                self._take_up(TaughtCore(self.problem))
-            else:
-                states = sum(self.levels)
+                self._resume(options.resume)
+                return
+            except StaleCheckpointError as reason:
+                self._stale = options.resume
+                self._checkpoint_notes.append(
+                    f"the checkpoint {options.resume} cannot be resumed: {reason}. "
+                    "The file is kept, and the search runs from the start"
+                )
+        elif self._kept and self._kept.exists():
+            with suppress(CheckpointError):
+                self._resume(self._kept)
                 self._remarks = (
-                    f"going on from {states:,} states of a search that was cut off (not with --no-cache)",
+                    f"going on from {sum(self.levels):,} states of a search that was cut off (not with --no-cache)",
                 )
                 return
         taught, journal, states = self.taught.recall()
         self._take_up(taught)
         self._start(journal, states)
 
-    def _go_on(self, path: Path) -> None:
-        """Take up a search that was saved."""
-        checkpoint = saved.Checkpoint(path, self.taught.key[0], self.problem)
-        meta = checkpoint.meta
-        self._take_up(taught := TaughtCore(self.problem, meta["journal"][0][1]))
-        taught.restore(path, checkpoint)
-        self.levels, self.hits = meta["levels"], meta["hits"]
-        self.teacher.evaluations = meta["evaluations"]
+    def _resume(self, path: Path) -> None:
+        self.phase = "loading the checkpoint"
+        try:
+            taught, progress = load_search(self.problem, path)
+        finally:
+            self.phase = ""
+        self._take_up(taught)
+        self.levels, self.hits = progress["levels"], progress["hits"]
+        if path != self._kept:
+            self._checkpoint_notes.append(f"resumed {path} at {self.core.statistics()['states']:,} states")
         self._drop_decided()
         self._mid_level = True
         taught.settle(self.core.next_miss)
@@ -240,7 +258,7 @@ class NativeSearch:
 
     def _keep(self) -> bool:
         """Write the search into the cache; false if that cannot be done, which is no reason to end it."""
-        if self._kept and saved.make_room(self._kept, self.core.statistics()["allocated"]):
+        if self._kept and SEARCHES.reserve(self._kept, self.core.statistics()["allocated"]):
             with suppress(CheckpointError):
                 self._checkpoint(self._kept)
                 return True
@@ -257,16 +275,10 @@ class NativeSearch:
         if self.taught.spread:
             self.taught.spread.ask("exchange")
         self._collect(len(self.levels))
-        self.taught.save(
-            path,
-            {
-                "store": self.problem.options.store,
-                "journal": self.teacher.journal,
-                "levels": self.levels,
-                "hits": self.hits,
-                "evaluations": self.teacher.evaluations,
-            },
-        )
+        if self._stale and self._stale.exists() and self._stale.resolve() == path.resolve():
+            self._checkpoint_notes.append(f"the earlier checkpoint was renamed to {rename_to_backup(path)}")
+            self._stale = None
+        save_search(self.taught, path, {"levels": self.levels, "hits": self.hits})
         self._saved_at = time.monotonic()
         self._wait = max(CHECKPOINT_EVERY, (self._saved_at - began) / PAUSE)
 
@@ -285,7 +297,11 @@ class NativeSearch:
             evaluations=self.taught.evaluations,
             states_by_depth=[*self.levels, following],
             phase=self.phase,
-            remarks=(*self._remarks, *(f"{name} {why}" for name, why in self.payoff.advice.items())),
+            remarks=(
+                *self._remarks,
+                *self._checkpoint_notes,
+                *(f"{name} {why}" for name, why in self.payoff.advice.items()),
+            ),
         )
 
     def _tally(self) -> Tally:

@@ -12,6 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.guess import require_known
 from zabcheck.checker.model import Kind
 from zabcheck.checker.search import Options
+from zabcheck.checker.task import Process
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -82,6 +83,7 @@ def question(
         UsageError: an unknown name, an impossible bound, or a property that is asked for and needs another bound than
             the one that is set.
     """
+    Process.clear_memoized_steps()
     options = options or Options()
     options = dataclasses.replace(
         options,

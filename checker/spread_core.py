@@ -9,8 +9,10 @@ from itertools import chain, pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import _core, saved
+from zabcheck.checker import _core
+from zabcheck.checker.errors import CheckpointError
 from zabcheck.checker.memory import NO_LIMIT
+from zabcheck.checker.persistence.checkpoint import Checkpoint, write_checkpoint
 from zabcheck.checker.search import peak_memory
 
 if TYPE_CHECKING:
@@ -56,7 +58,7 @@ class Share(_core.Core):
     def save(self, path: Path, stamp: str) -> None:
         """Write this share beside a checkpoint; that of rank 0 is in the checkpoint itself."""
         if self._comm.rank:
-            saved.write_checkpoint(self._file(path, stamp), stamp, self, {})
+            write_checkpoint(self._file(path, stamp), {}, self, {"key": stamp})
 
     def drop_earlier(self, path: Path, stamp: str) -> None:
         """Remove the shares that the checkpoint no longer names."""
@@ -67,7 +69,10 @@ class Share(_core.Core):
     def restore(self, path: Path, stamp: str, memory_limit: int) -> None:
         """Take up what `save` wrote."""
         if self._comm.rank:
-            saved.Checkpoint(self._file(path, stamp), stamp).load_into(self, memory_limit)
+            share = Checkpoint(self._file(path, stamp))
+            if share.read_progress()["key"] != stamp:
+                raise CheckpointError(f"{share.path} belongs to another checkpoint than {path}")
+            share.load_into(self, memory_limit)
 
     def _file(self, path: Path, stamp: str) -> Path:
         return path.with_name(f"{path.name}.{stamp}.rank{self._comm.rank}")

@@ -10,7 +10,8 @@ from __future__ import annotations
 import gc
 from dataclasses import dataclass, field
 from types import FunctionType, GeneratorType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, ClassVar
+from weakref import WeakSet
 
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.live_variables import live_variables
@@ -57,6 +58,8 @@ class Process:
     ``fault_of`` says what is wrong with something that it yields, or "".
     """
 
+    _instances: ClassVar[WeakSet[Process]] = WeakSet()
+
     def __init__(
         self,
         function: Callable[..., Generator[Any, Any, Any]],
@@ -67,6 +70,13 @@ class Process:
         self._fault_of = fault_of
         self._errors = {error.__name__: error for error in errors}
         self._known: dict[Exact, Task] = {}
+        self._instances.add(self)
+
+    @classmethod
+    def clear_memoized_steps(cls) -> None:
+        """Discard the steps of all processes: their code may have been patched since the last query."""
+        for process in list(cls._instances):
+            process._known.clear()  # noqa: SLF001 - same class
 
     def begin(self, *arguments: Any) -> Task:
         """The process at its first request."""

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import secrets
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import _core, blocks, saved
-from zabcheck.checker.errors import CheckpointError, UsageError
+from zabcheck.checker import _core, blocks
+from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluate import Taken
 from zabcheck.checker.layout import Layout
 from zabcheck.checker.learning import Teacher
 from zabcheck.checker.memory import MemoryBudget
 from zabcheck.checker.model import Kind
 from zabcheck.checker.parts import Parted
+from zabcheck.checker.persistence.tables import load_tables, make_table_key, store_tables
 from zabcheck.checker.ranks import World
 from zabcheck.checker.spread_core import MARK, SpreadCore
 from zabcheck.checker.symmetry import group, require_alike
@@ -22,7 +22,6 @@ from zabcheck.checker.trace import ReplayError
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
-    from pathlib import Path
 
     from zabcheck.checker.evaluate import State
     from zabcheck.checker.search import Problem, Tally
@@ -77,26 +76,18 @@ class TaughtCore:
         return TaughtCore(self.problem, layout, self._budget)
 
     @cached_property
-    def key(self) -> tuple[str, bool]:
-        """The digest under which tables and checkpoints are kept, and whether it covers all that matters."""
-        return saved.key(self.problem, len(self.mappings))
-
-    @cached_property
-    def place(self) -> str:
-        """The name in the cache of what belongs to this problem; empty if nothing of it is to be kept."""
-        if not self.problem.options.cache:
-            return ""
-        digest, is_whole = self.key
-        return digest if is_whole else ""
+    def table_key(self) -> str | None:
+        """The identity of the code and query behind the tables; ``None`` for users' models and with ``--no-cache``."""
+        return make_table_key(self.problem) if self.problem.options.cache else None
 
     def recall(self) -> tuple[TaughtCore, list[tuple[Any, ...]], int]:
         """The core for what an earlier run has learned, its journal, and the states it found.
 
         If none is kept, it is this one, with nothing and 0.
         """
-        if not self.place:
+        if not self.table_key:
             return self, [], 0
-        journal, states = saved.load_tables(self.problem, self.place)
+        journal, states = load_tables(self.problem, self.table_key)
         return TaughtCore(self.problem, journal[0][1]) if journal else self, journal, states
 
     def better_blocks(self, levels: list[int]) -> Layout | None:
@@ -116,8 +107,8 @@ class TaughtCore:
 
     def keep(self, states: int) -> None:
         """Keep what was learned for the next run."""
-        if self.place:
-            saved.store_tables(self.place, self.teacher.journal, states)
+        if self.table_key:
+            store_tables(self.table_key, self.teacher.journal, states)
 
     def begin(self, journal: list[tuple[Any, ...]]) -> None:
         """Teach what an earlier run learned, or else what happens in the initial states.
@@ -202,26 +193,6 @@ class TaughtCore:
             )
             path.append(taken)
         return root, path
-
-    def save(self, path: Path, progress: dict[str, Any]) -> None:
-        """Write a checkpoint: the shares of other ranks first, under new names, so that one is whole at any time."""
-        stamp, spread = secrets.token_hex(4), self.spread
-        if spread:
-            spread.ask("save", path, stamp)
-        shares = {"stamp": stamp, "ranks": spread.ranks if spread else 1}
-        saved.write_checkpoint(path, self.key[0], self.own_core, progress | shares)
-        if spread:
-            spread.ask("drop_earlier", path, stamp)
-
-    def restore(self, path: Path, checkpoint: saved.Checkpoint) -> None:
-        """Take up what `save` wrote."""
-        meta, spread = checkpoint.meta, self.spread
-        if meta["ranks"] != (spread.ranks if spread else 1):
-            raise CheckpointError(f"the checkpoint {path} has to be resumed with mpirun -n {meta['ranks']}")
-        self.begin(meta["journal"])
-        checkpoint.load_into(self.own_core, self.memory_limit)
-        if spread:
-            spread.ask("restore", path, meta["stamp"], self.memory_limit)
 
     def path(self, root: int, steps: list[tuple[int, int]]) -> tuple[State, list[Taken]]:
         """A path of the core, as (instance, n-th of its enabled branches), for replaying."""

@@ -19,6 +19,8 @@ from itertools import takewhile
 from operator import attrgetter, is_
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from zabcheck.checker.class_names import find_stable_name
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
@@ -171,8 +173,8 @@ def unfit(value: object, classes: dict[str, type] | None = None) -> str | None:
 
 
 def class_name(cls: type) -> str:
-    """The name of a class that no class of another module has."""
-    return f"{cls.__module__}.{cls.__qualname__}"
+    """Return the name that represents a class in fingerprints."""
+    return find_stable_name(cls.__module__, cls.__qualname__)
 
 
 _PLAIN = ATOMS | {tuple, frozenset}

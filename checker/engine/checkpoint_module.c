@@ -136,7 +136,7 @@ PyObject *Core_load(Object *self, PyObject *args) {
     Py_ssize_t transitions = 0;
     int64_t *counts = good ? numbers(fired, &transitions) : NULL;
     good = counts && transitions == (Py_ssize_t)core->transitions && take_misses(core, &misses);
-    if (good && !(good = seen_open(core, capacity))) PyErr_SetString(PyExc_ValueError, "too little memory for its states");
+    if (good && !(good = seen_open(core, capacity))) PyErr_NoMemory();
     if (good) {
         core->seen.count = states;
         Worker *worker = &core->worker[0];

@@ -316,6 +316,18 @@ static PyObject *Core_start(Object *self, PyObject *args) {
     Py_RETURN_NONE;
 }
 
+/* Tests a loaded search by inserting the initial states. After a false result the core must be discarded. */
+static PyObject *Core_has_initial_states(Object *self, PyObject *Py_UNUSED(unused)) {
+    Core *core = &self->core;
+    Worker *worker = &core->worker[0];
+    u64 states = core->seen.count, generated = worker->generated;
+    worker->alone = true;
+    for (u32 i = 0; i < self->initials; i++) begin_with(worker, self->initial + (size_t)i * core->blocks, i);
+    worker_flush(worker);
+    worker->generated = generated;
+    return PyBool_FromLong(core->seen.count == states);
+}
+
 static PyObject *Core_next_level(Object *self, PyObject *Py_UNUSED(unused)) {
     next_level(&self->core);
     return PyLong_FromUnsignedLongLong(self->core.current_count);
@@ -555,6 +567,7 @@ static PyMethodDef methods[] = {
     {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, parents)"},
     {"next_level", (PyCFunction)Core_next_level, METH_NOARGS, "next_level() -> states in it"},
     {"run", (PyCFunction)Core_run, METH_VARARGS, "run(seconds, state_limit, memory_limit) -> why it stopped"},
+    {"has_initial_states", (PyCFunction)Core_has_initial_states, METH_NOARGS, "has_initial_states() -> bool"},
     {"next_miss", (PyCFunction)Core_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
     {"set_active", (PyCFunction)Core_set_active, METH_VARARGS, "set_active(predicate, on)"},
     {"take_hits", (PyCFunction)Core_take_hits, METH_NOARGS, "take_hits() -> [(predicate or None, ids)]"},

@@ -5,6 +5,11 @@ The public names are loaded when they are first used, so that importing the pack
 
 from __future__ import annotations
 
+import time
+
+IMPORTED_AT_NS = time.time_ns()
+"""The cache is disabled once a file of the package is newer than this."""
+
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from zabcheck.api import check, validate

@@ -7,7 +7,6 @@ import re
 import sys
 import traceback
 from collections.abc import Callable
-from functools import cache
 from importlib import import_module
 from importlib.machinery import PathFinder
 from importlib.util import find_spec
@@ -113,7 +112,6 @@ def _parameters(function: FunctionType) -> tuple[str, ...]:
     return function.__code__.co_varnames[: function.__code__.co_argcount]
 
 
-@cache
 def model_of_client(work: FunctionType) -> Model[Any]:
     """The model of clients that run ``work(client, me)``, with the functions ``before`` and ``after`` of its file."""
     if _parameters(work) != ("client", "me"):
@@ -164,6 +162,8 @@ def _imported(path: Path) -> ModuleType:
     name = ".".join((*packages, file.stem)) if packages else f"zabcheck_user_model_{file.stem}"
     folders = [str(file.parents[len(packages)]), str(file.parent)]
     sys.path[:] = [folders[0], *sys.path, folders[1]]
+    # Python takes bytecode as current after an edit that keeps the size and falls within the same second.
+    dont_write_bytecode, sys.dont_write_bytecode = sys.dont_write_bytecode, True
     try:
         if packages:
             _require_package(".".join(packages), file)
@@ -180,6 +180,7 @@ def _imported(path: Path) -> ModuleType:
     except (Exception, SystemExit) as error:
         raise UsageError(f"{_line_at_fault(error, path)}: importing it raised {_shown(error)}") from error
     finally:
+        sys.dont_write_bytecode = dont_write_bytecode
         sys.path.remove(folders[0])
         sys.path.append(
             folders[0]

@@ -36,7 +36,8 @@ EVIDENCE = "zabcheck-evidence"
 DESCRIPTION = """\
 Ask everything that a file lists: checks of models and validations of recordings, each with what is
 expected of it. A check that expects a violation and does not get it fails; one that is not decided
-never passes. What was decided before is not asked again, as long as nothing has changed."""
+never passes. Results for shipped models and recordings are cached until an input changes;
+your own models and kazoo code are checked on every run."""
 
 EPILOG = """\
 exit status: 0 every check is as expected, 1 one is not, 2 a check or the file makes no sense,
@@ -54,7 +55,7 @@ def parser() -> Parser:
     add(made, "--jobs N", text, type=whole(1, MOST_WORKERS), default=processors())
     text = "memory of all of them together (default: three quarters of what there is)"
     add(made, "--max-memory SIZE", text, type=memory)
-    add(made, "--no-cache", "ask everything anew, and keep nothing")
+    add(made, "--no-cache", "neither read nor write any cache")
     add_json(made)
     add_ci(made)
     add_detail(made)

@@ -1,23 +1,45 @@
-"""The process of a check, ``python -m zabcheck.gate.process PIPE COMMAND...``: it ends with the gate, in any case.
+"""Runs one check of a gate: ``python -P -m zabcheck.gate.process PIPE INPUTS COMMAND...``.
 
-The gate holds the other end of the pipe and writes nothing to it. When the gate is gone, even by SIGKILL, the system
-closes that end.
+The gate holds the write end of PIPE, so this process sees end-of-file and exits even if the gate gets SIGKILL.
+Unless INPUTS is empty, the files that the check read are listed there, for the cache.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import sys
+import tempfile
 import threading
+from pathlib import Path
 
+from zabcheck.checker.persistence.cache import find_directory
 from zabcheck.cli.main import main
+from zabcheck.gate.inputs import InputRecorder
+from zabcheck.loading import is_path
 
 
-def _end_with(pipe: int) -> None:
+def _exit_with_gate(pipe: int) -> None:
     os.read(pipe, 1)
     os._exit(1)
 
 
+def _run_and_record_inputs(command: list[str], listing: Path) -> int:
+    tempfile.tempdir = str(listing.parent)  # temporary files are not inputs
+    package = Path(__file__).parents[1]  # covered by the cache key
+    recorder = InputRecorder(ignored=map(str, (listing.parent, find_directory(), package)))
+    status = main(command)
+    if (inputs := recorder.finish()) is not None:
+        listing.write_text(json.dumps(inputs), encoding="ascii")
+    return status
+
+
+def _run(pipe: str, listing: str, *command: str) -> int:
+    threading.Thread(target=_exit_with_gate, args=(int(pipe),), daemon=True).start()
+    if command[0] == "check" and is_path(command[1]):
+        sys.path.insert(0, str(Path.cwd()))  # a user's model may import from the gate file's directory
+    return _run_and_record_inputs(list(command), Path(listing)) if listing else main(command)
+
+
 if __name__ == "__main__":
-    threading.Thread(target=_end_with, args=(int(sys.argv[1]),), daemon=True).start()
-    raise SystemExit(main(sys.argv[2:]))
+    raise SystemExit(_run(*sys.argv[1:]))

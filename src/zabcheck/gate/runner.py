@@ -10,7 +10,7 @@ import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -80,13 +80,13 @@ class Runner:
                 process.kill()
 
     def _answer(self, check: Check, part: Part) -> Answer:
-        name = cache.key(check, self._folder) if self._uses_cache else ""
-        if self._uses_cache and (known := cache.known(name)):
+        key = cache.make_result_key(check, self._folder) if self._uses_cache else None
+        if key and (known := cache.load_result(key, self._folder)):
             return Answer(*check.expected.judge(known), cached=True, evidence=known.get("evidence", {}))
         begun = time.monotonic()
         with tempfile.TemporaryFile() as report, tempfile.TemporaryDirectory() as made:
-            evidence = Path(made, "evidence")
-            status, complaint = self._process(check, part, report.fileno(), evidence)
+            evidence, inputs = Path(made, "evidence"), Path(made, "inputs.json")
+            status, complaint = self._process(check, part, report.fileno(), evidence, inputs if key else None)
             seconds = time.monotonic() - begun
             if status == Status.BAD_INPUT:
                 return Answer("mistaken", complaint or "it could not be asked", seconds=seconds)
@@ -96,14 +96,19 @@ class Runner:
             except ValueError:
                 return NOT_RUN if self._stopped else Answer("undecided", _ended(status), seconds=seconds)
             shown = {file.name: file.read_text(encoding="utf-8") for file in sorted(evidence.glob("[!.]*"))}
-        if self._uses_cache and status in DECIDED and name == cache.key(check, self._folder):
-            cache.keep(name, result | {"evidence": shown})
+            if key and status in DECIDED and key == cache.make_result_key(check, self._folder):
+                with suppress(OSError, ValueError):  # the check could not list its inputs
+                    cache.store_result(key, result | {"evidence": shown}, json.loads(inputs.read_bytes()))
         return Answer(*check.expected.judge(result), seconds=seconds, evidence=shown)
 
-    def _process(self, check: Check, part: Part, report: int, evidence: Path) -> tuple[int, str]:
+    def _process(
+        self, check: Check, part: Part, report: int, evidence: Path, inputs: Path | None
+    ) -> tuple[int, str]:
         """The exit status, and the last line that was complained of."""
-        command = [sys.executable, "-m", "zabcheck.gate.process", str(self._life), *check.command]
+        command = [sys.executable, "-P", "-m", "zabcheck.gate.process", str(self._life), str(inputs or "")]
         command += [
+            *check.command,
+            *(["--no-cache"] if check.command[0] == "check" and not self._uses_cache else []),
             *check.limited(part),
             "--quiet",
             "--json",

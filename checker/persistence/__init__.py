@@ -1,0 +1,5 @@
+"""Data that outlives a run: the cache and checkpoints.
+
+Neither may change a verdict. A cache entry is disposable, and is reused only by identical code on identical inputs.
+A checkpoint is the user's data, and is resumed by any code that provably behaves like the code that wrote it.
+"""
