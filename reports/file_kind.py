@@ -37,7 +37,7 @@ _TEXT_REPORT = re.compile(
             r'<svg\b[^>]*\bclass="(?:diagram|course)"',
             r"<graphml\b",
             r"### .*?\n\|(?: \| asked \| found | \| \| )\|\n",
-            r"sequenceDiagram\n.*?participant p0 ",
+            r"sequenceDiagram\n.*?(?:participant|Note over) p0\b",
             r"digraph .*?node \[shape=box fontname=monospace",
             re.escape(r"(?<host>\S+) (?<clock>"),
         )

@@ -25,7 +25,7 @@ FILE_OUTPUTS: dict[str, tuple[FileKind, ...]] = {
 }
 """Options that write a file, with the kinds of non-empty file that each may replace."""
 FOLDER_OUTPUTS = ("--evidence", "--data", "--smtlib")
-INPUT_OPTIONS = ("--config", "--quorum", "--model", "--resume", "--jars")
+INPUT_OPTIONS = ("--config", "--quorum", "--model", "--of", "--resume", "--jars")
 
 _TAKE_PATHS = ("validate", "trace", "replay", "quorum", "gate", "server")
 _TAKE_NAMES = ("demo", "bugs", "releases")
