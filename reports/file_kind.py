@@ -89,6 +89,8 @@ def classify(path: Path) -> FileKind:
         return FileKind.OTHER
     if not text.strip():
         return FileKind.EMPTY
+    if target.match("test_*.py") and text.strip().isalpha():  # Two words could be an import.
+        return FileKind.TEST
     return FileKind.REPORT if target.suffix in _REPORT_SUFFIXES or text.strip() == "[]" else FileKind.OTHER
 
 

@@ -111,7 +111,7 @@ def check_paths(paths: CommandPaths) -> None:
         raise UsageError(f"cannot use {folder}: {error.strerror}") from error
     if foreign:
         raise UsageError(
-            f"--data: refusing to overwrite {foreign[0]}: zabcheck run did not create this server; "
+            f"--data: refusing to overwrite {foreign[0]}: zabcheck run did not write its zoo.cfg or myid; "
             "choose a new or empty folder"
         )
 
