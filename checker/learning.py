@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import replace
 from functools import reduce
+from itertools import islice
 from operator import xor
 from typing import TYPE_CHECKING, Any
 
@@ -145,6 +146,10 @@ class Teacher(Numbering):
         """The number by which the core tells a state from others; with symmetry, its orbit from others."""
         sums = reduce(xor, (self._hashes[value] for value in enumerate(ids)))
         return min(sums >> 128 * place & (1 << 128) - 1 for place in range(len(self._mappings)))
+
+    def hash_values(self, count: int) -> int:
+        """Combine the fingerprints of the first ``count`` values, which depend on class and enum member names."""
+        return reduce(xor, islice(self._hashes.values(), count))
 
     def _add_members(self, family: int, members: frozenset[Any], number: int) -> None:
         self.journal.append(("members", family, members, number))

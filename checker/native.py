@@ -127,6 +127,7 @@ class NativeSearch:
                 return
             except StaleCheckpointError as reason:
                 self._stale = options.resume
+                self._take_up(TaughtCore(self.problem))  # the attempt may have reordered the instances
                 self._checkpoint_notes.append(
                     f"the checkpoint {options.resume} cannot be resumed: {reason}. "
                     "The file is kept, and the search runs from the start"

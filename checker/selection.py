@@ -12,6 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluate import asked, broken
 from zabcheck.checker.guess import require_known
 from zabcheck.checker.model import LIVENESS, Declared, Instance, Kind, Model, Property, Transition
+from zabcheck.checker.values import canonical, unfit
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -51,6 +52,29 @@ class Selection:
     def instances(self) -> tuple[Instance, ...]:
         """All of them: transitions, predicates, step properties."""
         return (*self.transitions, *(instance for _, instance in self.predicates + self.steps))
+
+    def list_labels(self) -> list[str]:
+        """Label each instance, independently of the process."""
+        return [_label(instance) for instance in self.instances]
+
+    def reorder(self, labels: list[str]) -> Selection:
+        """Order the instances like ``labels``: a domain that iterates over a set varies with the hash seed."""
+        if sorted(labels) != sorted(self.list_labels()):
+            return self
+        position = {label: number for number, label in enumerate(labels)}
+        # Demands refer to the liveness predicates, which come last, by position.
+        safety = sum(prop.kind not in LIVENESS for prop, _ in self.predicates)
+        predicates = sorted(self.predicates[:safety], key=lambda pair: position[_label(pair[1])])
+        return dataclasses.replace(
+            self,
+            transitions=tuple(sorted(self.transitions, key=lambda instance: position[_label(instance)])),
+            predicates=(*predicates, *self.predicates[safety:]),
+            steps=tuple(sorted(self.steps, key=lambda pair: position[_label(pair[1])])),
+        )
+
+
+def _label(instance: Instance) -> str:
+    return f"{instance.name}{'' if unfit(instance.arguments) else canonical(instance.arguments).hex()}"
 
 
 def select(

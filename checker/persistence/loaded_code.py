@@ -115,7 +115,7 @@ def _list_members(owner: type | ModuleType) -> Iterator[tuple[str, object]]:
     """Yield attributes, without Python's bookkeeping such as ``__slotnames__``, which appears on first use."""
     for name, value in vars(owner).items():
         is_bookkeeping = name[0] == name[-1] == "_" and not isinstance(value, FunctionType)
-        if not is_bookkeeping and type(value).__name__ not in INERT_TYPES:
+        if name.isidentifier() and not is_bookkeeping and type(value).__name__ not in INERT_TYPES:
             yield name, value
 
 
@@ -136,7 +136,9 @@ def _list_function_parts(function: FunctionType) -> Iterator[object]:
 
 
 def _list_names(code: CodeType) -> Iterator[str]:
-    yield from code.co_names
+    yield from filter(
+        str.isidentifier, code.co_names
+    )  # pytest adds names such as "@pytest_ar" to its plugins
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield from _list_names(constant)

@@ -18,6 +18,7 @@ from zabcheck.checker.values import render, unfit
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from zabcheck.checker.persistence.tables import Journal
     from zabcheck.checker.search import Problem
 
 HEADERLESS_MODEL_VERSION = 1
@@ -38,6 +39,8 @@ def save_search(taught: TaughtCore, path: Path, progress: dict[str, Any]) -> Non
         "store": problem.options.store,
         "journal": taught.teacher.journal,
         "evaluations": taught.teacher.evaluations,
+        "instances": problem.selection.list_labels(),
+        "value_hash": _hash_values(taught, taught.teacher.journal),
         "stamp": stamp,
         "ranks": spread.ranks if spread else 1,
     }
@@ -89,6 +92,7 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         raise _make_query_error(path, f"store was {progress['store']}")
     if not progress["hits"].keys() <= _describe_properties(problem).keys():
         raise TableMismatchError("the properties differ")
+    problem.selection = problem.evaluator.selection = problem.selection.reorder(progress.get("instances", []))
     try:
         taught = TaughtCore(problem, journal[0][1])
     except (IndexError, ValueError) as error:
@@ -101,6 +105,8 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
     else:
         TableVerifier(teacher, journal).verify()
         taught.begin([])
+    if checkpoint.header and progress["value_hash"] != _hash_values(taught, journal):
+        raise TableMismatchError("the stored values have different names")
     teacher.evaluations = progress["evaluations"]
     checkpoint.load_into(taught.own_core, taught.memory_limit)
     if spread:
@@ -145,6 +151,10 @@ def _describe_properties(problem: Problem) -> dict[str, str]:
 def _hash_initial_states(problem: Problem) -> str:
     fingerprints = sorted(map(problem.fingerprint, problem.evaluator.initial))
     return hashlib.sha256(str(fingerprints).encode()).hexdigest()
+
+
+def _hash_values(taught: TaughtCore, journal: Journal) -> int:
+    return taught.teacher.hash_values(sum(record[0] == "value" for record in journal))
 
 
 def _make_query_error(path: Path, difference: str) -> CheckpointError:

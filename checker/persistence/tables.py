@@ -20,11 +20,12 @@ Journal = list[tuple[Any, ...]]
 def make_table_key(problem: Problem) -> str | None:
     """Return the key of a query's tables, or ``None`` if they must not be reused without verification."""
     code, selection = hash_shipped_code(problem.model, problem.scope), problem.selection
-    properties = [prop.name for prop in selection.checked]
+    if code is None:
+        return None
     # Tables record the order of reads, which can follow set order and hence the hash seed.
-    return code and make_key(
-        code, hash("set order"), problem.options.symmetry, selection.forgives, properties
-    )
+    order = hash("set order"), selection.list_labels()
+    properties = [prop.name for prop in selection.checked]
+    return make_key(code, order, properties, problem.options.symmetry, selection.forgives)
 
 
 def load_tables(problem: Problem, key: str) -> tuple[Journal, int]:

@@ -56,8 +56,10 @@ def verdicts(result: CheckResult) -> dict[str, str]:
 
 
 def native(model: Model[Any], scope: Any, *, variant: str | None = None, **options: Any) -> CheckResult:
-    """Check with the native engine, learning everything anew."""
-    return check(model, scope, Options(cache=False, **options), engine="native", variant=variant)
+    """Check with the native engine and no cache. A checkpoint must be resumed, not recomputed."""
+    result = check(model, scope, Options(cache=False, **options), engine="native", variant=variant)
+    assert not [note for note in result.notes if "cannot be resumed" in note]
+    return result
 
 
 def interpreted(model: Model[Any], scope: Any, *, variant: str | None = None, **options: Any) -> CheckResult:

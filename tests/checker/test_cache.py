@@ -1,31 +1,37 @@
-"""Learned tables are kept for the next run of the same model, and only for that."""
+"""Transition tables are cached for unmodified shipped models only."""
 
 from __future__ import annotations
 
 import hashlib
 import importlib.util
+import json
 import os
 import pickle
 import subprocess
 import sys
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
-from zabcheck.checker import Limits, Model, Options, Simulation, check, option, require, saved, simulate
+from tests.checker.agreement import facts, native, needs_core
+from zabcheck.checker import Limits, Model, Options, Simulation, check, option, require, simulate
+from zabcheck.checker.persistence.cache import CacheSection
+from zabcheck.checker.persistence.tables import make_table_key
 from zabcheck.checker.search import Problem
-from zabcheck.model import models
+from zabcheck.model import NAMES, models, shipped
+from zabcheck.model.examples import two_phase_commit
+from zabcheck.model.zab.rules import Rules
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from zabcheck.checker import CheckResult
 
 pytestmark = needs_core
 
+TWO_PHASE_COMMIT = shipped("two-phase-commit")
 SCOPE = TWO_PHASE_COMMIT.scope(rms=4)
 
 SOURCE = """
@@ -148,16 +154,12 @@ def test_another_question_has_other_tables(own_cache: Path, question: dict[str, 
     assert len(tables(own_cache)) == 2
 
 
-def test_an_edited_model_is_learned_anew(loaded: Callable[..., Model[Any]]) -> None:
+def test_a_users_model_is_never_cached(loaded, own_cache, monkeypatch):
     model = loaded(SOURCE)
     assert cached(model, model.scope()).distinct_states == 6
-    assert cached(model, model.scope()).evaluations == 0
-    model = loaded(SOURCE.replace("MOST = 5", "MOST = 8"))
-    again = cached(model, model.scope())
-    assert again.distinct_states == 9
-    assert again.evaluations > 0
-    model = loaded(SOURCE)
-    assert cached(model, model.scope()).evaluations == 0
+    monkeypatch.setattr("model_of_a_test.MOST", 8)
+    assert cached(model, model.scope()).distinct_states == 9
+    assert tables(own_cache) == []
 
 
 def test_an_edited_module_beside_the_model_counts_too(loaded: Callable[..., Model[Any]]) -> None:
@@ -186,7 +188,7 @@ def test_what_a_model_imports_from_elsewhere_counts_too(
         model = loaded(source)
         result = cached(model, model.scope())
         found.append((result.distinct_states, result.evaluations > 0))
-    assert found == [(6, True), (10, True), (6, False)]
+    assert found == [(6, True), (10, True), (6, True)]
 
 
 @pytest.mark.parametrize("name", ["zab", "zookeeper"])
@@ -198,27 +200,62 @@ def test_the_second_run_of_a_shipped_model_learns_nothing(name: str) -> None:
     assert facts(first) == facts(second)
 
 
+def make_key(name, **bounds):
+    model = shipped(name)
+    return make_table_key(Problem(model, model.scope(**bounds), Options()))
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_shipped_model_has_a_key_that_a_search_leaves_unchanged(name):
+    before = make_key(name)
+    cached(shipped(name), None, limits=Limits(depth=2))
+    assert make_key(name) == before is not None
+
+
 @pytest.mark.parametrize(
-    ("name", "imported"),
+    ("name", "target", "value"),
     [
-        ("zookeeper", "zookeeper.learner"),
-        ("zookeeper", "transaction"),
-        ("zookeeper", "quorums"),
-        ("zab", "transaction"),
+        ("zab", "zabcheck.model.zab.rules.Rules.is_quorum", lambda *_: True),
+        ("zab", "zabcheck.model.zab.rules.Rules.is_quorum", Rules.may_accept),
+        ("zab", "zabcheck.model.zab.rules.successor", max),
+        ("zookeeper", "zabcheck.model.quorums.Majority.weight", lambda *_: 1),
+        ("zookeeper", "zabcheck.model.zookeeper.scope.KINDS", ("add",)),
     ],
 )
-def test_a_key_depends_on_every_module_that_a_shipped_model_imports(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, imported: str
-) -> None:
-    model = models()[name]
-    problem = Problem(model, model.scope(), Options())
-    before, _ = saved.key(problem, 1)
-    module = sys.modules[f"zabcheck.model.{imported}"]
-    assert module.__file__ is not None
-    edited = tmp_path / "edited.py"
-    edited.write_bytes(Path(module.__file__).read_bytes() + b"\n# edited\n")
-    monkeypatch.setattr(module, "__file__", str(edited))
-    assert saved.key(problem, 1)[0] != before
+def test_patching_a_shipped_model_invalidates_its_tables(monkeypatch, name, target, value):
+    before = make_key(name)
+    monkeypatch.setattr(target, value)
+    assert make_key(name) != before
+
+
+def test_a_patched_guard_changes_the_verdict(monkeypatch):
+    assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
+    monkeypatch.setattr(two_phase_commit, "require", lambda _: None)
+    assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "violated"
+
+
+def test_a_users_class_in_the_scope_disables_the_cache():
+    assert make_key("zab", rules=type("Rules", (Rules,), {})()) is None
+
+
+def test_editing_the_package_after_its_import_disables_the_cache(monkeypatch):
+    monkeypatch.setattr("zabcheck.IMPORTED_AT_NS", 0)
+    assert make_key("zab") is None
+
+
+def test_patched_kazoo_code_is_run_again(loaded, monkeypatch):
+    source = """
+from zabcheck.loading import load
+LIMIT = 2
+def work(client, me):
+    client.create("/" + me)
+    assert len(client.get_children("/")) <= LIMIT
+model = load(work)
+"""
+    model, bounds = loaded(source), {"clients": 2, "losses": 0, "expiries": 0}
+    assert cached(model, bounds).verdict == "holds"
+    monkeypatch.setattr("model_of_a_test.LIMIT", 1)
+    assert cached(model, bounds).verdict == "violated"
 
 
 @dataclass(frozen=True)
@@ -374,13 +411,11 @@ def test_another_order_of_sets_does_not_meet_old_tables(tmp_path: Path) -> None:
     assert found[0][0] == "violated"
 
 
-def test_tables_serve_the_next_process_with_the_same_order(tmp_path: Path) -> None:
-    path = tmp_path / "sets.py"
-    path.write_text(SETS, encoding="utf-8")
-    *first, learned = run(path, 1, 0)
-    *second, nothing = run(path, 1, 0)
-    assert first == second
-    assert (int(learned) > 50, nothing) == (True, "0")
+def test_tables_serve_the_next_process():
+    command = [sys.executable, "-m", "zabcheck", "check", "two-phase-commit", "--json", "-"]
+    first, second = (json.loads(subprocess.check_output(command)) for _ in range(2))
+    assert first["states_by_depth"] == second["states_by_depth"]
+    assert (first["evaluations"] > 50, second["evaluations"]) == (True, 0)
 
 
 # -- files that are no good --
@@ -438,14 +473,16 @@ class Command:
 @pytest.mark.parametrize(
     "name", ["Popen", "subprocess.Popen"], ids=["class imported", "class of a module imported"]
 )
-def test_a_table_cannot_run_commands(
-    own_cache: Path, tmp_path: Path, loaded: Callable[..., Model[Any]], name: str
-) -> None:
-    model = loaded("import subprocess\nfrom subprocess import Popen\n" + SOURCE)
+def test_a_table_cannot_run_commands(own_cache, tmp_path, monkeypatch, name):
+    monkeypatch.setattr(two_phase_commit, "subprocess", subprocess, raising=False)
+    monkeypatch.setattr(two_phase_commit, "Popen", subprocess.Popen, raising=False)
+    model = TWO_PHASE_COMMIT
     cached(model, model.scope())
     (path,) = tables(own_cache)
     mark = tmp_path / "mark"
-    raw = Command("model_of_a_test", name, [sys.executable, "-c", f"open({str(mark)!r}, 'w')"]).pickled()
+    raw = Command(
+        two_phase_commit.__name__, name, [sys.executable, "-c", f"open({str(mark)!r}, 'w')"]
+    ).pickled()
     path.write_bytes(hashlib.sha256(raw).digest() + raw)
     again = cached(model, model.scope())
     assert (again.verdict, again.evaluations > 0) == ("holds", True)
@@ -460,13 +497,9 @@ def test_a_cache_that_cannot_be_written_is_no_reason_to_fail(
     assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
 
 
-def test_the_oldest_tables_go_first(own_cache: Path, loaded: Callable[..., Model[Any]]) -> None:
-    model = loaded(SOURCE)
-    for step in range(1, 67):
-        cached(model, model.scope(step))
-        newest = max(tables(own_cache), key=lambda path: path.stat().st_mtime_ns)
-        os.utime(newest, (step, step))
-    assert len(tables(own_cache)) == 64
-    assert cached(model, model.scope(66)).evaluations == 0
-    assert cached(model, model.scope(3)).evaluations == 0
-    assert cached(model, model.scope(1)).evaluations > 0
+def test_the_oldest_entries_are_evicted():
+    section = CacheSection("tables", 3)
+    for age, key in enumerate("abcde"):
+        section.store(key, key.encode())
+        os.utime(section.locate(key), (age, age))
+    assert [section.load(key) for key in "abcde"] == [None, None, b"c", b"d", b"e"]

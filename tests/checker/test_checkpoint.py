@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import importlib.util
-import sys
 from dataclasses import dataclass
 from functools import cache
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -25,6 +22,8 @@ from zabcheck.checker.search import Stop
 from zabcheck.model import models
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from zabcheck.checker import CheckResult
     from zabcheck.checker.result import Progress
 
@@ -117,7 +116,9 @@ def resumed(path: Path, limits: list[Limits], model: Model[Any], scope: Any, **o
     for limit in limits[1:]:
         result = native(model, scope, checkpoint=path, resume=path, limits=limit, **options)
         assert result.reason
-    return native(model, scope, resume=path, witness="ten", **options)
+    result = native(model, scope, resume=path, witness="ten", **options)
+    assert result.notes[0].startswith("resumed")
+    return result
 
 
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
@@ -269,9 +270,7 @@ def test_a_flipped_byte_is_noticed_wherever_it_is(tmp_path: Path, good: bytes) -
     for offset in [0, 5, 22, 23, 29, 30, 31, *places(40, good, 97), len(good) - 32, len(good) - 1]:
         path.write_bytes(good[:offset] + bytes([good[offset] ^ 0x40]) + good[offset + 1 :])
         message = refusal(path)
-        assert (
-            "is damaged; start the search anew" in message or "is not a checkpoint of this version" in message
-        )
+        assert "is damaged; omit --resume" in message or "is not a checkpoint;" in message
 
 
 def test_a_truncated_file_is_noticed_wherever_it_ends(tmp_path: Path, good: bytes) -> None:
@@ -292,9 +291,7 @@ def test_a_truncated_file_is_noticed_wherever_it_ends(tmp_path: Path, good: byte
     ]:
         path.write_bytes(good[:size])
         message = refusal(path)
-        assert (
-            "is damaged; start the search anew" in message or "is not a checkpoint of this version" in message
-        )
+        assert "is damaged; omit --resume" in message or "is not a checkpoint;" in message
 
 
 def test_something_appended_is_noticed(tmp_path: Path, good: bytes) -> None:
@@ -306,7 +303,7 @@ def test_something_appended_is_noticed(tmp_path: Path, good: bytes) -> None:
 def test_a_file_that_is_something_else(tmp_path: Path) -> None:
     path = tmp_path / "checkpoint"
     path.write_text("dear diary\n" * 100, encoding="utf-8")
-    assert refusal(path) == f"{path} is not a checkpoint of this version"
+    assert refusal(path) == f"{path} is not a checkpoint; name a file written by --checkpoint"
 
 
 def test_a_file_that_is_not_there(tmp_path: Path) -> None:
@@ -333,28 +330,22 @@ def test_a_checkpoint_of_another_question(tmp_path: Path, good: bytes, what: str
     path = tmp_path / "checkpoint"
     path.write_bytes(good)
     message = refusal(path, **FOREIGN[what])
-    assert message.startswith(f"the checkpoint {path} is of another model, scope, set of properties")
+    assert message.startswith(f"the checkpoint {path} belongs to another query (")
     assert message.endswith("resume it with the options it was made with")
 
 
-def test_a_checkpoint_of_a_model_that_has_been_edited_since(tmp_path: Path) -> None:
-    """Among other things, a value in it is no longer there."""
-    source = Path(__file__).parents[1] / "models/two_phase_commit.py"
-    text = source.read_text(encoding="utf-8")
+def test_a_newer_format_asks_for_an_upgrade(tmp_path, good):
     path = tmp_path / "checkpoint"
-    file = tmp_path / "edited_model.py"
-    for old, new in (("", ""), ('PREPARED = "prepared"', 'PREPARED = "promised"'), ("PREPARED", "PROMISED")):
-        file.write_text(text.replace(old, new) if old else text, encoding="utf-8")
-        spec = importlib.util.spec_from_file_location("edited_model", file)
-        assert spec is not None
-        assert spec.loader is not None
-        module = sys.modules["edited_model"] = importlib.util.module_from_spec(spec)
-        spec.loader.exec_module(module)
-        if not old:
-            native(module.model, module.Scope(), checkpoint=path, limits=Limits(depth=5))
-        else:
-            refusal(path, module.model)
-    del sys.modules["edited_model"]
+    path.write_bytes(good.replace(b"checkpoint 6", b"checkpoint 7", 1))
+    assert refusal(path).endswith("has the newer format 7; upgrade zabcheck")
+
+
+def test_a_checkpoint_never_replaces_another_kind_of_file(tmp_path):
+    path = tmp_path / "zoo.cfg"
+    path.write_bytes(b"tickTime=2000\n")
+    with pytest.raises(CheckpointError, match="exists and is not a checkpoint"):
+        native(numbers, Scope(), checkpoint=path, limits=Limits(depth=3))
+    assert path.read_bytes() == b"tickTime=2000\n"
 
 
 @pytest.mark.parametrize("where", ["missing/checkpoint", "file/checkpoint"])

@@ -6,20 +6,23 @@ import os
 import signal
 import subprocess
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
+from tests.checker.agreement import facts, native, needs_core
 from zabcheck.checker import Limits, Options, check
 from zabcheck.checker.search import Stop
+from zabcheck.model import shipped
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from zabcheck.checker.result import Progress
 
 pytestmark = needs_core
 
+TWO_PHASE_COMMIT = shipped("two-phase-commit")
 SCOPE = TWO_PHASE_COMMIT.scope(rms=5)
 KILLED = """
 import os, signal, sys
@@ -52,7 +55,7 @@ def kept(cache: Path) -> list[Path]:
 
 
 def test_killed(cache: Path) -> None:
-    model = str(Path(__file__).parents[1] / "models/two_phase_commit.py")
+    model = "two-phase-commit"
     environment = {**os.environ, "PYTHONHASHSEED": "0"}
     ended = subprocess.run([sys.executable, "-c", KILLED, model, str(cache)], env=environment, check=False)
     assert ended.returncode == -signal.SIGKILL
@@ -82,6 +85,13 @@ def test_interrupted(cache: Path) -> None:
     assert [remark for remark in remarks if remark.startswith("going on from ")]
     assert facts(again) == facts(native(TWO_PHASE_COMMIT, SCOPE))
     assert kept(cache) == []
+
+
+def test_a_cached_search_does_not_bypass_a_limit():
+    interrupted(8_000)
+    limits = Limits(depth=3)
+    result = check(TWO_PHASE_COMMIT, SCOPE, Options(limits=limits))
+    assert facts(result) == facts(native(TWO_PHASE_COMMIT, SCOPE, limits=limits))
 
 
 def test_a_damaged_file_is_no_reason_to_fail(cache: Path) -> None:

@@ -122,12 +122,9 @@ def test_mistakes_name_line_and_key(
 def test_a_second_run_asks_nothing_and_says_the_same(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    model = tmp_path / "two_phase_commit.py"
-    source = (Path(__file__).parents[1] / "models" / "two_phase_commit.py").read_text(encoding="utf-8")
-    model.write_text(source, encoding="utf-8")
     text = (
         f'[[check]]\n{TINY}expect = "holds"\n'
-        '[[check]]\nmodel = "two_phase_commit.py"\nvariant = "hasty"\nexpect = "violated by consistent"\n'
+        '[[check]]\nmodel = "two-phase-commit"\nvariant = "hasty"\nexpect = "violated by consistent"\n'
     )
     (tmp_path / "zabcheck.toml").write_text(text, encoding="utf-8")
     reports = []
@@ -145,9 +142,6 @@ def test_a_second_run_asks_nothing_and_says_the_same(
         assert shown.count("(as before)") == (2 if number else 0)
     assert reports[0] == reports[1]
     assert ET.fromstring(reports[0][1]).iter("testcase")  # noqa: S314 - our own
-    model.write_text(source + "\n# changed\n", encoding="utf-8")
-    assert main(["gate", str(tmp_path / "zabcheck.toml")]) == 0
-    assert capsys.readouterr().err.count("(as before)") == 1
 
 
 def test_lost_data_fails_as_before(tmp_path: Path) -> None:

@@ -38,6 +38,7 @@ def _run(pipe: str, listing: str, *command: str) -> int:
     threading.Thread(target=_exit_with_gate, args=(int(pipe),), daemon=True).start()
     if command[0] == "check" and is_path(command[1]):
         sys.path.insert(0, str(Path.cwd()))  # a user's model may import from the gate file's directory
+        sys.dont_write_bytecode = True  # bytecode can outlive an edit made within the same second
     return _run_and_record_inputs(list(command), Path(listing)) if listing else main(command)
 
 

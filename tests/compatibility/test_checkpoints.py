@@ -1,0 +1,99 @@
+"""Checkpoints that earlier releases wrote, with the options below and a limit on states or depth."""
+
+import gzip
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import zabcheck
+from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
+from zabcheck.checker import CheckpointError, Limits, Options, check
+from zabcheck.loading import load
+
+pytestmark = needs_core
+
+TWO_SERVERS = {"servers": 2}
+
+
+def unpack(name, folder):
+    path = folder / "search"
+    path.write_bytes(gzip.decompress((Path(__file__).parent / "checkpoints" / f"{name}.gz").read_bytes()))
+    return path
+
+
+@pytest.mark.parametrize(
+    ("name", "model", "scope", "options"),
+    [
+        ("a4ecc25-zab", "zab", TWO_SERVERS, {}),
+        ("a4ecc25-zab-symmetry", "zab", TWO_SERVERS, {"symmetry": True, "liveness": False}),
+        ("a4ecc25-zookeeper", "zookeeper", {"servers": 2, "release": "fixed"}, {}),
+        ("a4ecc25-user-model", TWO_PHASE_COMMIT, {}, {"store": "exact"}),
+        ("0.2.0-zab", "zab", TWO_SERVERS, {}),
+    ],
+)
+def test_a_checkpoint_resumes_with_its_progress(tmp_path, name, model, scope, options):
+    path, model = unpack(name, tmp_path), load(model)
+    migrated = native(model, scope, resume=path, checkpoint=path, limits=Limits(depth=1), **options)
+    assert migrated.distinct_states > 100
+    assert facts(native(model, scope, resume=path, **options)) == facts(native(model, scope, **options))
+
+
+@pytest.mark.parametrize(
+    ("scope", "options"),
+    [
+        ({"servers": 3}, {}),
+        ({"servers": 2, "timeouts": 2}, {}),
+        ({"servers": 2, "transactions": 2}, {}),
+        (TWO_SERVERS, {"variant": "half-is-a-quorum"}),
+        (TWO_SERVERS, {"properties": ("P2",)}),
+        (TWO_SERVERS, {"symmetry": True}),
+        (TWO_SERVERS, {"store": "exact"}),
+    ],
+    ids=str,
+)
+def test_format_5_is_refused_for_another_query(tmp_path, scope, options):
+    with pytest.raises(CheckpointError, match="belongs to another query"):
+        native(load("zab"), scope, resume=unpack("a4ecc25-zab", tmp_path), **options)
+
+
+@pytest.mark.parametrize(
+    ("name", "reason"),
+    [("74528c5-zab", "format 1"), ("a4ecc25-zab", "to 99"), ("0.2.0-zab", "to 99")],
+)
+def test_a_stale_checkpoint_is_explained_kept_and_recomputed(tmp_path, monkeypatch, name, reason):
+    path, model = unpack(name, tmp_path), load("zab")
+    original = path.read_bytes()
+    (tmp_path / "search.old").write_bytes(b"taken")
+    monkeypatch.setattr(model, "version", 99)
+    result = check(model, TWO_SERVERS, Options(resume=path, checkpoint=path, limits=Limits(depth=3)))
+    assert reason in result.notes[0]
+    assert result.depth == 3
+    assert (tmp_path / "search.old").read_bytes() == b"taken"
+    assert (tmp_path / "search.old1").read_bytes() == original
+    assert native(model, TWO_SERVERS, resume=path).distinct_states == 677
+
+
+@pytest.mark.slow
+def test_checkpoints_survive_moved_modules(tmp_path):
+    package = tmp_path / "zabcheck"
+    shutil.copytree(Path(zabcheck.__file__).parent, package, ignore=shutil.ignore_patterns("__pycache__"))
+    for module in ("model.zab.messages", "model.transaction", "checker.layout"):
+        file = package / f"{module.replace('.', '/')}.py"
+        file.rename(file.with_stem(f"{file.stem}_moved"))
+        for source in package.rglob("*.py"):
+            source.write_bytes(
+                source.read_bytes().replace(f"{module} import".encode(), f"{module}_moved import".encode())
+            )
+    for name in ("a4ecc25-zab", "0.2.0-zab"):
+        command = [sys.executable, "-m", "zabcheck", "check", "zab", "--servers", "2", "--json", "-"]
+        environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
+        result = json.loads(
+            subprocess.check_output([*command, "--resume", unpack(name, tmp_path)], env=environment)
+        )
+        assert result["notes"][0].startswith("resumed")
+        assert result["distinct_states"] == 677

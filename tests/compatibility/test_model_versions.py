@@ -1,0 +1,81 @@
+"""A change in the behaviour of a shipped model needs a new `Model.version`, which invalidates its checkpoints.
+
+After increasing the version, record the new behaviour with ``pytest --rewrite`` on this file, without xdist.
+"""
+
+import hashlib
+import json
+import random
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.checker.agreement import fired, native, needs_core, verdicts
+from zabcheck.checker import Limits, Options
+from zabcheck.checker.model import LIVENESS
+from zabcheck.checker.search import Problem
+from zabcheck.model import NAMES, RECIPES, shipped
+
+RECORD = Path(__file__).with_name("model_versions.json")
+FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
+WALKS = {
+    **{name: {} for name in NAMES},
+    "zab faults": {"timeouts": 3, "restarts": 1, "epochs": 3, "transactions": 2},
+    "zookeeper faults": FAULTS | {"release": "fixed"},
+    "zookeeper election": {"election": "fine"},
+    "zookeeper reconfiguration": {"reconfigurations": 1},
+}
+
+
+def hash_random_walks(model, bounds):
+    """Hash the successors and property values along seeded walks, independently of set order."""
+    problem, rng, observed = Problem(model, model.scope(**bounds), Options()), random.Random(0), []
+    evaluator, selection = problem.evaluator, problem.selection
+    states = initial = {problem.fingerprint(state): state for state in evaluator.initial}
+    for _ in range(80):
+        state = states[rng.choice(sorted(states))]
+        safety = [(prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS]
+        observed += sorted((prop.name, bool(evaluator.holds(state, prop, each))) for prop, each in safety)
+        successors = (
+            after for each in selection.transitions for _, after in evaluator.successors(state, each)
+        )
+        states = {problem.fingerprint(after): after for after in successors} or initial
+        observed += sorted(states)
+    return hash_text(observed)
+
+
+def hash_text(value):
+    return hashlib.sha256(repr(value).encode()).hexdigest()[:16]
+
+
+def compare_with_record(request, model, case, digest):
+    if model.name in RECIPES and sys.version_info[:2] != (3, 11):
+        pytest.skip("the states of a recipe contain bytecode offsets, which are recorded for Python 3.11")
+    record, key = json.loads(RECORD.read_bytes()), f"{case}, version {model.version}"
+    if key not in record and request.config.getoption("rewrite"):
+        record[key] = digest
+        RECORD.write_text(json.dumps(record, indent=2, sort_keys=True) + "\n", encoding="utf-8")
+    assert key in record, "record the new version with --rewrite"
+    assert record[key] == digest, f"the behaviour of {model.name} changed: increase its Model(version=...)"
+
+
+@pytest.mark.parametrize("case", WALKS)
+def test_random_walks_match_the_recorded_version(request, case):
+    model = shipped(case.split()[0])
+    compare_with_record(request, model, f"{case}: walks", hash_random_walks(model, WALKS[case]))
+
+
+@needs_core
+@pytest.mark.parametrize("name", [*NAMES[:2], *(pytest.param(n, marks=pytest.mark.slow) for n in NAMES[2:])])
+def test_the_default_search_matches_the_recorded_version(request, name):
+    result = native(shipped(name), None, liveness=False, limits=Limits(depth=40))
+    decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
+    digest = hash_text((result.states_by_depth, sorted(fired(result).items()), decided))
+    compare_with_record(request, shipped(name), f"{name}: search", digest)
+
+
+def test_a_changed_rule_changes_the_digest(monkeypatch):
+    before = hash_random_walks(shipped("zab"), {"servers": 2})
+    monkeypatch.setattr("zabcheck.model.zab.rules.Rules.new_epoch", lambda _, epochs: max(epochs) + 2)
+    assert hash_random_walks(shipped("zab"), {"servers": 2}) != before
