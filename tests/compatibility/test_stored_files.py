@@ -1,0 +1,120 @@
+"""Files written by earlier releases still open. Expected values are those that the writing release reports."""
+
+import json
+import runpy
+import shutil
+import subprocess
+import sys
+from codecs import BOM_UTF8
+from pathlib import Path
+
+import pytest
+from kazoo.client import KazooClient
+from kazoo.security import make_acl
+
+from tests.compatibility.command_surface import run, run_json
+from tests.waiting import TIMEOUT, wait_until
+from zabcheck.implementation.local.ensemble import ask
+from zabcheck.implementation.local.layout import free_ports
+from zabcheck.traces import jsonl
+
+DATA = Path(__file__).parent / "data"
+TRACKS = {"client/client": 1, "s1/log": 32, "s2/log": 39, "s1/disk": 5, "s2/disk": 5}
+
+
+@pytest.fixture(params=["74528c5", "a4ecc25"])
+def release(request, tmp_path):
+    shutil.copytree(DATA / request.param, tmp_path, dirs_exist_ok=True)
+    return request.param
+
+
+@pytest.mark.parametrize(("path", "events"), [("ensemble", 84), ("events.jsonl", 85)])
+def test_recording_shows_the_lost_write(release, path, events):
+    status, result = run_json(f"validate {path}")
+    assert (status, result["reason"], result["events"], result["notes"]) == (1, "P1s", events, [])
+    assert result["tracks"].items() >= TRACKS.items()
+    assert "0x200000001" in result["rejection"]["observed"]
+
+
+def test_events_keep_every_field(release):
+    stored = Path("events.jsonl")
+    with stored.open("rb") as stream:
+        for line, event in zip(stored.read_bytes().splitlines(), jsonl.read(stream, "events"), strict=True):
+            assert json.loads(jsonl.line(event)).items() >= json.loads(line).items()
+
+
+def test_client_history_keeps_every_field(release):
+    status, output = run("trace ensemble/client.jsonl -o -")
+    _header, operation = map(json.loads, output.splitlines())
+    assert (status, operation["path"]) == (0, "/write-1")
+    assert operation.items() >= json.loads(Path("ensemble/client.jsonl").read_bytes()).items()
+
+
+def test_counterexample_replays_to_its_last_step(release):
+    status, result = run_json("replay result.json")
+    assert (status, result["property"], result["steps"], result["taken"]) == (1, "P1s", 26, 26)
+
+
+def test_generated_test_passes(release, check):
+    module = runpy.run_path("generated.py")
+    [test] = [value for name, value in module.items() if name.startswith("test_")]
+    assert len(module["STEPS"]) == 26
+    test(check)
+
+
+def test_gate_file_lists_its_checks(release):
+    status, output = run("gate gate.toml --list")
+    bounds = "--transactions 1 --epochs 2 --timeouts 1 --restarts 1"
+    assert status == 0
+    assert output.replace("mended", "fixed").replace("zabcheck check ", "").splitlines() == [
+        f"zab --servers 2 {bounds}  # holds",
+        f"zab --servers 3 {bounds}  # holds",
+        "zookeeper --release fixed  # holds",
+        "zookeeper --bug ZOOKEEPER-4643 --property LeaderLogCompleteness  # violated by LeaderLogCompleteness",
+    ]
+
+
+@pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
+@pytest.mark.parametrize("command", ["gate gate.toml --list", "replay result.json --quiet", "validate events.jsonl --quiet", "trace ensemble/client.jsonl -o -"])
+def test_bom_and_crlf_do_not_change_the_result(release, command):
+    expected = run(command)
+    path = Path(command.split()[1])
+    path.write_bytes(BOM_UTF8 + path.read_bytes().replace(b"\n", b"\r\n") + b"\r\n")
+    assert run(command) == expected
+
+
+@pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
+def test_evidence_folder_replays_and_can_be_replaced(release):
+    status, result = run_json("replay evidence/run.json")
+    assert (status, result["taken"]) == (1, 26)
+    assert run("validate events.jsonl --evidence evidence")[0] == 1
+    assert Path("evidence/events.jsonl").exists()
+    assert not Path("evidence/run.json").exists()
+
+
+@pytest.fixture
+def client(release):
+    # Without the older logs, the first nodes can only come from the snapshot.
+    for name in ("log.1", "log.3"):
+        Path("server/version-2", name).unlink()
+    [port] = free_ports(1)
+    Path("zoo.cfg").write_text(f"dataDir=server\nclientPort={port}\nclientPortAddress=127.0.0.1\n")
+    client = KazooClient(f"127.0.0.1:{port}", timeout=TIMEOUT)
+    with subprocess.Popen([sys.executable, "-m", "zabcheck", "server", "zoo.cfg"]) as server:
+        try:
+            wait_until(lambda: "standalone" in ask(port, "srvr"), "the server has started")
+            client.start(TIMEOUT)
+            yield client
+        finally:
+            client.stop()
+            client.close()
+            server.kill()
+
+
+def test_server_restores_the_snapshot_and_the_log(client):
+    assert sorted(client.get_children("/")) == ["config", "read-only", "zookeeper"]
+    value, stat = client.get("/config")
+    assert (value, stat.version, stat.czxid, stat.mzxid, stat.numChildren) == (b"second", 1, 2, 7, 1)
+    assert client.get("/config/item-0000000000")[0] == "größe".encode()
+    assert client.get("/read-only")[0] == b"\x00\xff"
+    assert client.get_acls("/read-only")[0] == [make_acl("world", "anyone", read=True)]
