@@ -1,6 +1,6 @@
 - id: zabcheck-gate
   name: zabcheck gate
-  description: Ask the checks and validations in zabcheck.toml; what was decided before is not asked again
+  description: Run the model checks and trace validations in zabcheck.toml
   entry: zabcheck gate
   language: python
   pass_filenames: false

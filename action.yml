@@ -1,24 +1,30 @@
 name: zabcheck gate
-description: Ask a list of checks and validations of Zab and ZooKeeper, and fail where one is not as expected
+description: Run the model checks and trace validations of a gate file, and fail on an unexpected result
 branding:
   icon: check-square
   color: green
 
 inputs:
   file:
-    description: The checks; paths in it are relative to it
+    description: The gate file
     default: zabcheck.toml
   arguments:
-    description: More options of `zabcheck gate`, such as `--jobs 2 --max-memory 4G`
+    description: Additional options for `zabcheck gate`, such as `--jobs 2 --max-memory 4G`
     default: ""
   version:
-    description: The release of zabcheck to install; by default what this action was checked out with
+    description: A release number or Git ref of this action's repository to install, instead of the action's own revision
+    default: ""
+  requirements:
+    description: Requirements files to install for the checked code, one per line
+    default: ""
+  dependencies:
+    description: Packages or local projects to install for the checked code, one per line
     default: ""
   python-version:
     description: The version of Python, 3.11 or later
     default: "3.12"
   cache:
-    description: Whether answers are kept from run to run
+    description: Whether to keep zabcheck's cache between workflow runs
     default: "true"
   sarif:
     description: Where to write SARIF, for code scanning
@@ -27,12 +33,12 @@ inputs:
     description: Where to write JUnit XML
     default: zabcheck.xml
   evidence:
-    description: The folder for pages, pictures and runs of what fails; it is uploaded as an artifact
+    description: The folder for the evidence of failed checks, which is uploaded as an artifact
     default: zabcheck-evidence
 
 outputs:
   verdict:
-    description: "`passed`, `failed`, `mistaken` (a check or the file makes no sense) or `undecided`"
+    description: "`passed`, `failed`, `mistaken` (an invalid check or gate file) or `undecided`"
     value: ${{ steps.gate.outputs.verdict }}
   sarif:
     description: Where SARIF was written
@@ -55,9 +61,36 @@ runs:
       shell: bash
       env:
         VERSION: ${{ inputs.version }}
+        REPOSITORY: ${{ github.action_repository }}
       run: |
-        if [ -n "$VERSION" ]; then what="zabcheck==$VERSION"; else what=$GITHUB_ACTION_PATH; fi
-        python -m pip install "$what"
+        # zabcheck is not on PyPI, so pip must always be given a path or a URL.
+        own_version=$(sed -n 's/^__version__ = "\(.*\)"/\1/p' "$GITHUB_ACTION_PATH/src/zabcheck/__init__.py")
+        if [ -n "$VERSION" ] && [ -n "$REPOSITORY" ]; then
+          if [[ $VERSION =~ ^[0-9]+\.[0-9] ]]; then ref=v$VERSION; else ref=$VERSION; fi
+          python -m pip install "zabcheck[kazoo] @ git+$GITHUB_SERVER_URL/$REPOSITORY@$ref"
+        elif [ -z "$VERSION" ] || [ "${VERSION#v}" = "$own_version" ]; then
+          python -m pip install "$GITHUB_ACTION_PATH"
+        else
+          echo "::error::This local copy of the action is zabcheck $own_version. Remove the version input, or check out that version."
+          exit 2
+        fi
+
+    - name: Install the dependencies of the checked code
+      shell: bash
+      env:
+        REQUIREMENTS: ${{ inputs.requirements }}
+        DEPENDENCIES: ${{ inputs.dependencies }}
+      run: |
+        install_lines() {
+          local line arguments=()
+          while IFS=$' \t\r' read -r line; do
+            [ -z "$line" ] || arguments+=("$1$line")
+          done
+          [ ${#arguments[@]} -eq 0 ] || python -m pip install "${arguments[@]}"
+        }
+        # Two pip calls, because a requirements file with hashes rejects packages without them.
+        install_lines --requirement= <<< "$REQUIREMENTS"
+        install_lines "" <<< "$DEPENDENCIES"
 
     - name: Find the cache
       id: cache
@@ -73,7 +106,7 @@ runs:
         key: zabcheck-${{ runner.os }}-${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: zabcheck-${{ runner.os }}-
 
-    - name: Ask
+    - name: Run the gate
       id: gate
       shell: bash
       env:
@@ -104,7 +137,7 @@ runs:
         path: ${{ steps.gate.outputs.evidence }}
         overwrite: "true"
 
-    # Also after a failure: what is decided need not be asked again.
+    # Save after a failure too: the completed results remain valid.
     - uses: actions/cache/save@v4
       if: always() && inputs.cache == 'true'
       with:

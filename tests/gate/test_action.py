@@ -6,14 +6,13 @@ import os
 import shlex
 import subprocess
 import sys
-import venv
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
 
 import pytest
 
-from tests.gate.checkout import checked_out
 from tests.gate.workflow import ACTION, ROOT, run
+from zabcheck import __version__
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -45,12 +44,16 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     programs.mkdir()
     python, asked = shlex.quote(sys.executable), shlex.quote(str(tmp_path / "installed"))
     for name, script in {
-        "python": f'[ "$1 $2" != "-m pip" ] || {{ echo "${{@:3}}" > {asked}; exit; }}\nexec {python} "$@"\n',
+        "python": f'[ "$1 $2" != "-m pip" ] || {{ printf "%s\\n" "${{@:3}}" >> {asked}; exit; }}\nexec {python} "$@"\n',
         "zabcheck": f'exec {python} -m zabcheck "$@"\n',
     }.items():
         (programs / name).write_text(f"#!/bin/bash\n{script}", encoding="utf-8")
         (programs / name).chmod(0o755)
     return f"{programs}{os.pathsep}{os.environ['PATH']}"
+
+
+def read_pip_arguments(tmp_path):
+    return (tmp_path / "installed").read_text(encoding="utf-8").splitlines()
 
 
 def test_it_is_an_action() -> None:
@@ -77,7 +80,7 @@ def test_all_is_well(folder: Path, path: str, tmp_path: Path) -> None:
     assert job.summary.startswith("### zabcheck gate zabcheck.toml\n")
     assert len(ET.parse(folder / "zabcheck.xml").findall(".//testcase")) == 1  # noqa: S314 - our own
     assert (folder / "zabcheck.sarif").exists()
-    assert (tmp_path / "installed").read_text(encoding="utf-8").split() == ["install", str(ROOT)]
+    assert read_pip_arguments(tmp_path) == ["install", str(ROOT)]
     cache = {"path": str(tmp_path / "cache" / "zabcheck"), "key": "zabcheck-Linux-77-1"}
     assert job.used == [
         ("actions/setup-python@v5", {"python-version": "3.12"}),
@@ -123,50 +126,48 @@ def test_inputs(folder: Path, path: str, tmp_path: Path) -> None:
         path,
         file=name,
         arguments="--jobs 1  --quiet",
-        version="9.9",
         cache="false",
         junit="a b.xml",
         sarif="c d.sarif",
     )
     assert job.status == 0, job.log
     assert {file.name for file in folder.iterdir()} == {name, "a b.xml", "c d.sarif", "zabcheck.toml"}
-    assert (tmp_path / "installed").read_text(encoding="utf-8").split() == ["install", "zabcheck==9.9"]
     assert [action for action, _ in job.used] == ["actions/setup-python@v5"]
 
 
-@pytest.mark.slow
-def test_installed_from_its_own_checkout(folder: Path, tmp_path: Path) -> None:
-    venv.create(tmp_path / "venv", with_pip=True)
-    path = f"{tmp_path / 'venv' / 'bin'}{os.pathsep}{os.environ['PATH']}"
-    job = run(folder, path, checked_out(tmp_path))
+@pytest.mark.parametrize(("version", "ref"), [("9.9", "v9.9"), ("v9.9", "v9.9"), ("74528c5", "74528c5")])
+def test_a_version_is_installed_from_the_actions_repository(
+    folder, path, tmp_path, monkeypatch, version, ref
+):
+    monkeypatch.setenv("GITHUB_SERVER_URL", "https://git.example")
+    assert run(folder, path, version=version, arguments="--help").status == 0
+    assert read_pip_arguments(tmp_path) == [
+        "install",
+        f"zabcheck[kazoo] @ git+https://git.example/OWNER/zabcheck@{ref}",
+    ]
+
+
+def test_a_local_action_installs_only_its_own_version(folder, path, tmp_path):
+    job = run(folder, path, repository="", version="9.9")
+    assert job.status == 2
+    assert "Remove the version input" in job.log
+    assert run(folder, path, repository="", version=__version__, arguments="--help").status == 0
+    assert read_pip_arguments(tmp_path) == ["install", str(ROOT)]
+
+
+def test_each_line_of_the_dependency_inputs_is_one_argument(folder, path, tmp_path):
+    job = run(
+        folder,
+        path,
+        requirements="a b.txt\r\n\r\nc.txt",
+        dependencies=" attrs >= 23\n.[test]\n",
+        arguments="--help",
+    )
     assert job.status == 0, job.log
-    assert job.outputs["verdict"] == "passed"
-
-
-def git(folder: Path, *arguments: str) -> None:
-    person = ("-c", "user.name=somebody", "-c", "user.email=somebody@example.org")
-    subprocess.run(["git", *person, *arguments], cwd=folder, check=True, capture_output=True)
-
-
-def committed(folder: Path) -> Path:
-    """All of a folder as a commit."""
-    for command in (("init", "-q"), ("add", "-A"), ("commit", "-q", "-m", "all")):
-        git(folder, *command)
-    return folder
-
-
-@pytest.mark.slow
-def test_the_hook(folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("PRE_COMMIT_HOME", str(tmp_path / "pre-commit"))
-    ours = committed(checked_out(tmp_path))
-    committed(folder)
-    command = [sys.executable, "-m", "pre_commit", "try-repo", str(ours), "zabcheck-gate", "--all-files"]
-    for text, status in ((PASSES, 0), (FAILS, 1)):
-        (folder / "zabcheck.toml").write_text(text, encoding="utf-8")
-        git(folder, "add", "-A")
-        done = subprocess.run(command, cwd=folder, check=False, capture_output=True, text=True)
-        assert done.returncode == status, done.stdout + done.stderr
-        assert ("gate failed: 1 of 1 check not as expected" in done.stdout) == bool(status)
+    assert read_pip_arguments(tmp_path)[2:] == [
+        *("install", "--requirement=a b.txt", "--requirement=c.txt"),
+        *("install", "attrs >= 23", ".[test]"),
+    ]
 
 
 @pytest.mark.slow

@@ -34,9 +34,12 @@ class Job:
     """the other actions that would run, with their inputs"""
 
 
-def run(folder: Path, path: str, checkout: Path = ROOT, **inputs: str) -> Job:
+def run(
+    folder: Path, path: str, checkout: Path = ROOT, repository: str = "OWNER/zabcheck", **inputs: str
+) -> Job:
     """The job in ``folder``, with programs found through ``path``."""
-    context = dict(CONTEXT)
+    context = CONTEXT | {"github.action_repository": repository}
+    assert {name.replace("_", "-") for name in inputs} <= ACTION["inputs"].keys()
     for name, described in ACTION["inputs"].items():
         context[f"inputs.{name}"] = inputs.get(name.replace("-", "_"), described["default"])
     job = Job()

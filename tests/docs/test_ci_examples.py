@@ -1,0 +1,171 @@
+"""The examples of docs/ci.md and docs/pytest.md work when saved as the files that they name."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import venv
+
+import pytest
+import yaml
+
+from tests.gate import workflow
+from tests.gate.checkout import ROOT, checked_out
+from zabcheck.cli.main import main
+
+BLOCKS = [
+    text
+    for page in ("ci.md", "pytest.md")
+    for language, text in re.findall(
+        r"```(\w*)\n(.*?)```", (ROOT / "docs" / page).read_text(encoding="utf-8"), re.DOTALL
+    )
+    if language != "console"
+]
+EXAMPLES = {text.split()[1]: text for text in BLOCKS}
+WORKFLOW, GITLAB, HOOK = ".github/workflows/zabcheck.yml", ".gitlab-ci.yml", ".pre-commit-config.yaml"
+PYTEST_FILES = ("test_models.py", "test_recordings.py", "test_random_runs.py")
+
+APPLICATION = {
+    "zabcheck.toml": '[[check]]\nmodel = "shop/checks/printer.py"\nlosses = 0\nexpiries = 0\nexpect = "holds"\n',
+    "requirements.txt": "attrs\n",
+    "shop/__init__.py": "",
+    "shop/locking.py": "import attrs\ndef lock(client, me): return client.Lock('/printer', me)\n",
+    "shop/checks/__init__.py": "",
+    "shop/checks/printer.py": """
+from shop.locking import lock
+from zabcheck.testing import exclusive
+
+def work(client, me):
+    with lock(client, me), exclusive("the printer"):
+        client.exists("/")
+""",
+}
+"""kazoo code that imports a package which zabcheck does not depend on."""
+BROKEN_LOCK = {
+    "shop/locking.py": "import contextlib\ndef lock(client, me): return contextlib.nullcontext()\n"
+}
+
+
+def write_files(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text, encoding="utf-8")
+
+
+def run(*command, status=0, **options):
+    done = subprocess.run(command, check=False, capture_output=True, encoding="utf-8", **options)
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout
+
+
+def commit_all(folder):
+    identity = ("-c", "user.name=test", "-c", "user.email=test@example.org")
+    for command in (("init", "-q"), ("add", "-A"), ("commit", "-q", "-m", "all")):
+        run("git", *identity, *command, cwd=folder)
+
+
+@pytest.fixture
+def project(tmp_path, monkeypatch):
+    """The current directory, with every example and the inputs that the examples name."""
+    folder = tmp_path / "project"
+    write_files(folder, EXAMPLES)
+    shutil.copy(ROOT / "tests/models/two_phase_commit.py", folder)
+    for name, target in (("discarded-write.zip", "recordings"), ("lost-write.zip", "incidents")):
+        (folder / target).mkdir()
+        shutil.copy(ROOT / "src/zabcheck/recordings" / name, folder / target)
+    monkeypatch.chdir(folder)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    return folder
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    """A folder in place of GitHub, with this repository as OWNER/zabcheck."""
+    folder = tmp_path_factory.mktemp("server")
+    repository = checked_out(folder / "OWNER")
+    commit_all(repository)
+    for tag in ("REVISION", "v9.9"):
+        run("git", "tag", tag, cwd=repository)
+    return folder
+
+
+@pytest.fixture
+def application(project, server, tmp_path, monkeypatch):
+    """A kazoo application on a CI runner with an empty Python environment."""
+    examples = {name: text.replace("https://github.com", server.as_uri()) for name, text in EXAMPLES.items()}
+    write_files(project, examples | APPLICATION)
+    venv.create(tmp_path / "venv", with_pip=True)
+    monkeypatch.setenv("PATH", str(tmp_path / "venv/bin"), prepend=os.pathsep)
+    monkeypatch.setenv("GITHUB_SERVER_URL", server.as_uri())
+    monkeypatch.setenv("PRE_COMMIT_HOME", str(tmp_path / "pre-commit"))
+    monkeypatch.delenv("PYTHONPATH", raising=False)
+    return project
+
+
+def test_every_example_is_a_file_that_is_tested_here():
+    assert [text.split()[1] for text in BLOCKS] == [
+        "zabcheck.toml",
+        WORKFLOW,
+        GITLAB,
+        "Jenkinsfile",
+        HOOK,
+        *PYTEST_FILES,
+    ]
+
+
+@pytest.mark.parametrize(("name", "schema"), [(WORKFLOW, "github-workflows"), (GITLAB, "gitlab-ci")])
+def test_the_pipeline_matches_its_vendors_schema(project, name, schema):
+    assert "ok" in run(sys.executable, "-m", "check_jsonschema", "--builtin-schema", f"vendor.{schema}", name)
+
+
+def test_the_workflow_may_upload_sarif():
+    assert yaml.safe_load(EXAMPLES[WORKFLOW])["permissions"]["security-events"] == "write"
+
+
+@pytest.mark.slow
+def test_the_gate_file_passes(project):
+    assert main(["gate"]) == 0
+
+
+@pytest.mark.slow
+def test_the_pytest_examples_pass(project):
+    assert "6 passed" in run(sys.executable, "-m", "pytest", *PYTEST_FILES)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("version", ["", "9.9"])
+def test_the_action_checks_kazoo_code(application, server, version):
+    steps = yaml.safe_load(EXAMPLES[WORKFLOW])["jobs"]["gate"]["steps"]
+    (inputs,) = (step["with"] for step in steps if step.get("id") == "gate")
+    for edits, expected in (({}, (0, "passed")), (BROKEN_LOCK, (1, "failed"))):
+        write_files(application, edits)
+        job = workflow.run(
+            application, os.environ["PATH"], server / "OWNER/zabcheck", version=version, **inputs
+        )
+        assert (job.status, job.outputs["verdict"]) == expected, job.log
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [GITLAB, "Jenkinsfile"])
+def test_the_pipeline_commands_check_kazoo_code(application, name):
+    text = (application / name).read_text(encoding="utf-8")
+    commands = (
+        yaml.safe_load(text)["zabcheck"]["script"] if name == GITLAB else re.findall(r"sh '(.*)'", text)
+    )
+    run("sh", "-ec", "\n".join(commands))
+    write_files(application, BROKEN_LOCK)
+    run("sh", "-ec", commands[-1], status=1)
+    assert "<failure" in (application / "zabcheck.xml").read_text(encoding="utf-8")
+    assert (application / "zabcheck-evidence/index.html").exists()
+
+
+@pytest.mark.slow
+def test_the_hook_checks_kazoo_code(application):
+    commit_all(application)
+    run(sys.executable, "-m", "pre_commit", "install")
+    assert (application / ".git/hooks/pre-push").exists()
+    command = (sys.executable, "-m", "pre_commit", "run", "--all-files", "--hook-stage", "pre-push")
+    assert "Passed" in run(*command)
+    write_files(application, BROKEN_LOCK)
+    assert "gate failed: 1 of 1 check not as expected" in run(*command, status=1)
