@@ -5,7 +5,6 @@ from __future__ import annotations
 import random
 import re
 import shutil
-import time
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -16,6 +15,7 @@ from tests.implementation.local.test_ensemble import Writer
 from tests.real.ensemble import PATIENCE, is_installed
 from tests.real.mixed import running
 from tests.real.test_mixed import let_lead
+from tests.waiting import wait_until
 from zabcheck.formats.zxids import number
 from zabcheck.implementation.disk.storage import Storage
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
@@ -40,6 +40,11 @@ def is_sent(files: Path, peer: int, least: int) -> bool:
     return bool(records) and number(records[0].zxid) <= peer and number(records[-1].zxid) == least
 
 
+def are_snapshots_complete(home):
+    """ZooKeeper ends a snapshot with the string "/"."""
+    return all(path.read_bytes().endswith(b"\0\0\0\1/") for path in home.glob("data/version-2/snapshot.*"))
+
+
 def test_the_same_learners_are_sent_the_log(tmp_path: Path) -> None:
     """With a snapshot, and a file of the log, for a few hundred writes each."""
     chance = random.Random(1)
@@ -54,7 +59,7 @@ def test_the_same_learners_are_sent_the_log(tmp_path: Path) -> None:
             for missed in (1500, *chance.choices((600, 800, 1000, 1300, 2000), k=8)):
                 ensemble.kill(1)
                 writer.write_quickly(missed)
-                time.sleep(1)  # a snapshot may be under way
+                wait_until(lambda: are_snapshots_complete(layout.home(3)), "the last snapshot is written")
                 files = shutil.copytree(layout.home(3) / "data" / "version-2", tmp_path / str(len(decided)))
                 known = log.stat().st_size
                 ensemble.start(1)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from contextlib import closing
 from typing import TYPE_CHECKING
 
@@ -13,6 +12,7 @@ from tests.implementation.campaign import Campaign
 from tests.implementation.local.test_ensemble import Writer, nodes_at, nothing_is_lost
 from tests.real.ensemble import PATIENCE, is_installed
 from tests.real.mixed import OURS, MixedEnsemble, running
+from tests.waiting import wait_until_logged
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
@@ -44,7 +44,6 @@ def test_ours_and_real_servers_are_one_ensemble(tmp_path: Path, ours: set[int]) 
             ensemble.kill(leader)
             writer.write(60)
             ensemble.start(leader)
-            time.sleep(0.5)
         nothing_is_lost(ensemble, writer)
         assert len({configuration_at(ensemble.layout.port(sid)) for sid in ensemble.layout.sids}) == 1
         assert led == {2 in ours, 3 in ours}, (
@@ -58,12 +57,13 @@ def test_what_only_the_old_leader_has_is_cut(tmp_path: Path, ours: set[int]) -> 
         let_lead(ensemble, 3)
         writer = Writer(f"127.0.0.1:{ensemble.layout.port(3)}")
         writer.write(20)
-        ensemble.kill(1)
-        ensemble.kill(2)
+        ensemble.pause(1)  # the leader keeps its quorum until syncLimit expires
+        ensemble.pause(2)
         for number in range(5):
             writer.client.create_async(f"/w/lost{number}")
-        time.sleep(0.3)
-        ensemble.kill(3)
+        wait_until_logged(ensemble.layout.home(3), "/w/lost0")
+        for sid in ensemble.layout.sids:
+            ensemble.kill(sid)
         writer.close()
         ensemble.start(1)
         ensemble.start(2)

@@ -11,6 +11,7 @@ from kazoo.exceptions import ConnectionClosedError, ConnectionLoss, NoNodeError,
 from kazoo.retry import KazooRetry
 
 from tests.implementation.servers import ServerProcess
+from tests.waiting import wait_until
 from zabcheck.formats.source import walk
 from zabcheck.formats.zxids import number
 from zabcheck.implementation.disk.log_files import TransactionLog
@@ -72,9 +73,11 @@ def test_nothing_acknowledged_is_lost_when_the_server_is_killed(tmp_path: Path) 
     for writer in writers:
         writer.start()
     moment = random.Random(5)
-    pause = threading.Event()
     for _ in range(8):
-        pause.wait(0.2 + moment.random() / 2)
+        goal = max(writer.done for writer in writers) + moment.randrange(10, 60)
+        wait_until(
+            lambda goal=goal: all(writer.done >= goal for writer in writers), "all clients have written"
+        )
         server.kill()
         server.start()
     for writer in writers:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import threading
-import time
 from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.implementation.client_requests import create, multi, set_data
 from tests.implementation.raw_client import RawClient
+from tests.waiting import wait_until_logged
 from zabcheck.formats import jute
 from zabcheck.formats.jute import Cursor
 from zabcheck.implementation.clients.operations import Mode, Op
@@ -120,7 +120,7 @@ def test_a_session_moves_while_its_writes_are_under_way(shared_ensemble: LocalEn
     for sid in followers:
         shared_ensemble.pause(sid)
     session.connection.ask(1, Op.CREATE, create("/under-way"))
-    time.sleep(0.1)
+    wait_until_logged(shared_ensemble.layout.home(leader), "/under-way")
     assert session.move(port), "it does not wait for a quorum"
     session.connection.ask(1, Op.EXISTS, jute.text("/under-way") + jute.boolean(False))
     session.connection.ask(1, Op.CREATE, create("/under-way"))
@@ -142,7 +142,7 @@ def test_a_session_that_comes_to_the_leader_finds_its_write(shared_ensemble: Loc
     resuming = threading.Timer(0.5, shared_ensemble.resume, [other])
     try:
         session.connection.ask(1, Op.CREATE, create("/late"))
-        time.sleep(0.2)
+        wait_until_logged(shared_ensemble.layout.home(leader), "/late")
         resuming.start()
         while not session.move(shared_ensemble.layout.port(leader)):
             pass

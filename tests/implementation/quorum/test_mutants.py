@@ -135,6 +135,10 @@ def _other(txn: Any) -> Any:
 async def scenario(folder: Path, voters: int, started: tuple[int, ...] = ()) -> None:
     """Elect, write, lose the leader, write, take it back."""
     group = Group(folder, ensemble(voters))
+
+    def is_applied():
+        return all(b"/n%d" % group.cxid in group.machine(sid).nodes for sid in group.tasks)
+
     group.start(*started)
     try:
         with suppress(TimeoutError):
@@ -145,11 +149,12 @@ async def scenario(folder: Path, voters: int, started: tuple[int, ...] = ()) -> 
             await group.stop(old)
             new = await group.settle(6)
             group.write(new, 5)
-            await asyncio.sleep(0.2)
+            with suppress(TimeoutError):  # a mutant may never commit
+                await group.until(is_applied, 3)
             group.start(old)
             await group.settle(4)
             group.write(new, 5)
-            await asyncio.sleep(0.3)
+            await group.until(is_applied, 3)
     finally:
         await group.stop()
 

@@ -90,7 +90,7 @@ def test_who_lacks_more_than_is_kept_gets_the_whole_database(tmp_path: Path) -> 
         leader = await group.settle()
         for _ in range(10):
             group.write(leader, 20)
-            await asyncio.sleep(0.02)
+            await group.until(lambda: len(group.machine(leader).nodes) == group.cxid)
         await group.until(lambda: all(len(group.machine(s).nodes) == 200 for s in group.tasks))
         group.start(4)
         await group.settle()

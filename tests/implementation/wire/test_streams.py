@@ -57,10 +57,14 @@ def test_a_slow_reader_is_waited_for() -> None:
     async def run() -> None:
         source = Source()
         async with ends(source) as (connection, reader):
-            await asyncio.sleep(0.3)
-            stopped = source.taken
-            await asyncio.sleep(0.1)
-            assert 0 < stopped == source.taken < PIECES, "nothing is taken that the other side does not read"
+            stopped = -1
+            while (
+                stopped != source.taken
+            ):  # an unblocked stream advances in every iteration of the event loop
+                stopped = source.taken
+                for _ in range(100):
+                    await asyncio.sleep(0)
+            assert 0 < stopped < PIECES, "nothing is taken that the other side does not read"
             assert await reader.readexactly(5) == b"first"
             for _ in range(PIECES):
                 assert await reader.readexactly(len(PIECE)) == PIECE

@@ -16,6 +16,7 @@ from tests.implementation.client_requests import request as asked
 from tests.model.recipes.histories import FOLDERS, READS, Client, Judge, answered, chosen, shown, written
 from tests.real.ensemble import is_installed
 from tests.real.mixed import DEAD, MixedEnsemble
+from tests.waiting import wait_until
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 from zabcheck.model.recipes import replica
@@ -127,7 +128,11 @@ def test_real_clients_see_what_the_model_allows(
             ensemble.heal()
             ensemble.start()
             ensemble.settle(SERVES)
-        time.sleep(1)
+        goals = [(client, count_answers(client) + 50) for client in clients]
+        wait_until(
+            lambda: all(count_answers(client) > goal for client, goal in goals),
+            "all clients are served again",
+        )
         for client in clients:
             client.end()
     finally:
@@ -136,7 +141,11 @@ def test_real_clients_see_what_the_model_allows(
         pytest.xfail("the installed ZooKeeper lost what it had not written (ZOOKEEPER-4409)")
     judge = Judge([client.told for client in clients], written(tmp_path))
     assert list(judge.contradictions()) == []
-    assert all(sum(told.answer is not None for told in client.told) > 50 for client in clients)
+    assert all(count_answers(client) > 50 for client in clients)
     fired = replica.fired
     monkeypatch.setattr(replica, "fired", lambda change, watches: (fired(change, watches)[0], watches))
     assert list(judge.contradictions()), "a model whose watches fire again and again is allowed too"
+
+
+def count_answers(client):
+    return sum(told.answer is not None for told in client.told)
