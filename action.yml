@@ -67,7 +67,8 @@ runs:
         own_version=$(sed -n 's/^__version__ = "\(.*\)"/\1/p' "$GITHUB_ACTION_PATH/src/zabcheck/__init__.py")
         if [ -n "$VERSION" ] && [ -n "$REPOSITORY" ]; then
           if [[ $VERSION =~ ^[0-9]+\.[0-9] ]]; then ref=v$VERSION; else ref=$VERSION; fi
-          python -m pip install "zabcheck[kazoo] @ git+$GITHUB_SERVER_URL/$REPOSITORY@$ref"
+          # Releases before 0.2.0 do not depend on kazoo and greenlet.
+          python -m pip install "git+$GITHUB_SERVER_URL/$REPOSITORY@$ref" kazoo greenlet
         elif [ -z "$VERSION" ] || [ "${VERSION#v}" = "$own_version" ]; then
           python -m pip install "$GITHUB_ACTION_PATH"
         else

@@ -143,7 +143,9 @@ def test_a_version_is_installed_from_the_actions_repository(
     assert run(folder, path, version=version, arguments="--help").status == 0
     assert read_pip_arguments(tmp_path) == [
         "install",
-        f"zabcheck[kazoo] @ git+https://git.example/OWNER/zabcheck@{ref}",
+        f"git+https://git.example/OWNER/zabcheck@{ref}",
+        "kazoo",
+        "greenlet",
     ]
 
 
