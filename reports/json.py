@@ -70,7 +70,7 @@ def encode(document: object) -> bytes:
 def _add_versions(document: object) -> object:
     if isinstance(document, list | tuple):
         return [_add_versions(entry) for entry in document]
-    return RESULT.fields | document if isinstance(document, dict) else document
+    return document | RESULT.fields if isinstance(document, dict) else document
 
 
 def encode_verbatim(document: object) -> bytes:

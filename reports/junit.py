@@ -30,9 +30,7 @@ def junit(suites: Sequence[Suite]) -> bytes:
             "testsuite",
             {"name": passage(suite.name), "timestamp": f"{begun:%Y-%m-%dT%H:%M:%S}", **_numbers(suite.cases)},
         )
-        properties = ET.SubElement(element, "properties")
-        for name, value in EXPORT.fields.items():
-            ET.SubElement(properties, "property", name=name, value=str(value))
+        element.append(ET.Comment(f" {EXPORT.comment} "))
         for case in suite.cases:
             _add(element, suite, case)
         if suite.remarks:

@@ -12,6 +12,7 @@ import pytest
 import zabcheck
 from zabcheck.checker import check
 from zabcheck.cli.main import main
+from zabcheck.format_versions import RESULT
 from zabcheck.loading import load
 from zabcheck.reports.json import document
 from zabcheck.testing.checking import Check
@@ -103,7 +104,7 @@ def test_a_question(row: Row, here: Path, request: pytest.FixtureRequest) -> Non
         for each in (value if isinstance(value, tuple) else [value])
     ]
     assert main(["check", row.model, *words, "--json", "result.json", "--quiet"]) in (0, 1, 3)
-    assert said(json.loads(Path("result.json").read_bytes())) == expected
+    assert said(json.loads(Path("result.json").read_bytes())) == expected | RESULT.fields
 
     claims = Check(here, request.node)(
         row.model, **{name.replace("-", "_"): v for name, v in row.words.items()}
@@ -117,6 +118,7 @@ def test_a_question(row: Row, here: Path, request: pytest.FixtureRequest) -> Non
         assert (plain["counterexample"] or {}).get("steps") == (expected["counterexample"] or {}).get("steps")
 
 
+@pytest.mark.slow
 def test_the_gate() -> None:
     """Each cell has the same answer; a violation is named by a property that the API finds violated."""
     tables = []
@@ -139,6 +141,7 @@ def test_the_gate() -> None:
     assert status == 3
 
 
+@pytest.mark.slow
 def test_a_recording() -> None:
     outcome = zabcheck.validate(RECORDING)
     assert outcome.verdict == "conforms"
@@ -146,6 +149,7 @@ def test_a_recording() -> None:
     written = json.loads(Path("result.json").read_bytes())
     again = Recording(RECORDING, {}).conforms()
     for one in (outcome, again):
-        assert written["properties"] == {j.property.name: j.verdict for j in one.properties}
+        aliases = {name: alias.verdict for j in one.properties for name, alias in j.derive_aliases().items()}
+        assert written["properties"] == {j.property.name: j.verdict for j in one.properties} | aliases
         assert (written["remarks"], written["notes"]) == (list(one.remarks), list(one.notes))
         assert (written["events"], written["reason"]) == (one.events, one.reason)

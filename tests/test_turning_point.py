@@ -7,6 +7,7 @@ import pytest
 import zabcheck
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "variant", "step", "lost_at"),
     [
@@ -31,6 +32,7 @@ def test_the_proved_protocol_names_it(model: str, variant: str, step: str, lost_
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bug", "reason", "status"),
     [
@@ -49,6 +51,7 @@ def test_a_story_says_what_went_wrong(bug: str, reason: str, status: str) -> Non
     assert run.followed.moments[-1].status == status
 
 
+@pytest.mark.slow
 def test_what_should_have_been_can_come_before_it() -> None:
     """The epoch is written in any case; without the bug the log was written before."""
     run = zabcheck.check("zookeeper", variant="ZOOKEEPER-4646").counterexample
@@ -62,6 +65,7 @@ def test_what_should_have_been_can_come_before_it() -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_release_has_the_reason_of_the_bug_that_was_found() -> None:
     run = zabcheck.check("zookeeper", {"release": "3.8.3"}).counterexample
     assert run is not None

@@ -7,6 +7,7 @@ connection. What a line has besides is counted, not refused, so that a harness m
 from __future__ import annotations
 
 import json
+from codecs import BOM_UTF8
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
@@ -81,7 +82,7 @@ def read(
         if len(line) > LONGEST_LINE:
             raise UnreadableError(name, where, f"a line has more than {LONGEST_LINE} bytes")
         try:
-            fields = _DECODER.decode(line)
+            fields = _DECODER.decode(line.removeprefix(BOM_UTF8))
             if TOOL_KEY in fields:  # another harness may use the format key for its own purposes
                 CLIENT_HISTORY.require_supported(fields.get(FORMAT_KEY))
             counted.update(fields.keys() - _USED)

@@ -7,6 +7,7 @@ whose name has its number (``s1``, ``zk-2``, ``s3-version-2.tar.gz``). What is n
 from __future__ import annotations
 
 import re
+from codecs import BOM_UTF8
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -198,7 +199,7 @@ def _is_transaction_log(source: Source) -> bool:
 def _is_json(found: Found, source: Source, head: bytes) -> bool:
     """True for a recording, a history or a trace of TLA+."""
     first = head.split(b"\n", 1)[0]
-    if head.lstrip()[:1] != b"{":
+    if head.removeprefix(BOM_UTF8).lstrip()[:1] != b"{":
         return False
     if b'"track"' in first and b'"kind"' in first:
         found.recordings.append(source)

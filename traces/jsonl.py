@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from codecs import BOM_UTF8
 from inspect import cleandoc
 from typing import TYPE_CHECKING, Any
 
@@ -43,10 +44,10 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
             if len(line) == LONGEST:
                 raise UnreadableError(name, f"line {number}", "the line is too long for an event")
             return
-        if line == b"\n":
+        if line.isspace():
             continue
         try:
-            event = _decode(line)
+            event = _decode(line.removeprefix(BOM_UTF8))
         except FormatVersionError as error:
             raise UnreadableError(name, f"line {number}", str(error)) from None
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:

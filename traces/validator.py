@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces.coverage import Coverage
@@ -54,7 +54,10 @@ def combined(outcomes: list[Outcome]) -> Outcome:
     worst = min(outcomes, key=lambda o: order.index(o.verdict))
     ranks = ("violated", "inconclusive", "holds", "not decidable")
     judged = tuple(
-        min(same, key=lambda j: ranks.index(j.verdict))
+        replace(
+            min(same, key=lambda j: ranks.index(j.verdict)),
+            alias_checks=tuple(map(max, zip(*(j.alias_checks for j in same), strict=True))),
+        )
         for same in zip(*(o.properties for o in outcomes), strict=True)
     )
     broken = [j.property.name for j in judged if j.verdict == "violated"]

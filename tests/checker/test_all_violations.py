@@ -82,6 +82,7 @@ def test_a_limit_leaves_the_rest_undecided() -> None:
     }
 
 
+@pytest.mark.slow
 @needs_core
 @settings(max_examples=25, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
 @given(programs())

@@ -29,6 +29,7 @@ def test_records_that_change_together_share_a_block() -> None:
     assert blocks.joined([units, tens, [n // 2 for n in units], [0] * 900], alone=3) == (0, 1, 0, 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
 @pytest.mark.parametrize("few_rows", [0, blocks.FEW_ROWS], ids=["taken back", "kept"])
 def test_any_blocks_find_the_same(
@@ -54,6 +55,7 @@ def test_any_blocks_find_the_same(
     assert len(set(chosen[0])) < len(chosen[0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("narrowed", [7], indirect=True)
 @pytest.mark.usefixtures("narrowed")
 @pytest.mark.parametrize("workers", [1, 2])

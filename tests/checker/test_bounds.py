@@ -53,6 +53,7 @@ def numbers(scope: Scope) -> range:
     return range(scope.many)
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize(("workers", "store"), ONCE)
 def test_initial_states(workers: int, store: str) -> None:
@@ -66,6 +67,7 @@ def test_initial_states(workers: int, store: str) -> None:
     assert found.states_by_depth == (MANY, MANY)
 
 
+@pytest.mark.slow
 @needs_core
 def test_options_of_one_choice() -> None:
     """And so successors of one state."""
@@ -139,6 +141,7 @@ def test_instances_of_a_transition() -> None:
     assert agree(model, Scope(), configurations=ONCE, properties=("finished",)).verdict == "holds"
 
 
+@pytest.mark.slow
 @needs_core
 def test_sets_of_assertions_that_failed() -> None:
     """Each of eleven assertions fails or not: the last fails only in sets beyond the first 1,024."""
@@ -167,6 +170,7 @@ class Wide:
     members: dict[str, Member] = field(default_factory=dict)
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("nested", [False, True])
 def test_fields(nested: bool) -> None:  # noqa: FBT001
@@ -205,6 +209,7 @@ sys.exit(main(["check", sys.argv[2], "--rms", "5", "--no-cache", "--json", "-", 
 """
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("bits", [0, 16, 20, 22, 24, 27])
 def test_what_is_learned(bits: int) -> None:

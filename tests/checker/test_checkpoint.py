@@ -121,6 +121,7 @@ def resumed(path: Path, limits: list[Limits], model: Model[Any], scope: Any, **o
     return result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
 @pytest.mark.parametrize("states", [1, 200, 580, 650, 715, 1_294])
 def test_interrupted_by_a_limit_on_states(tmp_path: Path, workers: int, store: str, states: int) -> None:
@@ -131,6 +132,7 @@ def test_interrupted_by_a_limit_on_states(tmp_path: Path, workers: int, store: s
     assert facts(again) == facts(whole)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("depth", [1, 2, 10, 11, 12, 20, 21])
 def test_interrupted_between_two_levels(tmp_path: Path, store: str, depth: int) -> None:
@@ -149,6 +151,7 @@ def test_a_search_of_a_shipped_model_goes_on(tmp_path: Path, name: str) -> None:
     assert facts(native(model, scope, resume=path)) == facts(whole)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
 def test_interrupted_again_and_again(tmp_path: Path, workers: int, store: str) -> None:
     whole = uninterrupted()
@@ -157,6 +160,7 @@ def test_interrupted_again_and_again(tmp_path: Path, workers: int, store: str) -
     assert facts(again) == facts(whole)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scope", [Scope(step=11), Scope(sum=11), Scope(step=10, sum=10)], ids=str)
 @pytest.mark.parametrize("store", STORES)
 def test_a_violation_is_found_at_its_level_and_shown_by_the_same_run(
@@ -169,6 +173,7 @@ def test_a_violation_is_found_at_its_level_and_shown_by_the_same_run(
         assert facts(again) == facts(whole), states
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
 def test_stopped_by_the_progress_listener(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int, store: str
@@ -195,6 +200,7 @@ def test_stopped_by_the_progress_listener(
     assert stops > 5
 
 
+@pytest.mark.slow
 def test_with_symmetry(tmp_path: Path) -> None:
     scope, path = TWO_PHASE_COMMIT.scope(rms=5), tmp_path / "checkpoint"
     whole = native(TWO_PHASE_COMMIT, scope, symmetry=True)
@@ -204,6 +210,7 @@ def test_with_symmetry(tmp_path: Path) -> None:
     assert again.symmetric_states == whole.symmetric_states == 8_832
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 def test_wide_levels_shared_between_workers(tmp_path: Path, store: str) -> None:
     scope, path = protocols.Scope(6), tmp_path / "checkpoint"
@@ -265,6 +272,7 @@ def places(first: int, file: bytes, step: int) -> list[int]:
     return [at for number, at in enumerate(every) if any(file[at : at + step]) or number % 200 == 0]
 
 
+@pytest.mark.slow
 def test_a_flipped_byte_is_noticed_wherever_it_is(tmp_path: Path, good: bytes) -> None:
     path = tmp_path / "checkpoint"
     for offset in [0, 5, 22, 23, 29, 30, 31, *places(40, good, 97), len(good) - 32, len(good) - 1]:
@@ -273,6 +281,7 @@ def test_a_flipped_byte_is_noticed_wherever_it_is(tmp_path: Path, good: bytes) -
         assert "is damaged; omit --resume" in message or "is not a checkpoint;" in message
 
 
+@pytest.mark.slow
 def test_a_truncated_file_is_noticed_wherever_it_ends(tmp_path: Path, good: bytes) -> None:
     path = tmp_path / "checkpoint"
     for size in [

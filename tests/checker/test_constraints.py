@@ -96,6 +96,7 @@ def test_a_run_that_stays_within_violates_liveness() -> None:
     assert not found.counterexample.steps
 
 
+@pytest.mark.slow
 @needs_core
 @settings(max_examples=15, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
 @given(living_programs())

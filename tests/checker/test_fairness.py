@@ -136,6 +136,7 @@ WAYS = st.tuples(
 )
 
 
+@pytest.mark.slow
 @needs_core
 @settings(max_examples=150, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
 @given(

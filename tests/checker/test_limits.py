@@ -66,6 +66,7 @@ def test_a_limit_of_more_states_than_there_are_is_no_limit(engine: str) -> None:
     assert limited(TWO_PHASE_COMMIT, SCOPE, engine, states=sum(LEVELS) + 1).verdict == "holds"
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("workers", [1, 2])
 @pytest.mark.parametrize("store", STORES)
@@ -192,6 +193,7 @@ def run_with_memory(limit: int, engine: str, store: str = "fingerprint", workers
 LINUX = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="reads /proc")
 
 
+@pytest.mark.slow
 @LINUX
 @needs_core
 @pytest.mark.parametrize("workers", [1, 2])

@@ -39,6 +39,7 @@ from zabcheck.checker.model import LIVENESS
 from zabcheck.checker.search import Problem, Stop, current_memory
 from zabcheck.checker.trace import Unfulfilled, replay
 from zabcheck.checker.values import render
+from zabcheck.model import shipped
 
 if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, Progress, Trace
@@ -286,6 +287,7 @@ def test_a_search_that_left_something_out_decides_no_liveness(engine: str, limit
     assert set(verdicts(result).values()) == {"incomplete"}
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("megabytes", [28, 45, 60])
 def test_memory_that_is_enough_for_the_search_but_not_for_the_graph(megabytes: int) -> None:
@@ -422,15 +424,15 @@ def test_recovery_is_decided_with_symmetry(rms: int, workers: int) -> None:
 @needs_core
 def test_tables_and_checkpoints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    scope = Scope(3, bug=True)
-    runs = [check(living.lock, scope, Options(), engine="native") for _ in range(2)]
+    runs = [check(shipped("peterson"), None, Options(), engine="native") for _ in range(2)]
     assert facts(runs[0]) == facts(runs[1])
     assert runs[0].evaluations > 0
     assert runs[1].evaluations == 0
-    path = tmp_path / "checkpoint"
-    for limits in (Limits(depth=4), Limits(states=runs[0].distinct_states // 2)):
+    path, scope = tmp_path / "checkpoint", Scope(3, bug=True)
+    whole = native(living.lock, scope)
+    for limits in (Limits(depth=4), Limits(states=whole.distinct_states // 2)):
         native(living.lock, scope, checkpoint=path, limits=limits)
-        assert facts(native(living.lock, scope, resume=path)) == facts(runs[0])
+        assert facts(native(living.lock, scope, resume=path)) == facts(whole)
 
 
 # -- random protocols --
@@ -447,6 +449,7 @@ def compare(program: Program, states: int, configurations: tuple[tuple[int, str]
         examine(model, scope, result.counterexample)
 
 
+@pytest.mark.slow
 @needs_core
 @settings(
     max_examples=50,
@@ -459,6 +462,7 @@ def test_random_protocols(program: Program) -> None:
     compare(program, 300, ((1, "fingerprint"), (2, "exact")))
 
 
+@pytest.mark.slow
 @needs_core
 @settings(
     max_examples=40,
@@ -477,6 +481,7 @@ def test_random_protocols_recover_alike_with_symmetry(program: Program) -> None:
         assert p.verdict == "incomplete" or p == full.properties[name]
 
 
+@pytest.mark.slow
 @settings(
     max_examples=80,
     derandomize=True,

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 pytestmark = needs_core
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rms", [1, 3, 5])
 @pytest.mark.parametrize("variant", [None, "hasty"])
 def test_two_phase_commit_is_the_same_in_both_engines(rms: int, variant: str | None) -> None:
@@ -81,6 +82,7 @@ def test_small_protocols(
     assert sum(fired(result).values()) == steps
 
 
+@pytest.mark.slow
 def test_more_transitions_and_properties_than_bits_in_a_word() -> None:
     n = 70
     result = agree(protocols.switches, protocols.Scope(n), configurations=((1, "fingerprint"), (2, "exact")))
@@ -106,6 +108,7 @@ def test_levels_wide_enough_to_be_shared_between_workers(
     assert found.properties["all_nines"].depth == 9 * wheels + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_checkpoints_in_every_configuration(tmp_path: Path, symmetry: bool) -> None:  # noqa: FBT001
     scope = TWO_PHASE_COMMIT.scope(rms=5)
@@ -123,6 +126,7 @@ def test_checkpoints_in_every_configuration(tmp_path: Path, symmetry: bool) -> N
         assert facts(native(TWO_PHASE_COMMIT, scope, resume=path, **options)) == facts(whole)
 
 
+@pytest.mark.slow
 def test_random_walks() -> None:
     scope = TWO_PHASE_COMMIT.scope(rms=4)
     walks = Simulation(seed=7, walks=300, length=40)
@@ -139,6 +143,7 @@ def compare(program: Program, states: int, configurations: tuple[tuple[int, str]
     agree(model, scope, configurations=configurations, limits=limits, witness=first_goal(model))
 
 
+@pytest.mark.slow
 @settings(
     max_examples=60,
     derandomize=True,

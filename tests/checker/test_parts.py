@@ -142,6 +142,7 @@ def test_random_walks_are_the_same() -> None:
     assert facts(results[0]) == facts(results[1])
 
 
+@pytest.mark.slow
 @settings(
     max_examples=60,
     derandomize=True,
@@ -273,6 +274,7 @@ def answers_are_about_the_first_word(s: Post) -> bool:
     return len(s.letters.of(Answer)) == len(s.letters.of(Answer, word=0))
 
 
+@pytest.mark.slow
 def test_members_of_a_class_are_read_without_the_others() -> None:
     scope = post.scope(ids=3, words=3)
     plain = interpreted(post, scope)

@@ -70,6 +70,7 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zabcheck.checker.payoff.Payoff._plain_cost", lambda *_: 0.0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("with_lamps", "name", "reason"),
     [
@@ -89,6 +90,7 @@ def test_told_while_it_runs_and_handed_over(with_lamps: bool, name: str, reason:
     assert remark.endswith(" so far: little is learned of it")
 
 
+@pytest.mark.slow
 def test_the_native_engine_stays_where_it_was_asked_for(tmp_path: Path) -> None:
     model = talk(with_lamps=False)
     assert native(model, Scope()).engine == "native"

@@ -35,6 +35,7 @@ def subsets(members: Set) -> list[Set]:
     return [frozenset(c) for size in range(len(members) + 1) for c in combinations(sorted(members), size)]
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(st.lists(st.integers(-2, 4), min_size=1, max_size=5).map(tuple), st.integers(-1, 8))
 def test_all_sets_agree(weights: tuple[int, ...], least: int) -> None:
@@ -75,6 +76,7 @@ def test_no_quorum_at_all() -> None:
     assert found.losses == (frozenset(),)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("members", [31, 51])
 def test_many_members(members: int) -> None:
     """31 is where z3's default solver turns numbers into bits and does not come back."""

@@ -98,6 +98,7 @@ def safe(s):
     return any(RULES["safe", name, getattr(s, name)] for name in RULES["order"]) or s.cell.view(classify) == 0
 
 
+@pytest.mark.slow
 def test_random_changes_of_external_data_never_change_the_result(tmp_path):
     keys = [(kind, value) for kind in ("view", "effect") for value in range(5)]
     keys += [(kind, name, value) for kind in ("guard", "safe") for name in "ab" for value in range(5)]

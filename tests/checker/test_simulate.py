@@ -70,6 +70,7 @@ def test_a_walk_depends_on_its_number_and_not_on_how_many_there_are(engine: str)
     assert sum(difference.values()) == 19
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("seed", [0, 1, 2**32, 2**64 - 1])
 @pytest.mark.parametrize(
@@ -93,6 +94,7 @@ def test_both_engines_take_the_same_walks(model: Model[Any], variant: str | None
     assert facts(plain) == facts(fast)
 
 
+@pytest.mark.slow
 @needs_core
 @settings(max_examples=60, derandomize=True, database=None)
 @given(programs())

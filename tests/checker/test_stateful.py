@@ -30,6 +30,7 @@ def test_a_correct_model_passes() -> None:
     run(state_machine(two_phase_commit))
 
 
+@pytest.mark.slow
 def test_a_run_that_fails_is_short() -> None:
     many = settings(BRIEF, max_examples=300)
     with pytest.raises(AssertionError, match=r"has committed, .* has aborted") as caught:

@@ -161,6 +161,7 @@ print(result.verdict, result.distinct_states, result.generated_states, result.de
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 @pytest.mark.parametrize("store", STORES)
 def test_keys_are_laid_out_anew_when_a_block_outgrows_its_bits(store: str, workers: int) -> None:

@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 pytestmark = needs_core
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rms", [1, 2, 3, 4])
 def test_one_state_of_each_orbit_is_stored(rms: int) -> None:
     scope = TWO_PHASE_COMMIT.scope(rms=rms)
@@ -40,6 +41,7 @@ def test_one_state_of_each_orbit_is_stored(rms: int) -> None:
     assert reduced.symmetric_states == sum(map(len, full))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rms", [5, 6])
 def test_orbits_add_up_to_the_full_count(rms: int) -> None:
     reduced = native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=rms), symmetry=True)
@@ -290,6 +292,7 @@ def compare(program: Program, states: int) -> None:
     assert reduced.properties == full.properties
 
 
+@pytest.mark.slow
 @settings(max_examples=60, derandomize=True, database=None)
 @given(programs())
 def test_random_protocols(program: Program) -> None:

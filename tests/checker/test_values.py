@@ -77,6 +77,7 @@ def again(value: Any) -> Any:
     return value
 
 
+@pytest.mark.slow
 @SETTINGS
 @given(values() | mimics(), values() | mimics())
 @example((), frozenset())

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.checker import protocols
 from tests.checker.agreement import ENGINES, agree, native, needs_core
 from zabcheck.checker import Id, Model, Options, check, option, require
+from zabcheck.model import shipped
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -127,7 +127,7 @@ def test_what_is_remembered_of_an_earlier_run_includes_what_was_checked(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    results = [check(protocols.lottery, protocols.Scope(3), engine="native") for _ in range(2)]
+    results = [check(shipped("zab"), {"servers": 2}, engine="native") for _ in range(2)]
     assert results[1].evaluations == 0
     assert results[0].remarks == results[1].remarks == ()
 

@@ -204,6 +204,7 @@ def test_full_disk_leaves_nothing_to_be_taken_for_the_result(
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_file_size_limit_leaves_nothing(start: Callable[..., subprocess.Popen[str]], tmp_path: Path) -> None:
     path = tmp_path / "result.json"
     process = start(

@@ -106,6 +106,7 @@ def test_limits_leave_it_undecided(
     assert " ".join(outcome.out.split()).startswith(" ".join(said.split()))
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the native core is not built")
 def test_a_search_that_runs_out_of_memory_says_what_would_help(
     zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch

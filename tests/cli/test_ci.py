@@ -77,6 +77,10 @@ def test_properties(
     found, document, cases = reported(*arguments)
     assert (found, document["verdict"]) == (status, verdict)
     properties = {name: STATUS[result] for name, result in document["properties"].items()}
+    # Only the JSON has entries for former names, and for the properties that --bug skips.
+    for name, result in document["properties"].items():
+        if name in document["property_aliases"] or ("--bug" in arguments and result == "not checked"):
+            del properties[name]
     assert dict(cases).items() >= properties.items()
     rest = [case for case in cases if case[0] not in properties]
     undecided = {"inconclusive": "recording", "incomplete": "search"}
@@ -94,6 +98,7 @@ def test_a_report_on_standard_output_is_alone(
     assert re.sub(changing, "", alone.out) == re.sub(changing, "", file.read_text(encoding="utf-8"))
 
 
+@pytest.mark.slow
 def test_a_gate(reported: Callable[..., Any], tmp_path: Path) -> None:
     table = '[[check]]\nmodel = "zab"\nservers = 2\ntimeouts = 0\nrestarts = 0\nepochs = 1\n'
     cells = {
@@ -127,6 +132,7 @@ def logs(folder: Path) -> dict[Path, list[bytes]]:
     return {path: path.read_bytes().splitlines() for path in folder.rglob("*.log")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "rule"),
     [

@@ -27,6 +27,7 @@ def test_the_list(zabcheck: Callable[..., Any]) -> None:
     assert [each["name"] for each in json.loads(zabcheck("demo", "--json", "-").out)] == everything
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RECORDINGS)
 def test_a_recording(
     zabcheck: Callable[..., Any], name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -92,6 +93,7 @@ def test_a_folder_that_cannot_be_written(
     assert outcome.err.startswith("zabcheck: cannot unpack the recording into lost-write: ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EXAMPLES)
 def test_an_example(zabcheck: Callable[..., Any], name: str) -> None:
     outcome = zabcheck("demo", name)

@@ -62,6 +62,7 @@ def test_the_counterexample_of_a_result(start: Callable[..., subprocess.Popen[st
     assert [name.partition("(")[0] for name in asked["start"]["path"]] == [s["transition"] for s in steps]
 
 
+@pytest.mark.slow
 def test_a_recording(start: Callable[..., subprocess.Popen[str]]) -> None:
     path = ROOT / "tests/data/recordings/zxid-rollover.tar.gz"
     with start("explore", path, "--port", "0") as process:

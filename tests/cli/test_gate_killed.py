@@ -12,6 +12,7 @@ import pytest
 
 from tests.cli.conftest import COUNTER
 from tests.reports.consumers import without_times
+from zabcheck.checker.persistence.cache import GATE_RESULTS
 
 if TYPE_CHECKING:
     import subprocess
@@ -75,6 +76,7 @@ def folder(tmp_path: Path, model_file: Callable[..., Path]) -> Path:
     return tmp_path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_half_way(
     folder: Path,
@@ -111,7 +113,7 @@ def test_half_way(
         assert [check["status"] for check in checks] == ["passed", "undecided"]
         assert out.startswith("gate undecided: 1 of 2 checks not decided, 1 as expected\n")
     (kept,) = (path for path in (folder / "cache/zabcheck/gate").iterdir())
-    assert json.loads(kept.read_bytes())["verdict"] == "holds"
+    assert json.loads(GATE_RESULTS.load(kept.name))["result"]["verdict"] == "holds"
 
     (folder / "hold").unlink()
     assert zabcheck("gate", folder / "zabcheck.toml", *options(folder, "next")).status == 0
@@ -122,6 +124,7 @@ def test_half_way(
         assert said[0] == said[1]
 
 
+@pytest.mark.slow
 def test_a_second_signal_does_not_wait(folder: Path, start: Callable[..., subprocess.Popen[str]]) -> None:
     process = start("gate", folder / "zabcheck.toml", "--quiet")
     next(None for _ in attempts() if (folder / "begun").exists())

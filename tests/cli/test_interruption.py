@@ -79,6 +79,7 @@ def ended(process: subprocess.Popen[str]) -> tuple[str, str]:
     return out, err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
 def test_during_the_search(
@@ -105,6 +106,7 @@ def test_during_the_search(
     assert result["distinct_states"] > 1
 
 
+@pytest.mark.slow
 def test_terminal_is_left_as_it_was(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path]
 ) -> None:
@@ -150,6 +152,7 @@ def test_twice(start: Callable[..., subprocess.Popen[str]], model_file: Callable
     assert out == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "point",
     [

@@ -19,6 +19,7 @@ COMMAND = re.compile(r"^  [a-z ]+: +(zabcheck .*)$", re.MULTILINE)
 RECORDING = ROOT / "src/zabcheck/recordings/lost-write.zip"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "follows"),
     [

@@ -82,6 +82,7 @@ def test_smtlib(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     assert again.err == f"zabcheck: --smtlib: {folder} is not empty; take another folder, or remove it\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

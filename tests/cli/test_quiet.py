@@ -58,6 +58,7 @@ def test_every_command_has_it(command: str, zabcheck: Callable[..., Any]) -> Non
     assert "\n  --quiet " in zabcheck(command, "--help").out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [

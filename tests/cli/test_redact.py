@@ -41,6 +41,7 @@ def secrets(recording: str) -> Iterator[str]:
             yield from (word for word in words if len(word) > 3 and not word.isalpha())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("recording", RECORDINGS)
 def test_no_output_tells_who_it_was(
     recording: str, tmp_path: Path, zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch

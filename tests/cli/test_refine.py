@@ -63,6 +63,7 @@ def test_no_run_to_follow(zabcheck: Callable[..., Any]) -> None:
     assert outcome.err == "zabcheck: no property was seen violated, so there is no run to follow\n"
 
 
+@pytest.mark.slow
 def test_an_interrupted_refinement_is_incomplete(start: Callable[..., Any]) -> None:
     process = start("refine", "zookeeper")
     assert process.stderr.readline().startswith("5")

@@ -21,6 +21,7 @@ def _narrow(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
 
 
+@pytest.mark.slow
 def test_a_release_with_bugs_that_others_fix(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("releases", "3.8.3")
     first, second, worst, *_ = outcome.out.splitlines()
@@ -41,6 +42,7 @@ def test_a_release_with_bugs_that_others_fix(zabcheck: Callable[..., Any]) -> No
     assert {bug["name"] for bug in listed["known_bugs"]} == set(listed["bugs"])
 
 
+@pytest.mark.slow
 def test_a_release_that_no_other_is_better_than(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("releases", "3.9.7")
     assert outcome.err == "zabcheck: 3.9.7 is not known yet; treated as 3.9.5\n"
@@ -58,6 +60,7 @@ def test_a_line_that_is_not_known(zabcheck: Callable[..., Any]) -> None:
     )
 
 
+@pytest.mark.slow
 def test_all_releases(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("releases")
     assert outcome.out.startswith(

@@ -24,6 +24,7 @@ def counterexample(zabcheck: Callable[..., Any], tmp_path: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 def test_it_is_violated_again_and_on_disk(
     zabcheck: Callable[..., Any], counterexample: Path, tmp_path: Path
 ) -> None:
@@ -58,6 +59,7 @@ def test_json_says_the_same(zabcheck: Callable[..., Any], counterexample: Path) 
     assert said["recording"]["violated"] == ["EpochFiles"]
 
 
+@pytest.mark.slow
 def test_a_mended_release_parts_from_it(zabcheck: Callable[..., Any], counterexample: Path) -> None:
     outcome = zabcheck("replay", counterexample, "--release", "fixed")
     assert outcome.status == 0
@@ -154,6 +156,7 @@ BROKEN: dict[str, Callable[[dict[str, Any]], object]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("broken", BROKEN)
 def test_rubbish_is_one_line(
     broken: str, zabcheck: Callable[..., Any], counterexample: Path, tmp_path: Path

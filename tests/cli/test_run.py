@@ -203,6 +203,7 @@ def test_an_ensemble_goes_on_with_what_it_had(tmp_path: Path) -> None:
         ]
 
 
+@pytest.mark.slow
 def test_orders_from_elsewhere(
     zabcheck: Callable[..., Any], start: Callable[..., subprocess.Popen[str]], tmp_path: Path
 ) -> None:

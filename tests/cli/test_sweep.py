@@ -82,6 +82,7 @@ def test_a_scope_that_is_not_decided(model: str, capsys: pytest.CaptureFixture[s
     assert capsys.readouterr().out == "incomplete: counter in 2 scopes: incomplete in 1, holds in 1\n"
 
 
+@pytest.mark.slow
 def test_an_interruption_says_what_is_missing(
     model: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

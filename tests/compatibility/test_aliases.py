@@ -47,7 +47,9 @@ def test_ensemble_writes_the_configuration_of_its_plan():
 
 @pytest.mark.servers
 def test_ensemble_runs_the_documented_example():
-    ensemble = Ensemble(Plan(Path("ensemble"), servers=3, client_port=free_ports(3)[0], tick=200, release="mended"))
+    ensemble = Ensemble(
+        Plan(Path("ensemble"), servers=3, client_port=free_ports(3)[0], tick=200, release="mended")
+    )
     ensemble.start()
     try:
         ensemble.isolate(ensemble.settle(60))
@@ -83,6 +85,7 @@ def test_options_accept_both_positional_orders(checkpoint):
     assert Options(*common, True, *rest.values()) == Options(all_violations=True, **rest)
 
 
+@pytest.mark.slow
 def test_log_writes_fail_enables_the_fault():
     scope = zookeeper.model.varied(zookeeper.Scope(release="fixed"), ["log-writes-fail=yes"])
     assert (scope.switches.stops_when_log_fails, scope.write_failures) == (False, 1)
@@ -105,7 +108,10 @@ def test_rules_subclass_changes_the_protocol(hook):
 
 def test_renamed_property_is_reported_under_both_names():
     status, result = run_json(f"check {ZAB} --property CommittedLogDurability")
-    assert (status, result["properties"]) == (0, {"CommittedLogKept": "holds", "CommittedLogDurability": "holds"})
+    assert (status, result["properties"]) == (
+        0,
+        {"CommittedLogKept": "holds", "CommittedLogDurability": "holds"},
+    )
 
 
 @pytest.mark.parametrize(

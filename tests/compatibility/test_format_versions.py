@@ -15,7 +15,9 @@ from zabcheck.cli.main import main
 
 VERSIONS = {"format_version": 1, "zabcheck_version": __version__}
 EXPORTS = ("run.svg", "run.steps.svg", "run.mmd", "run.itf.json", "run.jsonl")
-REPORTS = "--json run.json --junit run.xml --sarif run.sarif --markdown run.md --html run.html --charts charts.svg"
+REPORTS = (
+    "--json run.json --junit run.xml --sarif run.sarif --markdown run.md --html run.html --charts charts.svg"
+)
 
 
 @pytest.fixture(scope="module")

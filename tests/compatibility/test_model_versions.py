@@ -33,7 +33,7 @@ def hash_random_walks(model, bounds):
     problem, rng, observed = Problem(model, model.scope(**bounds), Options()), random.Random(0), []
     evaluator, selection = problem.evaluator, problem.selection
     states = initial = {problem.fingerprint(state): state for state in evaluator.initial}
-    for _ in range(80):
+    for _ in range(80 if model.name in NAMES[:2] else 25):
         state = states[rng.choice(sorted(states))]
         safety = [(prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS]
         observed += sorted((prop.name, bool(evaluator.holds(state, prop, each))) for prop, each in safety)

@@ -75,7 +75,15 @@ def test_gate_file_lists_its_checks(release):
 
 
 @pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
-@pytest.mark.parametrize("command", ["gate gate.toml --list", "replay result.json --quiet", "validate events.jsonl --quiet", "trace ensemble/client.jsonl -o -"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        "gate gate.toml --list",
+        "replay result.json --quiet",
+        "validate events.jsonl --quiet",
+        "trace ensemble/client.jsonl -o -",
+    ],
+)
 def test_bom_and_crlf_do_not_change_the_result(release, command):
     expected = run(command)
     path = Path(command.split()[1])

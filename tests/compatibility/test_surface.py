@@ -11,7 +11,9 @@ ROOT = surface.HERE.parents[1]
 
 def collect_integrations(request):
     for fixture in ("check", "zabcheck", "recording"):
-        yield from python_surface.describe_members(f"pytest {fixture}", type(request.getfixturevalue(fixture)))
+        yield from python_surface.describe_members(
+            f"pytest {fixture}", type(request.getfixturevalue(fixture))
+        )
     claims = request.getfixturevalue("check")("zab", servers=1)
     yield from python_surface.describe_members("pytest claims", type(claims))
     yield from python_surface.describe_members("pytest schedule", type(claims.along()))

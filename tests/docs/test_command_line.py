@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from zabcheck.cli import check, demo, explore, prove, quorum, refine, replay, run, simulate
 from zabcheck.cli.commands import COMMANDS
 from zabcheck.cli.main import main
+from zabcheck.format_versions import RESULT
 from zabcheck.gate import command as gate
 
 if TYPE_CHECKING:
@@ -27,6 +28,15 @@ def options_of(parser: Parser, capsys: pytest.CaptureFixture[str]) -> set[str]:
 
 def section(title: str) -> str:
     return re.split(r"^## ", TEXT.split(f"## {title}\n", 1)[1], flags=re.MULTILINE)[0]
+
+
+def read_command_keys(capsys):
+    """Parse a printed result, and remove the version keys, which are documented once for all commands."""
+    result = json.loads(capsys.readouterr().out)
+    for key, value in RESULT.fields.items():
+        assert result.pop(key) == value
+        assert f"`{key}`" in section("JSON")
+    return result
 
 
 def test_commands() -> None:
@@ -63,7 +73,7 @@ def test_options_of_demo(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_json_keys_of_demo(capsys: pytest.CaptureFixture[str]) -> None:
     main(["demo", "startup-election", "--json", "-"])
-    result = json.loads(capsys.readouterr().out)
+    result = read_command_keys(capsys)
     documented = set(re.findall(r"`(\w+)`", section("`zabcheck demo`")))
     assert {*result, *result["acts"][0], *result["claims"][0]} <= documented
 
@@ -78,7 +88,7 @@ def test_json_keys_of_replay(capsys: pytest.CaptureFixture[str], tmp_path: Path)
     main(["check", "zookeeper", "--bug", "ZOOKEEPER-975", "--quiet", "--json", path])
     capsys.readouterr()
     main(["replay", path, "--json", "-"])
-    result = json.loads(capsys.readouterr().out)
+    result = read_command_keys(capsys)
     documented = set(re.findall(r"`(\w+)`", section("`zabcheck replay`")))
     servers = result["servers"]
     assert {*result, *servers, *servers["disk"][0], *result["recording"]} <= documented
@@ -98,7 +108,7 @@ def test_json_keys_of_prove(capsys: pytest.CaptureFixture[str]) -> None:
     main(
         ["prove", "--mutant", "truncated-still-counts", "--obligation", "truncate/acked-kept", "--json", "-"]
     )
-    result = json.loads(capsys.readouterr().out)
+    result = read_command_keys(capsys)
     keys = {*result, *result["obligations"][0], *result["counterexample"], *result["run"]}
     assert keys <= set(re.findall(r"`(\w+)`", section("`zabcheck prove`")))
 
@@ -110,7 +120,7 @@ def test_options_of_refine(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_json_keys_of_refine(capsys: pytest.CaptureFixture[str]) -> None:
     main(["refine", "zab", "--variant", "epoch-reused", "--counterexample", "--quiet", "--json", "-"])
-    result = json.loads(capsys.readouterr().out)
+    result = read_command_keys(capsys)
     assert {*result, *result["misstep"]} <= set(re.findall(r"`(\w+)`", section("`zabcheck refine`")))
 
 
@@ -125,7 +135,7 @@ def test_quorum_shows_what_it_shows(
     assert steady(capsys.readouterr().out) in steady(text)
     main(["quorum", "zoo.cfg", "--json", "-"])
     documented = set(re.findall(r"^\| `([a-z_]+)` \|", text, re.MULTILINE))
-    result = json.loads(capsys.readouterr().out)
+    result = read_command_keys(capsys)
     assert documented == set(result)
     for key in {*result["groups"][0], *result["voters"][0]}:
         assert f"`{key}`" in text
@@ -138,7 +148,7 @@ def steady(text: str) -> str:
 
 def test_json_keys(capsys: pytest.CaptureFixture[str]) -> None:
     main(["check", "tests/models/two_phase_commit.py", "--variant", "hasty", "--json", "-", "--no-cache"])
-    result = json.loads(capsys.readouterr().out)
+    result = read_command_keys(capsys)
     table = section("JSON")
     cells = re.findall(r"^\| ((?:`\w+`(?:, )?)+) \|", table, re.MULTILINE)
     documented = {key for cell in cells for key in re.findall(r"`(\w+)`", cell)}

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, get_args
 
 import pytest
 
+from tests.docs.test_command_line import read_command_keys
 from tests.traces.story import legal
 from zabcheck.cli import trace, validate
 from zabcheck.cli.main import main
@@ -53,7 +54,7 @@ def test_keys_of_the_result(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     with path.open("wb") as file:
         jsonl.write([Recording(track="recording", seq=0, voters=(1, 2, 3)), *legal().events()], file)
     main(["validate", str(path), "--json", "-"])
-    result = json.loads(capsys.readouterr().out)
+    result = read_command_keys(capsys)
     section = re.split(r"^## ", REFERENCE.split("## `zabcheck validate`\n", 1)[1], flags=re.MULTILINE)[0]
     assert result.keys() | result["coverage"].keys() <= set(re.findall(r"`(\w+)`", section))
 

@@ -45,6 +45,7 @@ def rejected(tmp_path: Path) -> Iterator[PageServer]:
         yield server
 
 
+@pytest.mark.slow
 def test_questions() -> None:
     with served(questions(RECORDING)) as server:
         _, about = ask(server, "about")

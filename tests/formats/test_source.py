@@ -245,6 +245,7 @@ def test_names_cannot_command_a_terminal(tmp_path: Path) -> None:
     assert names(tmp_path) == ["\\x1b[31m\\n", "a.tar/\\x1b", "\\udcff"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["a.gz", "a.tar.gz", "a.zip", "b.tar", "c.tar"])
 def test_bombs(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "UNSUSPICIOUS", 10_000)
@@ -328,6 +329,7 @@ WHOLE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WHOLE)
 @given(data=st.data())
 def test_anything_is_read_or_refused(

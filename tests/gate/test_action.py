@@ -68,6 +68,7 @@ def test_what_it_takes_and_gives_is_in_the_docs() -> None:
         assert f"`{name}`" in text
 
 
+@pytest.mark.slow
 def test_all_is_well(folder: Path, path: str, tmp_path: Path) -> None:
     job = run(folder, path)
     assert job.status == 0, job.log
@@ -93,6 +94,7 @@ def test_all_is_well(folder: Path, path: str, tmp_path: Path) -> None:
     assert "(as before)" in run(folder, path).log
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "status", "verdict", "said"),
     [
@@ -118,6 +120,7 @@ def test_all_is_not_well(folder: Path, path: str, text: str, status: int, verdic
     assert job.used[-1][0] == "actions/cache/save@v4", "what was decided is not kept"
 
 
+@pytest.mark.slow
 def test_inputs(folder: Path, path: str, tmp_path: Path) -> None:
     name = '$(touch told) "x" `touch told`;.toml'
     (folder / name).write_text(PASSES, encoding="utf-8")
@@ -135,6 +138,7 @@ def test_inputs(folder: Path, path: str, tmp_path: Path) -> None:
     assert [action for action, _ in job.used] == ["actions/setup-python@v5"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "ref"), [("9.9", "v9.9"), ("v9.9", "v9.9"), ("74528c5", "74528c5")])
 def test_a_version_is_installed_from_the_actions_repository(
     folder, path, tmp_path, monkeypatch, version, ref

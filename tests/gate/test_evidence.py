@@ -41,6 +41,7 @@ def names(folder: Path) -> set[str]:
     return {path.name for path in folder.iterdir()}
 
 
+@pytest.mark.slow
 def test_what_failed_is_there(capsys: pytest.CaptureFixture[str]) -> None:
     text = HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "holds"\n'
     text += f'[[check]]\n{TINY}expect = "violated by P1s"\n'
@@ -65,6 +66,7 @@ def test_what_failed_is_there(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["replay", str(folder / "run.json"), "--model", f"ci/{MODEL}"]) == 1
 
 
+@pytest.mark.slow
 def test_a_name_cannot_give_orders_to_the_ci_service(capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copy(Path("ci", MODEL), "ci/a\n::error::b.py")
     assert gate(HASTY.format("a\\n::error::b.py", "holds"))[0] == 1
@@ -72,11 +74,13 @@ def test_a_name_cannot_give_orders_to_the_ci_service(capsys: pytest.CaptureFixtu
     assert not [line for line in capsys.readouterr().out.splitlines() if line.lstrip().startswith("::")]
 
 
+@pytest.mark.slow
 def test_the_next_run_replaces_it(capsys: pytest.CaptureFixture[str]) -> None:
-    gate(HASTY.format(MODEL, "holds"))
+    cached = HASTY.format("two-phase-commit", "holds")
+    gate(cached)
     evidence = Path("ci/zabcheck-evidence")
     first = {file: file.read_bytes() for file in evidence.rglob("*") if file.is_file()}
-    gate(HASTY.format(MODEL, "holds"))
+    gate(cached)
     assert {file: file.read_bytes() for file in evidence.rglob("*") if file.is_file()} == first, "as before"
     assert gate(HASTY.format(MODEL, "violated by consistent"))[0] == 0
     assert not evidence.exists()
@@ -89,6 +93,7 @@ def test_the_next_run_replaces_it(capsys: pytest.CaptureFixture[str]) -> None:
     capsys.readouterr()
 
 
+@pytest.mark.slow
 def test_the_file_or_an_option_names_the_folder(capsys: pytest.CaptureFixture[str]) -> None:
     text = f'evidence = "out/of"\n{HASTY.format(MODEL, "holds")}'
     assert gate(text)[1][0]["evidence"].startswith("ci/out/of/1-")
@@ -100,6 +105,7 @@ def test_the_file_or_an_option_names_the_folder(capsys: pytest.CaptureFixture[st
     assert Path("ci/out/of/precious").exists()
 
 
+@pytest.mark.slow
 def test_a_rejected_recording(capsys: pytest.CaptureFixture[str]) -> None:
     """Its events are rejected for the same reasons, by whoever gets them."""
     shutil.copy(ROOT / "src/zabcheck/recordings/lost-write.zip", "ci")

@@ -119,6 +119,7 @@ def test_mistakes_name_line_and_key(
     assert shown.count("\n") == 1
 
 
+@pytest.mark.slow
 def test_a_second_run_asks_nothing_and_says_the_same(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -144,6 +145,7 @@ def test_a_second_run_asks_nothing_and_says_the_same(
     assert ET.fromstring(reports[0][1]).iter("testcase")  # noqa: S314 - our own
 
 
+@pytest.mark.slow
 def test_lost_data_fails_as_before(tmp_path: Path) -> None:
     """No property is violated where somebody deleted the data: also what is kept of the answer must say it."""
     write("emptied", tmp_path)

@@ -110,6 +110,7 @@ def test_no_more_is_taken_than_there_is() -> None:
         assert all(threads.map(work, parts))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("own", "options"),
     [

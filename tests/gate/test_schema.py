@@ -57,6 +57,7 @@ def test_our_files_are_valid(text: str) -> None:
     assert is_valid(text)
 
 
+@pytest.mark.slow
 def test_a_validator_of_others_takes_it(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "check_jsonschema", "--schemafile", str(WRITTEN)]
     assert subprocess.run([*command, str(ROOT / "zabcheck.toml")], check=False).returncode == 0
@@ -75,6 +76,7 @@ SUBJECTS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("command", "subject", "model"), SUBJECTS)
 def test_of_keys_and_types_both_say_the_same(tmp_path: Path, command: str, subject: str, model: Any) -> None:
     refused = 0

@@ -82,6 +82,7 @@ def test_a_missing_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> N
     assert "cannot read" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_two_servers_do_not_share_a_folder(server: ServerProcess) -> None:
     second = command("server", str(server.folder / "zoo.cfg"))
     _, error = second.communicate(timeout=20)

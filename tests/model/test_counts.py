@@ -58,6 +58,7 @@ def test_interpreted(bounds: Bounds) -> None:
     assert (result.verdict, list(result.states_by_depth)) == ("holds", TLC[bounds])
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("bounds", [sized(bounds, sum(levels), 10**6) for bounds, levels in TLC.items()])
 def test_native_with_every_property(bounds: Bounds) -> None:
@@ -65,6 +66,7 @@ def test_native_with_every_property(bounds: Bounds) -> None:
     assert (result.verdict, list(result.states_by_depth)) == ("holds", TLC[bounds])
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize(
     "bounds", [sized(bounds, states, 2 * 10**6) for bounds, (states, _) in HAND_WRITTEN.items()]
@@ -74,6 +76,7 @@ def test_larger_scopes(bounds: Bounds) -> None:
     assert (result.verdict, (result.distinct_states, result.depth)) == ("holds", HAND_WRITTEN[bounds])
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("bounds", GHOSTS)
 def test_ghosts_add_few_states(bounds: Bounds) -> None:

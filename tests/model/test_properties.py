@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.traces.story import legal
-from zabcheck.checker import Options, UsageError, check
+from zabcheck.checker import Options, check
 from zabcheck.checker.model import Kind
 from zabcheck.checker.walk import Walk
 from zabcheck.model import models
@@ -43,7 +43,11 @@ def test_what_goes_wrong_is_said_of_every_property_that_a_model_can_violate() ->
 
 @pytest.mark.parametrize("old", OF_MODELS.former)
 def test_an_old_name_finds_its_property(old: str) -> None:
-    finding = [model for model in models().values() if model.property_name(old) in model.properties]
+    finding = [
+        model
+        for model in models().values()
+        if old not in model.properties and model.property_name(old) in model.properties
+    ]
     assert finding
     assert {model.property_name(old) for model in finding} == {OF_MODELS.former[old]}
 
@@ -65,8 +69,6 @@ def test_an_old_name_works_for_all_who_ask() -> None:
         result.properties["EpochOrders"]
 
 
-def test_a_name_that_another_property_has_now_is_refused_with_the_present_one() -> None:
-    with pytest.raises(
-        UsageError, match=r"^the property that was called CommittedLogDurability is CommittedLogKept"
-    ):
-        check(models()["zab"], options=Options(properties=("CommittedLogDurability",)))
+def test_a_former_name_does_not_hide_a_current_property():
+    resolved = [models()[name].property_name("CommittedLogDurability") for name in ("zab", "zookeeper")]
+    assert resolved == ["CommittedLogKept", "CommittedLogDurability"]

@@ -12,6 +12,7 @@ def verdicts(variant: str, bounds: tuple[int, ...], *properties: str) -> CheckRe
     return check(model, Scope(*bounds), Options(properties=properties, cache=False), variant=variant)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("published", "full", "variant", "bounds"),
     [

@@ -60,6 +60,7 @@ def test_permuted_states_are_reachable_and_have_the_permuted_successors(scope: S
             assert successors[image(state)] == {image(after) for after in afters}
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the core was not built")
 @pytest.mark.parametrize("bounds", [(2, 2, 2, 2, 1), (3, 1, 1, 1, 1), (3, 1, 1, 2, 0), (4, 0, 1, 1, 0, 0)])
 def test_orbits_add_up_to_all_states(bounds: tuple[int, ...]) -> None:

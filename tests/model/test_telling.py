@@ -57,6 +57,7 @@ def walked(model: Model[Any], scope: Any, steps: int = 700, length: int = 80) ->
         state = move.after
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [zab.model, zookeeper.model], ids=str)
 def test_every_transition_is_told_on_one_line(model: Model[Any]) -> None:
     steps = [step for scope in SCOPES[model.name] for step in walked(model, scope)]

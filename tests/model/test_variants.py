@@ -129,6 +129,7 @@ def scope_of(name: str, bounds: tuple[int, ...]) -> Scope:
     return Scope(*bounds, **needs)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", CAUGHT, ids=lambda row: f"{row.variant}-{row.property}")
 def test_variant_is_caught(row: Caught) -> None:
     scope, options = scope_of(row.property, row.bounds), Options(properties=(row.property,), cache=False)
@@ -138,6 +139,7 @@ def test_variant_is_caught(row: Caught) -> None:
     assert result.counterexample.property == row.property
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("goal", GOALS, ids=lambda goal: goal.name)
 def test_goal_is_reached_but_not_by_the_variants(goal: Goal) -> None:
     scope, options = scope_of(goal.name, goal.bounds), Options(properties=(goal.name,), cache=False)

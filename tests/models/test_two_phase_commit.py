@@ -15,6 +15,7 @@ DISTINCT = {3: 288, 5: 8_832, 6: 50_816, 7: 296_448, 8: 1_745_408, 9: 10_340_352
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rms", [3, 5])
 def test_interpreted(rms: int) -> None:
     result = check(MODEL, MODEL.scope(rms=rms), engine="interpreted")

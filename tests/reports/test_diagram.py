@@ -13,6 +13,7 @@ import pytest
 from tests.reports.conftest import rejected
 from zabcheck.checker import play
 from zabcheck.checker.result import Message
+from zabcheck.format_versions import EXPORT
 from zabcheck.model.zookeeper import examples
 from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.reports.console import PlainConsole
@@ -108,8 +109,9 @@ def test_a_lasso_shows_its_loop(samples: Samples) -> None:
 
 
 def test_mermaid(samples: Samples) -> None:
-    assert formats.mermaid(run(samples)).splitlines()[:9] == [
+    assert formats.mermaid(run(samples)).splitlines()[:10] == [
         "sequenceDiagram",
+        f"    %% {EXPORT.comment}",
         "    participant p0 as s1",
         "    participant p1 as s2",
         "    Note over p0,p1: Agreement is false",
@@ -148,7 +150,7 @@ def test_hostile_text_cannot_get_out(samples: Samples) -> None:
         assert not {"\x1b", "\x00", "\u202e", "\ud800"} & set(made)
         made.encode()
     assert "<script>" not in formats.mermaid(diagram)
-    assert "%%" not in formats.mermaid(diagram)
+    assert "%%" not in formats.mermaid(diagram).replace(f"%% {EXPORT.comment}\n", "", 1)
 
 
 def test_legible_keeps_lengths_and_shows_everything() -> None:

@@ -38,6 +38,7 @@ def test_states_that_agree_are_one(graph: StateGraph) -> None:
     assert {tuple(value for _, value in node.fields) for node in collapsed.nodes} == roles
 
 
+@pytest.mark.slow
 def test_what_is_too_large_is_refused() -> None:
     with pytest.raises(UsageError, match="more than 2,000 nodes"):
         state_graph(ZAB, ZAB.scope())

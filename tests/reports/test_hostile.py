@@ -165,6 +165,7 @@ LINES = ("dot", "mermaid", "shiviz", "diagram", "timeline", "graphml", "svg", "c
 """Formats in which a text must not begin a line of its own: they have as many lines whatever it is."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
 @pytest.mark.parametrize("made", MADE)
 def test_nothing_gets_out(made: str, text: str) -> None:
@@ -181,6 +182,7 @@ def test_nothing_gets_out(made: str, text: str) -> None:
         assert not tags & {"script", "img", "comment"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
 def test_what_other_tools_read_is_whole(text: str) -> None:
     assert len(list(itf_reader.read(MADE["itf"](text).encode(), "x.itf.json"))) == len(TRACE.steps) + 1

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 FILES = Path(__file__).parents[1] / "recipes" / "kazoo"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "losses", "expiries"),
     [
@@ -53,6 +54,7 @@ def test_holds(file: str, losses: int, expiries: int) -> None:
     assert (result.verdict, result.properties["AllReturn"].verdict) == ("holds", "reached")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "losses", "expiries", "violated", "steps"),
     [
@@ -204,6 +206,7 @@ MISTAKES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", MISTAKES)
 def test_mistakes_have_a_line(source: str, tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
@@ -254,6 +257,7 @@ def test_one_function_of_several(tmp_path: Path) -> None:
         load(f"{file}:tow")
 
 
+@pytest.mark.slow
 def test_two_runs_with_one_picture_go_on_alike(monkeypatch: pytest.MonkeyPatch) -> None:
     """However a client has got somewhere, what it does next depends on the picture of it alone."""
     ways: dict[Any, dict[Any, Task]] = defaultdict(dict)
@@ -281,6 +285,7 @@ def test_two_runs_with_one_picture_go_on_alike(monkeypatch: pytest.MonkeyPatch) 
         assert nexts[0] == nexts[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [lost_wakeup, two_threads, impatient])
 def test_without_pictures_there_are_only_more_states(work: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     scope = {"losses": 0, "expiries": 0}

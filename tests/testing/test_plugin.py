@@ -19,6 +19,7 @@ def run(pytester: pytest.Pytester, *arguments: str) -> pytest.RunResult:
     return pytester.runpytest_subprocess(*arguments)
 
 
+@pytest.mark.slow
 def test_the_plugin_costs_nothing_until_it_is_used(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
@@ -61,6 +62,7 @@ def test_models_in_tests(pytester: pytest.Pytester) -> None:
     assert "checking.py" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", [("check", "zabcheck"), ("zabcheck", "check")])
 def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypatch, order):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
@@ -83,6 +85,7 @@ def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypat
     run(pytester, "-p", order[0], "-p", order[1]).assert_outcomes(passed=1)
 
 
+@pytest.mark.slow
 def test_recordings_as_tests(pytester: pytest.Pytester) -> None:
     folder = pytester.mkdir("kept")
     shutil.copy(RECORDINGS / "zxid-rollover.tar.gz", folder)
@@ -116,6 +119,7 @@ def test_recordings_as_tests(pytester: pytest.Pytester) -> None:
     assert "needs @pytest.mark.recordings" in text
 
 
+@pytest.mark.slow
 def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
@@ -131,6 +135,7 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -
     assert "no recording matches kept/* in" in result.stdout.str()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [

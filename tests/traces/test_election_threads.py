@@ -24,6 +24,7 @@ def outcome(seed: int, better: Callable[[Vote, Vote], Vote] = max) -> Outcome:
     return story.outcome()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
 def test_threads_that_stand_still_anywhere_are_legal(seed: int) -> None:
     found = outcome(seed)
@@ -33,6 +34,7 @@ def test_threads_that_stand_still_anywhere_are_legal(seed: int) -> None:
     assert judged["DecisionSupport"]
 
 
+@pytest.mark.slow
 def test_another_order_of_votes_is_found() -> None:
     """Servers that go by the larger sid alone, whatever the histories are."""
     findings = [f for seed in range(20) for f in outcome(seed, by_sid).findings]

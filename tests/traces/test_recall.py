@@ -48,10 +48,12 @@ def test_there_are_enough_classes() -> None:
     assert {m.name for m in MUTATIONS if m.missed} == MISSED
 
 
+@pytest.mark.slow
 def test_the_recordings_conform(recordings: list[Path]) -> None:
     assert [validate(folder).verdict for folder in recordings] == ["conforms"] * len(recordings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
 def test_a_mutant_of_each_class(mutation: Mutation, recordings: list[Path], tmp_path: Path) -> None:
     made = next((m for r in recordings if (m := mutant(r, mutation, 0, tmp_path)) is not None), None)

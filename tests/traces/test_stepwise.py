@@ -52,6 +52,7 @@ def judged(name: str, events: list[Step], **options: Any) -> StepOutcome:
 # -- what was recorded --
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCOPES)
 def test_walks_are_accepted(name: str) -> None:
     random = Random(1)
@@ -62,6 +63,7 @@ def test_walks_are_accepted(name: str) -> None:
     assert verdicts["inconclusive"] <= 1
 
 
+@pytest.mark.slow
 @given(name=st.sampled_from(sorted(SCOPES)), seed=st.integers(0, 10**6), data=st.data())
 @settings(max_examples=15)
 def test_walks_with_steps_missing_are_never_rejected(name: str, seed: int, data: st.DataObject) -> None:
@@ -73,6 +75,7 @@ def test_walks_with_steps_missing_are_never_rejected(name: str, seed: int, data:
         assert sum(outcome.tracks.values()) == len(walk) == len(outcome.path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCOPES)
 def test_few_walks_with_a_tenth_missing_remain_undecided(name: str) -> None:
     verdicts: Counter[str] = Counter()
@@ -132,6 +135,7 @@ def at_end(walk: list[Step], track: str) -> int:
     return sum(event.track == track for event in walk)
 
 
+@pytest.mark.slow
 @given(seed=st.integers(0, 10**6), share=st.sampled_from([0.0, 0.1]))
 @settings(max_examples=15)
 def test_a_transaction_beyond_the_bounds_is_never_accepted(seed: int, share: float) -> None:
@@ -145,6 +149,7 @@ def test_a_transaction_beyond_the_bounds_is_never_accepted(seed: int, share: flo
     assert judged("coarse", events).verdict in ("rejected", "inconclusive")
 
 
+@pytest.mark.slow
 @given(seed=st.integers(0, 10**6), share=st.sampled_from([0.0, 0.1]))
 @settings(max_examples=15)
 def test_a_value_that_no_state_has_is_never_accepted(seed: int, share: float) -> None:
@@ -240,6 +245,7 @@ def test_a_step_with_another_effect_is_named_before_one_that_may_wait_for_it() -
 # -- one order is enough --
 
 
+@pytest.mark.slow
 @given(name=st.sampled_from(sorted(SCOPES)), seed=st.integers(0, 10**6), data=st.data())
 @settings(max_examples=25)
 def test_the_verdict_is_that_of_all_orders(name: str, seed: int, data: st.DataObject) -> None:
@@ -405,6 +411,7 @@ def test_arguments_outside_of_the_scope_are_rejected() -> None:
 # -- what is remembered is what is so --
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCOPES)
 def test_remembered_answers_are_those_of_the_functions(name: str) -> None:
     declared, scope = SCOPES[name]

@@ -93,6 +93,7 @@ def test_without_clocks_tracks_stay_whole() -> None:
     assert not Causes(events).before
 
 
+@pytest.mark.slow
 def test_what_is_printed(genuine: list[Base], tmp_path: Path) -> None:
     """The first column is sorted; the date, the zone and a wrong clock are said once."""
 

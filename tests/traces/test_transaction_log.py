@@ -146,6 +146,7 @@ def test_a_body_is_damaged_only_if_it_is_looked_at() -> None:
         reading(log(record(payload(FIRST, body=b"\x7f\0\0\5/a"))), detail=True)
 
 
+@pytest.mark.slow
 def test_a_record_across_the_pieces_that_are_read() -> None:
     large = payload(FIRST, body=b"\0\0\0\2/a" + pack(">i", 3 * 2**20) + bytes(3 * 2**20) + b"\0\0\0\1")
     small = [record(payload(FIRST + 1 + i)) for i in range(20000)]

@@ -7,6 +7,8 @@ from contextlib import asynccontextmanager, suppress
 from random import Random
 from typing import TYPE_CHECKING
 
+import pytest
+
 from tests.implementation.client_requests import create
 from tests.implementation.pipelines import Session, connected, differences, frame
 from zabcheck.formats import jute
@@ -57,6 +59,7 @@ async def serving(folder: Path) -> AsyncIterator[tuple[int, list[int]]]:
             await asyncio.gather(*tasks)
 
 
+@pytest.mark.slow
 def test_pipelines_are_answered_like_single_requests(tmp_path: Path) -> None:
     async def run() -> None:
         async with serving(tmp_path) as (alone, ports):
@@ -66,6 +69,7 @@ def test_pipelines_are_answered_like_single_requests(tmp_path: Path) -> None:
     asyncio.run(run())
 
 
+@pytest.mark.slow
 def test_a_client_that_changes_servers_gets_no_answer_to_what_it_asked_before(tmp_path: Path) -> None:
     """It counts its requests from 1 again, as kazoo does."""
 

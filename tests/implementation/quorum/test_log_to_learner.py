@@ -125,6 +125,7 @@ def synchronizations(folder: Path, chance: random.Random) -> Iterator[str]:
     disk.thread.close()
 
 
+@pytest.mark.slow
 def test_a_learner_has_what_the_leader_has(tmp_path: Path) -> None:
     """The decision on files is the model's on all records; a log with a hole is sent by releases with the bug alone."""
     done: Counter[str] = Counter()
@@ -202,6 +203,7 @@ def test_a_log_that_is_removed_while_it_is_sent_ends_the_connection(tmp_path: Pa
     disk.thread.close()
 
 
+@pytest.mark.slow
 def test_learners_that_were_away_are_sent_the_log(tmp_path: Path) -> None:
     """A follower and an observer come back while writes go on; the leader keeps ten transactions in memory."""
 

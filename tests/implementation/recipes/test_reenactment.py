@@ -38,6 +38,7 @@ def counterexample(name: str, flaw: str) -> Rerun:
     return rerun(model, question(model, {}, variant=[flaw]).varied, found)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "flaw"), [*SHOWN[:2], ("election", "resigns-blindly")])
 def test_a_connection_breaks_as_early_as_it_can(name: str, flaw: str) -> None:
     run = counterexample(name, flaw)

@@ -55,6 +55,7 @@ SLOWLY = {"zxid-before-epoch", "any-history", "epoch-only", "partial-history"}
 """Obligations that z3 decides only after a while, some of them only among few individuals."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "mutant",
     [pytest.param(m, marks=[pytest.mark.slow] if m.name in SLOWLY else [], id=m.name) for m in UNSAFE],

@@ -76,6 +76,7 @@ WRONG_LATE = (
 """It takes longer to find their runs."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "bounds", "step", "reason"),
     [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],
@@ -95,6 +96,7 @@ ALLOWED = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variant", ALLOWED)
 def test_what_abstract_zab_allows(variant: str) -> None:
     """Messages may be lost, repeated and late, deliveries may wait, and transactions have no values."""

@@ -33,6 +33,7 @@ def test_every_step_of_two_servers() -> None:
     assert set(result.taken) >= {"newleader", "establish", "append", "commit", "deliver", "crash"}
 
 
+@pytest.mark.slow
 def test_random_walks_with_an_observer() -> None:
     scope = fixed(transactions=2, crashes=2, timeouts=2, partitions=1, observers=1)
     result = walk_refinement(problem(model, scope), THEORY, ZooKeeperRefinement(), 1500)
@@ -149,6 +150,7 @@ WRONG_LATE = (
 """It takes longer to find their runs."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "step", "reason"),
     [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],

@@ -79,6 +79,7 @@ def test_no_known_bug_is_left_out() -> None:
     assert set(FLAWS) == {(name, variant) for name in RECIPES for variant in shipped(name).variants}
 
 
+@pytest.mark.slow
 def test_symmetry_stands_for_the_same_states() -> None:
     scope = {"clients": 3, "losses": 0, "expiries": 0}
     whole = check("lock", scope, Options(liveness=False))

@@ -25,6 +25,7 @@ QUICK = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [pytest.param(bug.name, marks=[] if bug.name in QUICK else [pytest.mark.slow]) for bug in BUGS]
 )

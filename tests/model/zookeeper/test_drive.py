@@ -144,6 +144,7 @@ def test_the_same_seed_is_the_same_run() -> None:
     assert drive(generous(5), 1).events == drive(generous(5), 1).events
 
 
+@pytest.mark.slow
 def test_all_ways_of_synchronizing_occur() -> None:
     sent = {kind for seed in MANY for peer in drive(generous(3), seed).peers.values() for kind in peer.sent}
     assert sent >= {Diff, Trunc, Snap}
@@ -213,6 +214,7 @@ MUTANTS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS, ids=str)
 def test_the_run_fails_when_a_decision_is_broken(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     if mutant.replaced:

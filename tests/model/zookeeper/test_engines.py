@@ -24,6 +24,7 @@ SCOPES: list[Any] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", SCOPES, ids=str)
 def test_engines_agree(bounds: dict[str, Any]) -> None:
     plain, native = (

@@ -13,6 +13,7 @@ from zabcheck.model.zookeeper.examples import EXAMPLES, PROVOKED
 from zabcheck.model.zookeeper.switches import NEWLEADER, VoteOrder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("example", EXAMPLES.values(), ids=EXAMPLES)
 def test_all_claims_hold(example: Script) -> None:
     performance = play(model, example)
@@ -21,6 +22,7 @@ def test_all_claims_hold(example: Script) -> None:
     assert performance.holds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("example", EXAMPLES.values(), ids=EXAMPLES)
 def test_every_remark_but_the_first_is_on_some_steps(example: Script) -> None:
     first, *others = play(model, example).acts
@@ -66,6 +68,7 @@ def freely(example: Script, *servers: int) -> Script:
     return replace(example, acts=(*example.acts[:3], Act("", (Let(frozenset(servers), PROVOKED),))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "order"),
     [("runtime-election", VoteOrder.SID), ("runtime-election-epoch", VoteOrder.ZXID_SID)],

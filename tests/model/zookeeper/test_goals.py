@@ -30,6 +30,7 @@ def run(bounds: dict[str, Any], properties: tuple[str, ...] = ()) -> Any:
     return check(model, Scope(**(fixed | bounds)), Options(properties=properties, workers=2))
 
 
+@pytest.mark.slow
 def test_the_default_scope_reaches_every_goal_that_it_can() -> None:
     result = run({})
     needless = {name for name in GOALS if model.properties[name].applies(Scope())}
@@ -44,6 +45,7 @@ def test_observers_serve() -> None:
     )
 
 
+@pytest.mark.slow
 def test_every_transition_fires() -> None:
     fired: set[str] = set()
     for bounds in SCOPES:
@@ -60,6 +62,7 @@ def test_every_transition_fires() -> None:
     assert result.transitions["orphaned_log_thread_write"].fired
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "system",
     [

@@ -15,6 +15,7 @@ SMALL = {"release": "fixed", "reconfigurations": 1, "transactions": 0, "crashes"
 SMALL |= {"grain": "coarse", "discovery": "coarse"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds", [*({"change": kind} for kind in KINDS), {"change": "remove", "change_by": "restart"}], ids=str
 )

@@ -51,6 +51,7 @@ SMALL: list[dict[str, Any]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", SMALL, ids=str)
 def test_reduced_and_full_search_see_the_same(bounds: dict[str, Any]) -> None:
     reduced, full = Scope(**bounds), Scope(**bounds, reduced=False)
@@ -77,6 +78,7 @@ def verdicts(scope: Scope) -> dict[str, str]:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bounds", [*SMALL, {"crashes": 0}, {"crashes": 0, "release": "3.8.0"}], ids=str)
 def test_reduced_and_full_search_give_the_same_verdicts(bounds: dict[str, Any]) -> None:
     assert verdicts(Scope(**bounds)) == verdicts(Scope(**bounds, reduced=False))
@@ -96,6 +98,7 @@ def test_what_is_reachable_with_coarse_threads_is_reachable_with_fine_ones(bound
     assert coarse < fine
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -118,6 +121,7 @@ def test_what_is_reachable_with_coarse_elections_is_reachable_with_fine_ones(bou
     assert coarse <= fine
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [

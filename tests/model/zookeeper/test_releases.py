@@ -38,6 +38,7 @@ def run(release: str, properties: tuple[str, ...], **bounds: Any) -> Any:
     return check(model, Scope(release=release, **bounds), options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", REMIX)
 def test_3_8_0_has_the_six(name: str) -> None:
     prop, bounds = REMIX[name]
@@ -69,6 +70,7 @@ def test_of_two_reports_of_one_mistake_the_one_that_was_asked_for_is_named(bug: 
     assert [found.name for found in result.known_bugs] == [bug]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("release", "bug"), [("3.4.9", "ZOOKEEPER-2355"), ("3.8.6", "ZOOKEEPER-4712")])
 def test_a_bug_is_named_though_something_else_is_false_first(release: str, bug: str) -> None:
     result = run(release, ("ProposalConsistent",))
@@ -80,6 +82,7 @@ SPARING = (("spares_committed", True),)
 """Without ``trunc-of-committed``, which every release has."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.9.4", "master", "fixed"])
 def test_later_releases_have_one_bug_left_in_the_default_bounds(release: str) -> None:
     assert run(release, SAFETY, changed=SPARING).verdict == "holds"
@@ -97,6 +100,7 @@ def test_nor_with_two_crashes_but_for_what_is_open() -> None:
     assert run("fixed", SAFETY, crashes=2).verdict == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "prop"),
     [
@@ -113,6 +117,7 @@ def test_earlier_bugs(release: str, prop: str) -> None:
     assert run(release, (prop,)).properties[prop].verdict == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("prop", "bounds", "had", "fixed"),
     [
@@ -139,6 +144,7 @@ def test_a_bug_ends_with_the_release_that_mended_it(
     assert verdicts == dict.fromkeys(had, "violated") | dict.fromkeys(fixed, "holds")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [

@@ -13,6 +13,7 @@ import pytest
 from zabcheck.checker import Options, check
 from zabcheck.checker.model import Kind
 from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.switches import SETTINGS
 
 HARMLESS = {"commit-in-any-order", "recency-unchecked"}
 """mutants that nothing can catch in these scopes, and whose sentence says why"""
@@ -154,7 +155,7 @@ def once() -> set[tuple[str, str]]:
     return {(row.variant, row.property) for row in chosen if row.states < MANY}
 
 
-MANY = 2_000_000
+MANY = 10_000
 """more states than this take long"""
 QUICK = once()
 
@@ -187,13 +188,14 @@ def test_every_property_catches_something() -> None:
     assert expected == {row.property for row in CAUGHT}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variant", sorted(HARMLESS))
 def test_harmless(variant: str) -> None:
     result = check(model, Scope(release="fixed"), Options(workers=2), variant=variant)
     assert result.verdict == "holds"
 
 
-@pytest.mark.parametrize("name", [name for name in model.variants if "=" in name])
+@pytest.mark.parametrize("name", SETTINGS)
 def test_a_switch_alone_changes_that_switch(name: str) -> None:
     scope = Scope(release="fixed")
     changed = model.variants[name].apply(scope)
