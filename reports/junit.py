@@ -30,7 +30,7 @@ def junit(suites: Sequence[Suite]) -> bytes:
             "testsuite",
             {"name": passage(suite.name), "timestamp": f"{begun:%Y-%m-%dT%H:%M:%S}", **_numbers(suite.cases)},
         )
-        element.append(ET.Comment(f" {EXPORT.comment} "))
+        element.append(ET.Comment(" ".join(f"{key}={value}" for key, value in EXPORT.fields.items())))
         for case in suite.cases:
             _add(element, suite, case)
         if suite.remarks:
