@@ -163,7 +163,8 @@ class Variant:
     """A deliberate change of a model: a known ambiguity, a bug, or a mutant, with the property that catches it.
 
     ``affects`` says which releases have it, if it is a bug that was once released; ``needs`` are the scope options
-    (name and value) with which it is known to show, the rest as by default.
+    (name and value) with which it is known to show, the rest as by default. ``harmless`` says why no property
+    catches it, if that is by design.
     """
 
     name: str
@@ -173,6 +174,7 @@ class Variant:
     source: str = ""
     affects: str = ""
     needs: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
+    harmless: str = ""
 
 
 @dataclass(frozen=True)
@@ -484,11 +486,14 @@ class Model(Generic[C]):
         source: str = "",
         affects: str = "",
         needs: Mapping[str, int | str] | None = None,
+        harmless: str = "",
     ) -> Callable[[Callable[[C], C]], Callable[[C], C]]:
         """Register a function that turns a scope into one in which the model behaves differently."""
 
         def register(function: Callable[[C], C]) -> Callable[[C], C]:
-            self.variants[name] = Variant(name, sentence, function, caught_by, source, affects, needs or {})
+            self.variants[name] = Variant(
+                name, sentence, function, caught_by, source, affects, needs or {}, harmless
+            )
             return function
 
         return register
