@@ -41,6 +41,7 @@ if TYPE_CHECKING:
         narrate,
         optional,
         require,
+        require_bound,
     )
 
 __all__ = [
@@ -83,6 +84,7 @@ __all__ = [
     "optional",
     "play",
     "require",
+    "require_bound",
     "simulate",
     "state_machine",
 ]

@@ -19,14 +19,28 @@ def option(
     maximum: int | None = None,
     choices: tuple[str, ...] = (),
     known: Callable[[str], tuple[str, str]] | None = None,
+    minor: bool = False,
 ) -> Any:
     """A field of a scope that the command line offers: its default, what it means, its sensible values.
 
     It is a number between ``minimum`` and ``maximum``, or one of the words in ``choices``. Where other words stand for
-    these, ``known`` gives the choice that one means, with a remark or ``""``, or raises a `UsageError`.
+    these, ``known`` gives the choice that one means, with a remark or ``""``, or raises a `UsageError`. The summary of a
+    result lists a ``minor`` option only if it differs from its default.
     """
     sensible = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
-    return dataclasses.field(default=default, metadata=sensible)
+    return dataclasses.field(default=default, metadata=sensible | {"minor": minor})
+
+
+def override_default(scope: type, name: str, default: int | str) -> Any:
+    """Redeclare an option of ``scope`` with another default, in the scope class of a preset."""
+    (declared,) = (f for f in options(scope) if f.name == name)
+    return dataclasses.field(default=default, metadata={**declared.metadata, "minor": False})
+
+
+def list_main_bounds(scope: object) -> dict[str, Any]:
+    """Return the options of a scope by name, except minor ones that have their default."""
+    values = ((f, getattr(scope, f.name)) for f in options(type(scope)))
+    return {f.name: value for f, value in values if value != f.default or not f.metadata.get("minor")}
 
 
 def options(scope: type) -> tuple[dataclasses.Field[Any], ...]:
@@ -61,6 +75,11 @@ def validate(scope: object) -> None:
 def meets(value: int | str, needed: int | str) -> bool:
     """True if an option's value is enough for a property: the word that is needed, or a number at least as large."""
     return value == needed if isinstance(needed, str) else value >= needed  # type: ignore[operator]
+
+
+def find_unmet(scope: object, needs: Mapping[str, int | str]) -> dict[str, int | str]:
+    """Return the ``needs`` that ``scope`` does not meet."""
+    return {name: needed for name, needed in needs.items() if not meets(getattr(scope, name), needed)}
 
 
 def flag(name: str) -> str:

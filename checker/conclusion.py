@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING, cast
 
-from zabcheck.checker.bounds import options
+from zabcheck.checker.bounds import list_main_bounds, options
 from zabcheck.checker.glossary import NO_ENTRY, ByName
 from zabcheck.checker.model import LIVENESS, Kind, Property
 from zabcheck.checker.rerun import violated_by
@@ -15,17 +15,20 @@ from zabcheck.checker.result import (
     KnownBug,
     PropertyResult,
     PropertyVerdict,
+    Suggestion,
     Trace,
     Verdict,
 )
 from zabcheck.checker.search import WHO_IS_WHO, peak_memory
 from zabcheck.checker.trace import explain
-from zabcheck.checker.vacuity import grouped, listed, vacuous
+from zabcheck.checker.vacuity import describe_coverage, grouped, listed, vacuous
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from zabcheck.checker.search import Found, Problem, Tally
+
+BOUNDED = "not required of runs that exhaust a bound"
 
 
 def conclude(problem: Problem, tally: Tally) -> CheckResult:
@@ -51,6 +54,9 @@ def conclude(problem: Problem, tally: Tally) -> CheckResult:
         witness = _trace(problem, problem.model.properties[name], found[name])
     example = violated_by(problem.model, counterexample, problem.variants) if counterexample else None
     said = problem.model.remarks_on(problem.scope, example)
+    on_pass = problem.model.remark_on_pass(problem.scope, problem.options.properties) if verdict == "holds" else ()
+    properties = _properties(problem, tally, notes)
+    holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
     return CheckResult(
         model=problem.model.name,
         scope={f.name: getattr(problem.scope, f.name) for f in options(type(problem.scope))},
@@ -76,7 +82,7 @@ def conclude(problem: Problem, tally: Tally) -> CheckResult:
             for t in problem.model.transitions.values()
             if not t.is_constraint
         },
-        properties=_properties(problem, tally, notes),
+        properties=properties,
         counterexample=counterexample,
         witness=witness,
         other_violations=runs[1:],
@@ -90,13 +96,18 @@ def conclude(problem: Problem, tally: Tally) -> CheckResult:
         symmetric_states=tally.symmetric_states,
         notes=tally.notes,
         remarks=(
+            *(remark for remark in on_pass if isinstance(remark, str)),
             *_unasked(problem, verdict),
             *_emptiness(problem, tally, notes),
+            *grouped({name: BOUNDED for name in properties if name in holding & tally.bounded}),
             *_cut(problem, tally),
             *_overtaken(found[p.name] for p in shown),
             *map(str, said),
         ),
         known_bugs=tuple(remark for remark in said if isinstance(remark, KnownBug)),
+        bounds=list_main_bounds(problem.scope),
+        guarantees={name: claim for name, claim in problem.model.guarantees.items() if name in holding},
+        suggestions=tuple(remark for remark in on_pass if isinstance(remark, Suggestion)),
     )
 
 
@@ -126,7 +137,7 @@ def _unasked(problem: Problem, verdict: Verdict) -> tuple[str, ...]:
 
 
 def _emptiness(problem: Problem, tally: Tally, notes: dict[str, str]) -> tuple[str, ...]:
-    """Remarks on a search that had little to look at: no property, no step, or properties that hold of nothing."""
+    """Remarks on a search that had little to look at: no property, no step, or vacuous properties."""
     if _stopped(tally, problem):
         return ()
     if not problem.model.properties:
@@ -158,18 +169,24 @@ def _properties(problem: Problem, tally: Tally, notes: dict[str, str]) -> dict[s
         hit, undecided = tally.found.get(prop.name), tally.undecided.get(prop.name, "")
         decided, opposite = ("reached", "unreached") if prop.kind is Kind.GOAL else ("violated", "holds")
         word = decided if hit else "incomplete" if stopped or undecided else opposite
+        holds = word == "holds"
+        bounded = BOUNDED if holds and prop.name in tally.bounded else ""
         return PropertyResult(
             cast("PropertyVerdict", word),
             prop.kind.value,
             prop.sentence,
             hit.depth if hit else None,
-            undecided or notes.get(prop.name, "") or unfinished * (word == "incomplete"),
+            undecided or notes.get(prop.name, "") or bounded or unfinished * (word == "incomplete"),
             prop.where,
             problem.model.glossary.entries.get(prop.name, NO_ENTRY).fault,
+            vacuous=holds and prop.name in notes,
+            coverage_goal=describe_coverage(problem, tally, prop) if holds else None,
         )
 
     results = ByName[PropertyResult](problem.model.glossary, {})
     for prop in problem.model.properties.values():
+        if prop.name in problem.coverage_goals:
+            continue
         if prop in problem.selection.checked:
             results[prop.name] = judge(prop)
         elif why := problem.selection.unchecked.get(prop.name):

@@ -18,7 +18,7 @@ from zabcheck.checker.guess import closest
 from zabcheck.checker.model import Declared, Instance, Kind, Property
 from zabcheck.checker.shape import Shape
 from zabcheck.checker.values import Exact, apart
-from zabcheck.checker.vocabulary import NotEnabled, _told, _with, checked, require, set_run
+from zabcheck.checker.vocabulary import BoundReached, NotEnabled, _told, _with, checked, require, set_run
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -267,6 +267,7 @@ class Evaluator:
         self._read_only = self.shape.view(ReadOnly(self._tree))
         self._before_view = self.shape.view(ReadOnly(self._before))
         self._choices = Choices(pause)
+        self._bound_hits = 0
 
     @cached_property
     def initial(self) -> list[State]:
@@ -310,12 +311,21 @@ class Evaluator:
                 perform(self.selection.constraints, declared, instance, self._state, self._read_only)
                 with blaming(declared):
                     self._check_step(state)
-            except NotEnabled:
+            except NotEnabled as refusal:
+                self._bound_hits += isinstance(refusal, BoundReached)
                 continue
             finally:
                 set_run(previous)
             self.checked |= checked
             yield self._choices.taken, State(tree.values)
+
+    def is_at_bound(self, state: State) -> bool:
+        """Return whether `require_bound` disables a step in ``state``, other than a fault."""
+        hits = self._bound_hits
+        for instance in self.selection.transitions:
+            if not self.model.transitions[instance.name].fault:
+                list(self.successors(state, instance))
+        return self._bound_hits > hits
 
     def take(self, state: State, taken: Taken) -> State | None:
         """The state that a step leads to from ``state``; ``None`` if it cannot be taken there."""

@@ -127,6 +127,8 @@ def flaw(
         return f"it is not demanded after step {since}"
     if any(evaluator.holds(state, *predicates[demand.goal]) for state in states[since:]):
         return "it becomes true"
+    if any(map(evaluator.is_at_bound, states[since:])):
+        return "the run reaches a bound"
     if demand.prop.kind is Kind.RECOVERY:
         return ""
     transitions = evaluator.model.transitions

@@ -2,6 +2,9 @@
 
 Nodes are the states that the search found, edges the steps that are no faults. A step that changes nothing is no
 step. The engines differ in how they hold the graph and take it apart; which run is shown is decided here, for both.
+
+A state in which `require_bound` disables a step counts as a goal: the real system would continue from there, so a run
+that reaches such a state proves nothing.
 """
 
 from __future__ import annotations
@@ -16,7 +19,7 @@ from zabcheck.checker.search import Found, Problem, Stop, Tally
 from zabcheck.checker.trace import ReplayError, Unfulfilled
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Sequence
 
     from zabcheck.checker.evaluate import State
     from zabcheck.checker.selection import Demand
@@ -28,12 +31,16 @@ class Graph(Protocol):
     is_demanded: bool
     """true if the goal that was asked for last is demanded in some state"""
 
-    def ask(self, demand: Demand) -> int | None:
+    def ask(self, demand: Demand, exempt: Iterable[int] = ()) -> int | None:
         """The state that shows ``demand`` unfulfilled: of the first level with one, the least by fingerprint.
 
         For a recovery, a state in which it is demanded and from which no goal can be reached. For "eventually", one
         in which it is demanded and from which a fair run avoids all goals. The next methods refer to that run.
+        The ``exempt`` states count as goals.
         """
+
+    def find_states_at_bound(self, demand: Demand, /) -> Sequence[int]:
+        """Find states in which a bound disables a step: at least those that fail ``demand``, which was asked last."""
 
     def steps(self, state: int) -> list[tuple[int, int]]:
         """The steps from a state: which instance, and the state it leads to."""
@@ -66,7 +73,7 @@ def decide(problem: Problem, tally: Tally, build: Callable[[], Graph]) -> None:
     try:
         graph = build()
         while left:
-            if (state := graph.ask(left[0])) is not None:
+            if (state := _find_violation(tally, graph, left[0])) is not None:
                 tally.note(left[0].prop.name, _found(problem, graph, left[0], state))
             if graph.is_demanded:
                 tally.demanded.add(left[0].prop.name)
@@ -78,12 +85,22 @@ def decide(problem: Problem, tally: Tally, build: Callable[[], Graph]) -> None:
     tally.undecided = {name: why for name, why in undecided.items() if name not in tally.found}
 
 
+def _find_violation(tally: Tally, graph: Graph, demand: Demand) -> int | None:
+    """Find a state that violates ``demand`` without reaching a bound. Bounds are examined only if they matter."""
+    state = graph.ask(demand)
+    if state is not None and (exempt := graph.find_states_at_bound(demand)):
+        state = graph.ask(demand, exempt)
+        if state is None:
+            tally.bounded.add(demand.prop.name)
+    return state
+
+
 def _beyond(problem: Problem, tally: Tally, graph: Graph, demand: Demand) -> str:
     """The reason why a demand is not decided, if a constraint ends a run that may fulfil it later."""
     ending = problem.ended(tally.fired)
     if not ending or demand.within is None or demand.prop.name in tally.found:
         return ""
-    if graph.ask(replace(demand, goal=demand.within)) is None:
+    if _find_violation(tally, graph, replace(demand, goal=demand.within)) is None:
         return ""
     return f"{' and '.join(ending)}, a constraint, ends runs on which {demand.prop.name} is still false"
 

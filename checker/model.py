@@ -6,13 +6,14 @@ transitions and properties, that is, the functions with their parameters filled 
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import inspect
 from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypedDict, TypeVar
 
-from zabcheck.checker.bounds import meets
+from zabcheck.checker.bounds import find_unmet
 from zabcheck.checker.errors import ContractError, line_of
 from zabcheck.checker.glossary import NO_ENTRY, Glossary
 from zabcheck.checker.guess import require_known
@@ -24,10 +25,11 @@ if TYPE_CHECKING:
     from typing import Unpack
 
     from zabcheck.checker.followed import Standing
-    from zabcheck.checker.result import KnownBug
+    from zabcheck.checker.result import KnownBug, Suggestion
     from zabcheck.checker.values import Id
 
 C = TypeVar("C")
+P = TypeVar("P")
 F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
 
@@ -142,6 +144,10 @@ class Property(Declared):
     """of an assertion: it is checked only where it is false"""
     idle: str = ""
     """the reason why it is undecided, not true, if no step changes what it reads"""
+    exercised_by: str = ""
+    """the coverage goal: if no state reaches it, the property holds vacuously"""
+    reached_with: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
+    """of a goal: bounds that are known to reach it"""
 
     @property
     def where(self) -> str:
@@ -155,7 +161,7 @@ class Property(Declared):
 
     def applies(self, scope: object) -> bool:
         """True if ``scope`` has the options that the property needs."""
-        return all(meets(getattr(scope, name), value) for name, value in self.needs.items())
+        return not find_unmet(scope, self.needs)
 
 
 @dataclass(frozen=True)
@@ -211,6 +217,10 @@ class About(TypedDict, Generic[C], total=False):
     """scope options, name and value, without which it cannot be evaluated"""
     idle: str
     """the reason why it is undecided, not true, if no step changes what it reads"""
+    exercised_by: str
+    """the name of the coverage goal: if no state reaches it, the property is reported as vacuous"""
+    reached_with: Mapping[str, int | str]
+    """of a goal: bounds that reach it; unset bounds are raised to these when a property that it exercises is selected"""
 
 
 class Model(Generic[C]):
@@ -243,6 +253,21 @@ class Model(Generic[C]):
         self._remarks: Callable[[C, Violated[C] | None], Iterable[str | KnownBug]] | None = None
         self._flawless: Callable[[C], C] | None = None
         self.follows: Follows | None = None
+        self.base: Model[Any] = self
+        """the model that this one is a preset of; otherwise the model itself"""
+        self.guarantees: dict[str, str] = {}
+        """the properties that a passing result leads with, each with its claim in words"""
+        self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Suggestion]] | None = None
+
+    def make_preset(self, name: str, sentence: str, scope: type[P]) -> Model[P]:
+        """Return a model with the same transitions and the defaults of ``scope``, a subclass of this model's scope.
+
+        Properties and variants that are added to the preset, or replaced in it, do not affect this model.
+        """
+        preset: Model[Any] = copy.copy(self)
+        preset.name, preset.sentence, preset.scope = name, sentence, scope
+        preset.properties, preset.variants = dict(self.properties), dict(self.variants)
+        return preset
 
     def initial(self, function: F) -> F:
         """Register the function from a scope to the initial state, or to several of them."""
@@ -307,6 +332,11 @@ class Model(Generic[C]):
         self._remarks = function
         return function
 
+    def pass_remarks(self, function: F) -> F:
+        """Register the function from a scope and the selected properties (empty for all) to remarks on a pass."""
+        self._pass_remarks = function
+        return function
+
     def transition(
         self,
         *,
@@ -353,6 +383,8 @@ class Model(Generic[C]):
                 text,
                 when,
                 idle=about.get("idle") or "",
+                exercised_by=about.get("exercised_by") or "",
+                reached_with=about.get("reached_with") or {},
             )
             self._claim(self.properties, declared)
             return function
@@ -546,6 +578,22 @@ class Model(Generic[C]):
     def remarks_on(self, scope: C, violated: Violated[C] | None = None) -> tuple[str | KnownBug, ...]:
         """Remarks on a verdict within ``scope``: the known bug that was found, others that its bounds hide."""
         return tuple(self._remarks(scope, violated)) if self._remarks else ()
+
+    def remark_on_pass(self, scope: C, selected: tuple[str, ...]) -> tuple[str | Suggestion, ...]:
+        """Return the remarks on a search in which the ``selected`` properties hold."""
+        return tuple(self._pass_remarks(scope, selected)) if self._pass_remarks else ()
+
+    def find_coverage_goal(self, name: str) -> Property | None:
+        """Return the goal that exercises the property ``name``, if it declares one."""
+        prop = self.properties[name]
+        goal = self.properties.get(prop.exercised_by)
+        if prop.exercised_by and (goal is None or goal.kind is not Kind.GOAL):
+            raise ContractError(
+                f"{name} is exercised by {prop.exercised_by}, which is not a goal",
+                where=prop.where,
+                remedy="name a predicate that is declared with @model.goal",
+            )
+        return goal
 
     def without_bugs(self, scope: C) -> C:
         """``scope`` without any known bug; as it is, where the model says nothing about it."""

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from array import array
 from bisect import bisect
-from itertools import pairwise
+from itertools import filterfalse, pairwise
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
@@ -12,7 +13,7 @@ from zabcheck.checker.search import REPORT_EVERY, Stop
 from zabcheck.checker.trace import ReplayError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Sequence
 
     from zabcheck.checker.evaluate import State, Taken
     from zabcheck.checker.native import NativeSearch
@@ -76,14 +77,27 @@ class NativeGraph:
             if why == _core.STOP_MEMORY:
                 raise self._too_large
 
-    def ask(self, demand: Demand) -> int | None:
+    def ask(self, demand: Demand, exempt: Iterable[int] = ()) -> int | None:
         """The state that shows ``demand`` unfulfilled, or ``None``."""
         self._graph.ask(demand.prop.kind is Kind.RECOVERY, demand.goal, demand.when)
+        for state in exempt:
+            self._graph.mark_goal(state)
         self._run(self._graph.decide, f"deciding {demand.prop.name}")
         transitions = len(self._search.problem.selection.transitions)
         self.is_demanded = demand.when is None or transitions + demand.when in self._taught.teacher.true
         found = (self._graph.least(first, end) for first, end in pairwise(self._starts))
         return next((state for state in found if state is not None), None)
+
+    def find_states_at_bound(self, demand: Demand) -> Sequence[int]:
+        """Among the states that fail ``demand``, which was asked last, find those in which a bound disables a step."""
+        bounds, graph, found = self._taught.teacher.bounds, self._graph, array("I")
+        # For a recovery, the engine's flag marks the states that can reach a goal.
+        select = filterfalse if demand.prop.kind is Kind.RECOVERY else filter
+        for state in select(graph.avoids, range(graph.count() if bounds else 0)):
+            self._search.problem.pause()
+            if bounds.matches(graph.ids(state)):
+                found.append(state)
+        return found
 
     def steps(self, state: int) -> list[tuple[int, int]]:
         """The steps from a state: which instance, and the state it leads to."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import networkx as nx
@@ -10,7 +11,7 @@ from zabcheck.checker.lasso import fairness
 from zabcheck.checker.model import Kind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from zabcheck.checker.evaluate import State, Taken
     from zabcheck.checker.interpreted import InterpretedSearch
@@ -49,9 +50,9 @@ class PlainGraph:
             if after != state
         ]
 
-    def ask(self, demand: Demand) -> int | None:
+    def ask(self, demand: Demand, exempt: Iterable[int] = ()) -> int | None:
         """The state that shows ``demand`` unfulfilled, or ``None``."""
-        goals = self._where(demand.goal)
+        goals = self._where(demand.goal).union(exempt)
         demanded = set(range(len(self._states))) if demand.when is None else self._where(demand.when)
         self.is_demanded = bool(demanded)
         graph: nx.DiGraph[Any] = nx.DiGraph()
@@ -71,6 +72,15 @@ class PlainGraph:
         avoiding = nx.ancestors(graph, END)
         self.avoids, self.component = avoiding.__contains__, components.get
         return self._least(demanded & avoiding)
+
+    def find_states_at_bound(self, _demand: Demand) -> Sequence[int]:
+        """Find all states in which a bound disables a step."""
+        return self._states_at_bound
+
+    @cached_property
+    def _states_at_bound(self) -> list[int]:
+        is_at_bound = self._problem.evaluator.is_at_bound
+        return [number for number, state in enumerate(self._states) if is_at_bound(state)]
 
     def _where(self, predicate: int) -> set[int]:
         prop, instance = self._problem.selection.predicates[predicate]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.bounds import meets, options, subject, title, typed, understood, validate
 from zabcheck.checker.errors import UsageError
@@ -15,7 +15,7 @@ from zabcheck.checker.search import Options
 from zabcheck.checker.task import Process
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from zabcheck.checker.model import Model
     from zabcheck.checker.result import Progress
@@ -36,6 +36,10 @@ class Question:
     """options of the scope that name a file, each with its name"""
     given: frozenset[str] = frozenset()
     """the fields of the scope that the caller set"""
+    coverage: bool = True
+    """whether the search includes the coverage goals of selected properties"""
+    earlier: tuple[Question, ...] = ()
+    """with ``resume``: the narrower queries that earlier releases made of the same arguments"""
 
     @property
     def varied(self) -> Any:
@@ -99,8 +103,20 @@ def question(
         goals = [p.name for p in model.properties.values() if p.kind is Kind.GOAL]
         require_known(options.witness, goals, "goal", f"model {model.name}")
     given, remarks = understood(model.scope, values_set(model, scope))
-    made, chosen = _made(model, given), frozenset(given)
-    for needs, why, is_asked, exactly in _needs(model, options, variants):
+    unwidened = Question(model, None, variants, options, tuple(remarks), given=frozenset(given), coverage=False)
+    of_variants, of_properties = _list_variant_needs(model, variants), _list_property_needs(model, options, variants)
+    query = _widen(unwidened, given, [*of_variants, *of_properties, *_list_coverage_needs(model, options)])
+    earlier = ([*of_variants, *of_properties], of_properties) if options.resume else ()
+    return dataclasses.replace(
+        query, coverage=True, earlier=tuple(_widen(unwidened, given, needs) for needs in earlier)
+    )
+
+
+def _widen(query: Question, values: Mapping[str, Any], all_needs: Iterable[_Need]) -> Question:
+    """Return ``query`` with a scope that has the caller's ``values``, and meets the needs in its other options."""
+    model, chosen, given, remarks = query.model, query.given, dict(values), list(query.remarks)
+    made = _made(model, given)
+    for needs, why, is_asked, exactly, is_silent in all_needs:
         lacking = {
             name: needed
             for name, needed in needs.items()
@@ -113,13 +129,13 @@ def question(
             made = _made(model, given)
             verb, pronoun = ("is", "it") if len(free) == 1 else ("are", "them")
             remarks.append(f"{typed(free)} {verb} set, because {why(pronoun)}")
-        if refused := {name: getattr(made, name) for name in lacking if name not in free}:
+        if not is_silent and (refused := {name: getattr(made, name) for name in lacking if name not in free}):
             needed = typed({name: lacking[name] for name in refused})
             conflict = f"{why(needed)}, but {typed(refused)} was asked for"
             if is_asked:
                 raise UsageError(conflict)
             remarks.append(conflict)
-    return Question(model, made, variants, options, tuple(remarks), given=chosen)
+    return dataclasses.replace(query, scope=made, remarks=tuple(remarks))
 
 
 def values_set(model: Model[Any], scope: Any) -> dict[str, Any]:
@@ -145,18 +161,41 @@ def _made(model: Model[Any], given: Mapping[str, Any]) -> Any:
     return made
 
 
-def _needs(
-    model: Model[Any], options: Options, variants: tuple[str, ...]
-) -> Iterator[tuple[Mapping[str, int | str], Callable[[str], str], bool, bool]]:
-    """The scope options that the answer needs, why, whether it makes no sense without, and whether more is not better.
+class _Need(NamedTuple):
+    """Scope options that a query needs."""
 
-    A variant is known to show in certain bounds, some of them smaller than the default ones; and it needs those of the
-    properties that catch it, unless others are asked for.
-    """
-    for name in variants:
-        yield model.variants[name].needs, f"{name} is known to show with {{}}".format, False, True
+    bounds: Mapping[str, int | str]
+    explain: Callable[[str], str]
+    """from the options as typed to the reason for them"""
+    is_required: bool = False
+    """true if a conflict with the caller's bounds is an error"""
+    is_exact: bool = False
+    """true if unset options take exactly these values, even below their defaults"""
+    is_silent: bool = False
+    """true if a conflict needs no remark, because the result reports its effect"""
+
+
+def _list_variant_needs(model: Model[Any], variants: tuple[str, ...]) -> list[_Need]:
+    return [
+        _Need(model.variants[name].needs, f"{name} is known to show with {{}}".format, is_exact=True)
+        for name in variants
+    ]
+
+
+def _list_property_needs(model: Model[Any], options: Options, variants: tuple[str, ...]) -> list[_Need]:
+    """List the needs of the selected properties; without a selection, of those that catch the variants."""
     asked = [*options.properties, *([options.witness] if options.witness else [])]
     catching = [name for variant in variants for name in model.variants[variant].caught_by]
-    for name in asked if options.properties else [*catching, *asked]:
-        if name in model.properties:
-            yield model.properties[name].needs, f"property {name} needs {{}}".format, name in asked, False
+    return [
+        _Need(model.properties[name].needs, f"property {name} needs {{}}".format, is_required=name in asked)
+        for name in (asked if options.properties else [*catching, *asked])
+        if name in model.properties
+    ]
+
+
+def _list_coverage_needs(model: Model[Any], options: Options) -> Iterator[_Need]:
+    for name in options.properties:
+        if goal := model.find_coverage_goal(name):
+            for option in goal.reached_with:
+                require_known(option, (f.name for f in dataclasses.fields(model.scope)), "scope option", f"model {model.name}")
+            yield _Need({**goal.needs, **goal.reached_with}, f"exercising {name} needs {{}}".format, is_silent=True)

@@ -162,6 +162,17 @@ class Replay:
 
 
 @dataclass(frozen=True)
+class CoverageGoal:
+    """The goal that exercises a property, and whether a complete search reached it."""
+
+    name: str
+    sentence: str
+    reached: bool
+    unmet: dict[str, int | str]
+    """the bounds, beyond those of the search, that are known to reach it"""
+
+
+@dataclass(frozen=True)
 class PropertyResult:
     """The verdict on one property. ``depth`` is the level at which it was violated or the goal first reached."""
 
@@ -174,6 +185,10 @@ class PropertyResult:
     """``file:line`` of its declaration"""
     fault: str = ""
     """the harm of a violation, in words that go on after ``can``; empty where nobody has said it"""
+    vacuous: bool = False
+    """true if it holds without having been exercised; ``note`` says why"""
+    coverage_goal: CoverageGoal | None = None
+    """of a property that holds and declares such a goal"""
 
 
 @dataclass(frozen=True)
@@ -200,6 +215,14 @@ class KnownBug:
 
     def __str__(self) -> str:
         return f"known bug {self.name}: {self.history}"
+
+
+@dataclass(frozen=True)
+class Suggestion:
+    """A related check that a model recommends after a pass."""
+
+    purpose: str
+    command: str
 
 
 @dataclass(frozen=True)
@@ -248,6 +271,13 @@ class CheckResult:
     """shortest runs to the other violated properties, where the search went on to find them"""
     chosen: dict[str, Any] | None = None
     """the part of the scope that was asked for, where the rest is as by default"""
+    bounds: dict[str, Any] = field(default_factory=dict)
+    """``scope`` without the minor options that have their default"""
+    guarantees: dict[str, str] = field(default_factory=dict)
+    """the model's main properties that hold, each with its claim in words"""
+    vacuous: tuple[str, ...] = ()
+    """of a pass: the vacuous properties that were selected, are guarantees, or are limited by the caller's bounds"""
+    suggestions: tuple[Suggestion, ...] = ()
 
     @property
     def title(self) -> str:

@@ -7,11 +7,12 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.conclusion import conclude
-from zabcheck.checker.errors import UsageError
+from zabcheck.checker.errors import OtherQueryError, UsageError
 from zabcheck.checker.interpreted import InterpretedSearch
 from zabcheck.checker.question import question
 from zabcheck.checker.search import Problem
 from zabcheck.checker.simulation import Walks
+from zabcheck.checker.vacuity import select_prominent
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,6 +28,11 @@ NO_CORE = (
 )
 
 TOO_NEW = "plain Python did the search, since the native engine could learn too little of this model"
+
+EARLIER_QUERY = (
+    "the checkpoint was written without widened bounds or coverage goals, so this result may be vacuous; "
+    "omit --resume to include them"
+)
 
 
 def native_available() -> bool:
@@ -95,10 +101,26 @@ def answer(asked: Question, engine: str | None = None, simulation: Simulation | 
         for name in ("symmetry", "checkpoint", "resume"):
             if getattr(options, name):
                 raise UsageError(f"--{name} needs the native engine")
-    problem = Problem(asked.model, asked.varied, options, asked.variants, walking=simulation is not None)
+    try:
+        return _run_query(asked, engine, simulation)
+    except OtherQueryError:
+        # A checkpoint of an earlier release resumes with the bounds and goals that it was written with.
+        for earlier in asked.earlier:
+            with suppress(OtherQueryError):
+                result = _run_query(replace(earlier, options=options, files=asked.files), engine, simulation)
+                return replace(result, remarks=(*result.remarks, EARLIER_QUERY))
+        raise
+
+
+def _run_query(asked: Question, engine: str | None, simulation: Simulation | None) -> CheckResult:
+    walking = simulation is not None
+    problem = Problem(
+        asked.model, asked.varied, asked.options, asked.variants, walking=walking, coverage=asked.coverage
+    )
     result = conclude(problem, search(problem, engine, simulation))
     return replace(
         result,
+        vacuous=select_prominent(result, asked.options.properties, asked.given),
         scope=result.scope | dict(asked.files),
         chosen=asked.chosen,
         subject=asked.subject,

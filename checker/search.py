@@ -132,6 +132,7 @@ class Problem:
         variants: tuple[str, ...] = (),
         *,
         walking: bool = False,
+        coverage: bool = True,
     ) -> None:
         validate(scope)
         _validate_options(options)
@@ -142,6 +143,13 @@ class Problem:
         names = options.properties
         if names and options.witness and options.witness not in names:
             names = (*names, options.witness)
+        self.coverage_goals: tuple[str, ...] = ()
+        """goals that are searched for only because they exercise a selected property"""
+        if coverage and not walking:
+            selected = [name for name in map(model.property_name, names) if name in model.properties]
+            goals = (model.find_coverage_goal(name) for name in selected)
+            self.coverage_goals = tuple(goal.name for goal in goals if goal and goal.name not in selected)
+            names = (*names, *self.coverage_goals)
         self.walking = walking
         self.started = time.monotonic()
         self._progress: Callable[[], Progress] | None = None
@@ -271,6 +279,8 @@ class Tally:
     """assertions that some step has checked"""
     demanded: set[str] = field(default_factory=set)
     """liveness properties that are demanded in some state"""
+    bounded: set[str] = field(default_factory=set)
+    """liveness properties that some runs leave unfulfilled only because they reach a bound"""
 
     def note(self, name: str, found: Found) -> None:
         """Keep the state that decides a property, if it is the first by level and then by fingerprint."""

@@ -7,7 +7,7 @@ import functools
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.bounds import typed
+from zabcheck.checker.bounds import find_unmet, typed
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluate import asked, broken
 from zabcheck.checker.guess import require_known
@@ -144,5 +144,6 @@ def _true_beyond(constraints: tuple[Transition, ...], goal: Callable[..., Any]) 
 
 
 def _lacking(prop: Property, scope: object) -> str:
-    """The options that ``prop`` needs, if ``scope`` lacks one of them."""
-    return "" if prop.applies(scope) else f"needs {typed(prop.needs)}"
+    """The options that ``prop`` needs and ``scope`` lacks."""
+    unmet = find_unmet(scope, prop.needs)
+    return f"needs {typed(unmet)}" if unmet else ""

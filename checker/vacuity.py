@@ -1,16 +1,19 @@
-"""Answers that say less than they seem to: properties that hold because what they are about never happens."""
+"""Detects vacuous passes: properties that hold only because the search never exercised them."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.bounds import find_unmet, typed
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.model import LIVENESS, Kind
+from zabcheck.checker.result import CoverageGoal
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Container, Mapping
 
     from zabcheck.checker.model import Instance, Property
+    from zabcheck.checker.result import CheckResult
     from zabcheck.checker.search import Problem, Tally
 
 SHOWN = 4
@@ -18,7 +21,7 @@ SHOWN = 4
 
 
 def vacuous(problem: Problem, tally: Tally) -> dict[str, str]:
-    """Properties that hold of nothing, or that the initial state decided, each with the reason.
+    """Return the properties that hold vacuously, each with the reason.
 
     ``tally`` is that of a search that left out no state and found none of these properties violated.
     """
@@ -41,21 +44,49 @@ def vacuous(problem: Problem, tally: Tally) -> dict[str, str]:
             return False
 
     def why(prop: Property) -> str:
+        if (goal := describe_coverage(problem, tally, prop)) and not goal.reached:
+            hint = f"; try {typed(goal.unmet)}" if goal.unmet else ""
+            return f"vacuous (its coverage goal {goal.name} was not reached{hint})"
         if prop.kind is Kind.ASSERTION:
             is_tested = prop.unreachable or prop.name in tally.checked
-            return "" if is_tested else "checked by no step, so it holds of nothing"
+            return "" if is_tested else "vacuous (no step evaluates it)"
         if prop.name not in instances:
-            return "ranges over nothing in this scope, so it holds of nothing"
+            return "vacuous (its domain is empty in this scope)"
         if prop.kind in LIVENESS and prop.name not in tally.demanded:
-            return "demanded in no state (its condition is never true), so it holds of nothing"
+            return "vacuous (its condition is never true)"
         if all(is_settled(prop, instance) for instance in instances[prop.name]):
-            return "no step changes what it reads, so the initial state decided it"
+            return "vacuous (no step changes the fields that it reads)"
         return ""
 
     holding = [
         p for p in selection.checked if p.kind not in (Kind.GOAL, Kind.FINAL) and p.name not in tally.found
     ]
     return {prop.name: reason for prop in holding if (reason := why(prop))}
+
+
+def describe_coverage(problem: Problem, tally: Tally, prop: Property) -> CoverageGoal | None:
+    """Return the outcome of a property's coverage goal; ``None`` if it has none, or the search left the goal out."""
+    goal, selection = problem.model.find_coverage_goal(prop.name), problem.selection
+    if goal is None or (goal not in selection.checked and goal.name not in selection.unchecked):
+        return None
+    unmet = find_unmet(problem.scope, {**goal.needs, **goal.reached_with})
+    return CoverageGoal(goal.name, goal.sentence, goal.name in tally.found, unmet)
+
+
+def select_prominent(result: CheckResult, selected: Container[str], chosen: Collection[str]) -> tuple[str, ...]:
+    """Return the vacuous properties that belong in the first line of a pass; ``chosen`` are the caller's bounds."""
+
+    def is_limited_by_caller(goal: CoverageGoal | None) -> bool:
+        if goal is None or goal.reached:
+            return False
+        return not goal.unmet.keys().isdisjoint(chosen) if goal.unmet else bool(chosen)
+
+    return tuple(
+        name
+        for name, outcome in result.properties.items()
+        if result.verdict == "holds" and outcome.vacuous
+        if name in selected or name in result.guarantees or is_limited_by_caller(outcome.coverage_goal)
+    )
 
 
 def grouped(reasons: Mapping[str, str]) -> tuple[str, ...]:

@@ -69,6 +69,10 @@ class NotEnabled(Exception):  # noqa: N818 - not an error: the ordinary outcome 
     """Raised by `require` when a guard is false; the transition does not exist in this state."""
 
 
+class BoundReached(NotEnabled):
+    """Raised by `require_bound`: the real system could take the step, but the scope does not allow it."""
+
+
 class Run(Protocol):
     """The engine that is evaluating a function, as `choose` and assertions speak to it."""
 
@@ -93,6 +97,15 @@ def require(condition: object) -> None:
     """State a guard: when ``condition`` is false, the transition is not enabled."""
     if not condition:
         raise NotEnabled
+
+
+def require_bound(condition: object) -> None:
+    """State a guard that exists only to keep the state space finite, such as a limit on rounds.
+
+    A run on which this guard disables a step is no liveness violation. State it after the transition's other guards.
+    """
+    if not condition:
+        raise BoundReached
 
 
 def choose(options: Iterable[T]) -> T:
@@ -121,6 +134,32 @@ def _in_order(options: set[T] | frozenset[T]) -> Sequence[T]:
             _ordered.clear()
         _ordered[id(options)] = options, listed
     return listed
+
+
+class _FirstOptions:
+    """A `Run` that takes the first option of every choice and ignores failed assertions."""
+
+    def choose(self, _count: int) -> int:
+        return 0
+
+    def fail(self, name: str) -> None:
+        pass
+
+
+def try_step(transition: Callable[..., None], state: object, *arguments: object) -> bool:
+    """Run a transition on a plain state, to build an initial state; return whether it was enabled.
+
+    Assertions are not checked. Writes that precede a false guard are not undone.
+    """
+    previous = set_run(_FirstOptions())
+    try:
+        with aside():
+            transition(state, *arguments)
+    except NotEnabled:
+        return False
+    finally:
+        set_run(previous)
+    return True
 
 
 checked: set[str] = set()

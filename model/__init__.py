@@ -34,7 +34,10 @@ RECIPES = (
 )
 """Models of what clients do with ZooKeeper, in the package `recipes`."""
 
-OF_ZOOKEEPER = ("zab", "zookeeper", *RECIPES)
+PRESETS = ("failover", "fle")
+"""Presets of the model `zookeeper`, in its package."""
+
+OF_ZOOKEEPER = ("zab", "zookeeper", *PRESETS, *RECIPES)
 """Models whose properties are in the catalogue."""
 
 EXAMPLES = (
@@ -57,7 +60,8 @@ NAMES = (*OF_ZOOKEEPER, *EXAMPLES)
 
 def shipped(name: str) -> Model[Any]:
     """The model of this name; nothing of the others is loaded."""
-    package = "recipes." if name in RECIPES else "examples." if name in EXAMPLES else ""
+    packages = {"recipes.": RECIPES, "examples.": EXAMPLES, "zookeeper.": PRESETS}
+    package = next((package for package, names in packages.items() if name in names), "")
     place = package + name.replace("-", "_")
     made: Model[Any] = import_module(f"{__name__}.{place}").model
     return made

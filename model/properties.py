@@ -163,6 +163,9 @@ DecisionSupport [FLE F2 and F3]
 OwnRound [FLE F4; ZOOKEEPER-1514]
     A server takes itself for the leader only by votes of its own round.
     - elect a leader by votes of an older election
+LeaderUpToDate [FastLeaderElection.totalOrderPredicate]
+    A server is elected only if its current epoch and last zxid are at least as recent as those of a quorum.
+    - elect a leader whose history is older than that of a quorum
 NoFalseElection [FLE F7; ZOOKEEPER-975]
     Beside a serving leader, a new server leads only if a quorum voted for it.
     - elect a second leader while a quorum follows the first
@@ -272,6 +275,9 @@ ElectionTerminates [FLE F-L1; ZOOKEEPER-1419]
 Join [FLE F-L2; ZOOKEEPER-1732, 1818]
     Every server can come to have a leader, without further faults.
     - come to a state in which a server can never find a leader
+ElectionEndsEventually [FLE F-L1]
+    Once faults stop, all servers agree on one leader in every fair run.
+    - stay in the election for ever, though nothing fails any more
 RecoversEventually [Z-L1]
     Once faults stop, a leader comes to serve with a quorum in every fair run.
     - stay without a leader for ever, though nothing fails any more
@@ -295,6 +301,14 @@ RedundantProposal [issue 2 of the specification]
     A follower is about to be proposed a transaction that came with NEWLEADER.
 OrphanDiscarded
     A follower serves in an epoch that began without an earlier proposal (P2).
+UnannouncedCommitSurvives
+    The leader crashed after a commit that no follower had heard of, and a later epoch began with that transaction.
+LeaderOnlyProposalTruncated
+    The leader crashed with a proposal that no other server had, and removed it from its log when it rejoined.
+ElectionEnded
+    One server leads, and all other running servers follow it.
+LongerLogLoses
+    A server with a later zxid follows a leader with a later epoch.
 OldLeaderCommits
     A leader fails, is the first to lead again, and commits its old proposal.
 OldProposalCommitted
@@ -333,11 +347,13 @@ OF_MODELS = Glossary(
     former={
         "AcceptedEpochMonotone": "EpochsMonotone",
         "CommittedLogDurability": "CommittedLogKept",  # in zab; zookeeper has a property of this name
+        "CommittedSurvives": "P1s",
         "CurrentEpochMonotone": "EpochsMonotone",
         "EpochOrder": "EpochFiles",
         "LaterEpochEstablished": "TwoEpochsEstablished",
         "LogEpoch": "EpochFiles",
         "PrimaryIntegrityOrder": "PrimaryIntegrity",
+        "UncommittedDiscarded": "P2",
         "VoteOrder": "NoVoteCircle",
     },
 )

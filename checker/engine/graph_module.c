@@ -95,6 +95,15 @@ static int64_t state_of(const GraphObject *self, PyObject *number) {
     return state;
 }
 
+/* Between `ask` and `decide`. The marks exist once a question has been decided. */
+static PyObject *Graph_mark_goal(GraphObject *self, PyObject *number) {
+    int64_t state = state_of(self, number);
+    if (state < 0) return NULL;
+    if (!self->graph.marks) return PyErr_Format(PyExc_ValueError, "no question has been decided yet");
+    self->graph.marks[state] |= MARK_GOAL;
+    Py_RETURN_NONE;
+}
+
 static PyObject *Graph_steps(GraphObject *self, PyObject *number) {
     const Graph *graph = &self->graph;
     int64_t state = state_of(self, number);
@@ -131,6 +140,7 @@ static PyObject *Graph_count(GraphObject *self, PyObject *Py_UNUSED(unused)) {
 static PyMethodDef methods[] = {
     {"grow", (PyCFunction)Graph_grow, METH_VARARGS, "grow(seconds, memory_limit) -> why it stopped"},
     {"ask", (PyCFunction)Graph_ask, METH_VARARGS, "ask(recovery, goal, when or None)"},
+    {"mark_goal", (PyCFunction)Graph_mark_goal, METH_O, "mark_goal(state): count it as a goal of this question"},
     {"decide", (PyCFunction)Graph_decide, METH_VARARGS, "decide(seconds, memory_limit) -> why it stopped"},
     {"miss", (PyCFunction)Graph_miss, METH_NOARGS, "miss() -> (tree, ids)"},
     {"least", (PyCFunction)Graph_least, METH_VARARGS, "least(first, end) -> state or None"},

@@ -7,7 +7,7 @@ import hashlib
 import secrets
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, TableMismatchError
+from zabcheck.checker.errors import CheckpointError, OtherQueryError, StaleCheckpointError, TableMismatchError
 from zabcheck.checker.model import LIVENESS
 from zabcheck.checker.persistence.checkpoint import Checkpoint, write_checkpoint
 from zabcheck.checker.persistence.loaded_code import hash_shipped_code
@@ -157,8 +157,8 @@ def _hash_values(taught: TaughtCore, journal: Journal) -> int:
     return taught.teacher.hash_values(sum(record[0] == "value" for record in journal))
 
 
-def _make_query_error(path: Path, difference: str) -> CheckpointError:
-    return CheckpointError(
+def _make_query_error(path: Path, difference: str) -> OtherQueryError:
+    return OtherQueryError(
         f"the checkpoint {path} belongs to another query ({difference}); "
         "resume it with the options it was made with"
     )

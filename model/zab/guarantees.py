@@ -24,14 +24,14 @@ if TYPE_CHECKING:
 GHOSTS = {"ghosts": 1}
 
 
-@model.invariant(name="P1s", over=epoch, needs=GHOSTS)
+@model.invariant(name="P1s", over=epoch, needs=GHOSTS, exercised_by="LaterEpochDelivers")
 def p1s(state: State, epoch: int) -> Verdict:
     """Checked from the moment an epoch is established, and at each commit that an earlier leader still makes."""
     initial = state.ghosts.established[epoch]
     return initial is None or broadcast.p1s(epoch, initial, state.ghosts.committed.before(epoch))
 
 
-@model.invariant(name="P2", over=server_and_epoch, needs=GHOSTS)
+@model.invariant(name="P2", over=server_and_epoch, needs=GHOSTS, exercised_by="OrphanDiscarded")
 def p2(state: State, server: Id, epoch: int) -> Verdict:
     """Nothing is claimed while no epoch is established without the proposal.
 

@@ -16,6 +16,7 @@ Names are those of the Java code, which the comments cite.
 `threads`                         the log and commit threads; shutdown, crash and start
 `ensemble`                        all servers, what is between them, what properties look at
 `steps`, `candidates`, `faults`   the transitions
+`starts`                          the initial states: cold, divergent or serving
 `reconfiguration`                 a server's part in a change
 `changes`, `membership`           the transitions and the properties of an ensemble that changes
 `telling`                         what they do, in words
@@ -24,6 +25,7 @@ Names are those of the Java code, which the comments cite.
 `goals`, `liveness`               what must be reached, what must follow when faults stop, where a run may end
 `bugs`, `variants`, `remarks`     known bugs, mutants, single switches; what the bounds of a search hide
 `course`                          what is told first of a run: where a transaction is
+`failover`, `fle`                 presets: other defaults, and their own goals
 `prepared`, `examples`            worked examples
 ================================  =======================================================
 """
@@ -32,7 +34,7 @@ Names are those of the Java code, which the comments cite.
 # isort: off
 from zabcheck.model.zookeeper import steps, candidates, faults, changes  # noqa: F401
 from zabcheck.model.zookeeper import guarantees, order, local, goals, liveness, membership  # noqa: F401
-from zabcheck.model.zookeeper import variants, remarks, course  # noqa: F401
+from zabcheck.model.zookeeper import starts, variants, remarks, course  # noqa: F401
 # isort: on
 
 from zabcheck.model.zookeeper.ensemble import State, initial

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import require
+from zabcheck.checker import require, require_bound
 from zabcheck.model.transaction import NONE
 from zabcheck.model.zookeeper.checks import decision_support, own_round
 from zabcheck.model.zookeeper.leader import take_role
@@ -56,7 +56,7 @@ def begin(me: Server, out: Outbox) -> None:
 
     Who is a quorum alone needs no other vote: its own comes back to it through the loopback, and is counted.
     """
-    require(me.round < me.scope.rounds)
+    require_bound(me.round < me.scope.rounds)
     me.round += 1
     me.proposal = own_vote(me)
     tell_all(me, out)

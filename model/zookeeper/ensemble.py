@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
@@ -24,13 +24,13 @@ from zabcheck.model.zookeeper.files import Files
 from zabcheck.model.zookeeper.learner import continue_sync
 from zabcheck.model.zookeeper.log import CommittedLog, History, Log, Stored, log_of
 from zabcheck.model.zookeeper.messages import ENDED, Link, Mailbox, Notification, Packet, Role
-from zabcheck.model.zookeeper.scope import Scope, model, voter
+from zabcheck.model.zookeeper.scope import Scope, voter
 from zabcheck.model.zookeeper.server import Handler, Membership, Phase, Server
 from zabcheck.model.zookeeper.threads import apply_next, write_next
 from zabcheck.model.zookeeper.versions import FIXED, is_among
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
 
 @dataclass
@@ -43,6 +43,16 @@ class Spent:
     timeouts: int = 0
     resets: int = 0
     write_failures: int = 0
+
+
+@dataclass
+class CrashRecord:
+    """The transactions that were at risk when a serving leader crashed."""
+
+    unannounced: SetOf[Txn]
+    """committed, and no other server had received the COMMIT"""
+    leader_only: SetOf[Txn]
+    """on the leader's disk, and no other server had received the proposal"""
 
 
 @dataclass
@@ -61,6 +71,7 @@ class Ghosts:
     """the epochs that a server began to lead"""
     late: dict[int, bool]
     """True for a server that started while a quorum followed a leader, until it finds that; with a fine election"""
+    at_crash: CrashRecord | None = optional()
 
 
 @dataclass
@@ -229,11 +240,23 @@ def first_list(scope: Scope, sid: int) -> Configuration:
     return Configuration(Majority(frozenset({*listed, sid})))
 
 
-def new_server(scope: Scope, sid: int) -> Server:
-    """A server that has just started, with the first history."""
+class Disk(NamedTuple):
+    """The durable state with which a server starts; ``epoch`` is both the accepted and the current one."""
+
+    epoch: int
+    log: Log
+
+
+def make_cold_disks(scope: Scope) -> dict[int, Disk]:
+    """Give every server the first history."""
+    return dict.fromkeys(scope.sids, Disk(1 if scope.history else 0, first_history(scope)))
+
+
+def new_server(scope: Scope, sid: int, disk: Disk | None = None) -> Server:
+    """A server that has just started, by default with the first history."""
     peers = [other for other in scope.sids if other != sid]
-    log = first_history(scope)
-    epoch, listed = 1 if scope.history else 0, first_list(scope, sid)
+    epoch, log = disk or make_cold_disks(scope)[sid]
+    listed = first_list(scope, sid)
     return Server(
         scope=scope,
         handlers={peer: Handler() for peer in peers},
@@ -250,9 +273,16 @@ def new_server(scope: Scope, sid: int) -> Server:
     )
 
 
-@model.initial
 def initial(scope: Scope) -> State:
     """All servers have just started, with the same log."""
+    return boot(scope, make_cold_disks(scope))
+
+
+def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
+    """Start all servers from ``disks``, whose logs are prefixes of the first history.
+
+    A transaction on the disks of a quorum counts as committed.
+    """
     if not scope.is_quorum(frozenset(scope.voters) - frozenset(scope.missing)):
         voters = f"{scope.servers} servers"
         raise UsageError(
@@ -264,23 +294,26 @@ def initial(scope: Scope) -> State:
         raise UsageError(
             f"ZooKeeper {scope.release} has no reconfig, which came with 3.5.0: try --change-by restart"
         )
-    log, first = first_history(scope), scope.configuration
-    sids = scope.sids
+    proposed, first, sids = first_history(scope), scope.configuration, scope.sids
+    holders = {txn: frozenset(sid for sid in scope.voters if txn in disks[sid].log) for txn in proposed}
+    log = log_of(*(txn for txn in proposed if scope.is_quorum(holders[txn])))
+    epoch = max(disk.epoch for disk in disks.values())
     state = State(
         scope=scope,
-        servers={sid: new_server(scope, sid) for sid in sids},
+        servers={sid: new_server(scope, sid, disks[sid]) for sid in sids},
         links={to: {sender: Link(ENDED) for sender in sids if sender != to} for to in sids},
         mail={to: {sender: Mailbox() for sender in sids if sender != to} for to in sids},
         last_votes={to: dict.fromkeys(sid for sid in sids if sid != to) for to in sids},
         apart={(one, other): False for one in sids for other in sids if one < other},
         spent=Spent(),
         ghosts=Ghosts(
-            established_epoch=1 if scope.history else 0,
+            established_epoch=epoch,
             initial_history=log,
             committed=SetOf(frozenset(log)),
-            proposed=SetOf(frozenset(log)),
-            led=SetOf(frozenset({1} if scope.history else ())),
+            proposed=SetOf(frozenset(proposed)),
+            led=SetOf(frozenset(range(1, epoch + 1))),
             late=dict.fromkeys(sids, False),
+            at_crash=CrashRecord(SetOf(frozenset()), SetOf(frozenset())) if scope.records_crashes else None,
         ),
         changes=Changes(first, SetOf(frozenset({first}))) if scope.reconfigurations else None,
     )

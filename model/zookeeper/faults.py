@@ -18,10 +18,11 @@ from zabcheck.model.zookeeper.scope import (
     server,
     voter,
 )
-from zabcheck.model.zookeeper.server import Stage
+from zabcheck.model.zookeeper.server import Phase, Stage
 
 if TYPE_CHECKING:
-    from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.transaction import Txn
+    from zabcheck.model.zookeeper.ensemble import CrashRecord, State
     from zabcheck.model.zookeeper.server import Outbox, Server
 
 
@@ -38,7 +39,27 @@ def crash(state: State, server: int) -> None:
     require(state.spent.crashes < state.scope.crashes)
     narrate(lambda: f"server {server} crashes")
     state.spent.crashes += 1
+    if (record := state.ghosts.at_crash) and state.servers[server].is_leading:
+        _record_leader_crash(state, server, record)
     halt(state, server)
+
+
+def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None:
+    me, others = state.servers[leader], [other for sid, other in state.servers.items() if sid != leader]
+    if me.phase is not Phase.BROADCAST:
+        return
+    for txn in sorted(state.ghosts.proposed.value):
+        if txn.zxid.epoch != me.epoch:
+            continue
+        if txn in state.ghosts.committed:
+            if not any(_knows_commit(other, txn) for other in others):
+                record.unannounced.add(txn)
+        elif txn in me.disk.log and all(learning.last_received(other) < txn.zxid for other in others):
+            record.leader_only.add(txn)
+
+
+def _knows_commit(me: Server, txn: Txn) -> bool:
+    return txn in me.tree.log or txn in me.to_apply.value or txn.zxid in me.packets_committed.value
 
 
 def halt(state: State, server: int) -> None:

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 
 
 ZAB: dict[str, int | str] = {"phases": "all"}
+LEADER_CHANGE: dict[str, int | str] = {"transactions": 1, "crashes": 1, "epochs": 3, "rounds": 2}
+"""Bounds that allow a write, the leader's crash, and a new epoch."""
 
 
 def serves(server: Server, role: Role) -> bool:
@@ -100,7 +102,7 @@ def apply_before_own_log(state: State, follower: int) -> bool:
     return me.role is Role.FOLLOWING and any(txn in me.to_log.value for txn in me.tree.log.txns[-1:])
 
 
-@model.goal(name="OrphanDiscarded", over=voter, needs=ZAB)
+@model.goal(name="OrphanDiscarded", over=voter, needs=ZAB, reached_with=LEADER_CHANGE)
 def orphan_discarded(state: State, server: int) -> bool:
     me, ghosts = state.servers[server], state.ghosts
     if not serves(me, Role.FOLLOWING) or me.current_epoch != ghosts.established_epoch:
@@ -109,7 +111,7 @@ def orphan_discarded(state: State, server: int) -> bool:
     return any(txn.zxid.epoch < me.current_epoch and txn not in known for txn in ghosts.proposed.value)
 
 
-@model.goal(name="OldProposalCommitted", needs=ZAB)
+@model.goal(name="OldProposalCommitted", needs=ZAB, reached_with=LEADER_CHANGE)
 def old_proposal_committed(state: State) -> bool:
     ghosts = state.ghosts
     last = ghosts.initial_history.last

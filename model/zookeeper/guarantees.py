@@ -29,14 +29,14 @@ def committed_before(state: State, epoch: int) -> Txns:
     return earlier(sorted(state.ghosts.committed.value), epoch)
 
 
-@model.invariant(name="P1s")
+@model.invariant(name="P1s", exercised_by="OldProposalCommitted")
 def p1s(state: State) -> Verdict:
     """`InitialHistoryIntegrity` compares the initial histories themselves."""
     epoch = state.ghosts.established_epoch
     return broadcast.p1s(epoch, state.ghosts.initial_history, committed_before(state, epoch))
 
 
-@model.invariant(name="P2", over=server)
+@model.invariant(name="P2", over=server, exercised_by="OrphanDiscarded")
 def p2(state: State, server: int) -> Verdict:
     """Nothing is claimed while no epoch is established without the proposal.
 

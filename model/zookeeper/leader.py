@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import require
+from zabcheck.checker import require, require_bound
 from zabcheck.model.configuration import configuration_in
 from zabcheck.model.transaction import NONE, Txn, Zxid
 from zabcheck.model.zookeeper import reconfiguration
@@ -118,7 +118,7 @@ def hear_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
             me.connecting |= {sid}
         if not epoch_decided(me):
             return
-        require(me.epoch <= me.scope.epochs)
+        require_bound(me.epoch <= me.scope.epochs)
         if me.scope.switches.persists_accepted_epoch:
             me.accept(me.epoch)
         reconfiguration.number_first(me)

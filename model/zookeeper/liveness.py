@@ -1,7 +1,7 @@
 """The end of a run, and the goals that must stay reachable, or be reached, once faults stop.
 
-Servers that crashed start again and links heal: these are no faults but what ends them. Bounds are part of the
-scope and not of ZooKeeper, so a promise is demanded only from states in which epochs and rounds are left.
+Servers that crashed start again and links heal: these are no faults but what ends them. The bounds on rounds
+and epochs are stated with `require_bound`, so a run that exhausts them is no violation.
 """
 
 from __future__ import annotations
@@ -50,56 +50,46 @@ def final(state: State) -> bool:
     return any(me.promised_epoch >= scope.epochs or me.round >= scope.rounds for me in state.servers.values())
 
 
-SPARE = 2
-"""epochs and rounds that are left: one for an election under way, one for the next"""
-
-
-def has_time(state: State) -> bool:
-    """True if epochs and rounds are left for another election, and no rolling restart is under way that needs more."""
-    scope = state.scope
-    if scope.rolls and any(me.configuration != state.changed.latest for me in state.servers.values()):
-        return False
-    return all(
-        me.promised_epoch + SPARE <= scope.epochs and me.round + SPARE <= scope.rounds
-        for me in state.servers.values()
-    )
+def is_stable(state: State) -> bool:
+    """Return whether no rolling restart is under way: servers with different lists may not find a leader."""
+    return not state.scope.rolls or all(me.configuration == state.changed.latest for me in state.servers.values())
 
 
 def _serves(state: State) -> bool:
     return any(state.serves(sid) for sid in voter(state.scope))
 
 
-@model.recoverable(name="Recovery", when=has_time, needs=ZAB)
+@model.recoverable(name="Recovery", when=is_stable, needs=ZAB)
 def recovery(state: State) -> bool:
     return _serves(state)
 
 
-@model.recoverable(name="Progress", when=has_time, needs=ZAB)
+@model.recoverable(name="Progress", when=is_stable, needs=ZAB)
 def progress(state: State) -> bool:
     return _serves(state) and all(me.outstanding.first is None for me in state.servers.values())
 
 
-@model.recoverable(name="CatchUp", when=has_time, needs=ZAB)
+@model.recoverable(name="CatchUp", when=is_stable, needs=ZAB)
 def catch_up(state: State) -> bool:
     return recovered(state)
 
 
-@model.recoverable(name="ElectionTerminates", when=has_time)
+@model.recoverable(name="ElectionTerminates", when=is_stable)
 def election_terminates(state: State) -> bool:
     return elected(state)
 
 
-def _has_time_to_join(state: State, server: int) -> bool:  # noqa: ARG001 - the same for every server
-    return has_time(state)
+def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the same for every server
+    return is_stable(state)
 
 
-@model.recoverable(name="Join", over=server, when=_has_time_to_join)
+@model.recoverable(name="Join", over=server, when=_is_stable_for)
 def join(state: State, server: int) -> bool:
     """A server that its own configuration does not name cannot start, and is not asked to."""
     me = state.servers[server]
     return me.role is not Role.LOOKING and (me.role is not Role.DOWN or server not in me.configuration.sids)
 
 
-@model.eventually(name="RecoversEventually", when=has_time, needs=ZAB)
+@model.eventually(name="RecoversEventually", when=is_stable, needs=ZAB)
 def recovers_eventually(state: State) -> bool:
     return _serves(state)

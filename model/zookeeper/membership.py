@@ -10,7 +10,7 @@ from zabcheck.model.configuration import configuration_in
 from zabcheck.model.sentences import together
 from zabcheck.model.transaction import NONE
 from zabcheck.model.zookeeper.goals import ZAB
-from zabcheck.model.zookeeper.liveness import has_time
+from zabcheck.model.zookeeper.liveness import is_stable
 from zabcheck.model.zookeeper.scope import model, server, subsets
 from zabcheck.model.zookeeper.server import Phase
 
@@ -86,7 +86,7 @@ def _is_settled(state: State, leader: int) -> bool:
     return state.serves(leader) and not me.configurations[-1].differs(me.configuration)
 
 
-@model.recoverable(name="ChangeEnds", when=has_time, needs=CHANGING)
+@model.recoverable(name="ChangeEnds", when=is_stable, needs=CHANGING)
 def change_ends(state: State) -> bool:
     return any(_is_settled(state, sid) for sid in state.scope.sids)
 

@@ -43,35 +43,37 @@ class Scope:
     """The bounds of an exploration. Each is a guard on a step; no state is cut off or merged."""
 
     servers: int = option(3, "the number of servers that vote", minimum=1, maximum=9)
-    observers: int = option(0, "the number of observers besides them", maximum=3)
-    absent: int = option(0, "the number of voters that never run", maximum=8)
+    observers: int = option(0, "the number of observers besides them", maximum=3, minor=True)
+    absent: int = option(0, "the number of voters that never run", maximum=8, minor=True)
     history: int = option(1, "transactions of epoch 1 that every server begins with")
     transactions: int = option(1, "the number of client writes")
     epochs: int = option(4, "the latest epoch that is proposed", minimum=1)
     crashes: int = option(1, "the number of crashes")
     partitions: int = option(0, "the number of times that two servers may be cut off from each other")
     timeouts: int = option(0, "the number of times that a server may give up a peer that answers")
-    resets: int = option(0, "the number of times that a connection for votes breaks")
+    resets: int = option(0, "the number of times that a connection for votes breaks", minor=True)
     write_failures: int = option(
-        0, "the number of times that an accepted epoch, or a record of the log, cannot be written"
+        0, "the number of times that an accepted epoch, or a record of the log, cannot be written", minor=True
     )
-    reconfigurations: int = option(0, "the number of changes of the ensemble")
-    spares: int = option(1, "the number of servers that can join, with --reconfigurations", maximum=3)
+    reconfigurations: int = option(0, "the number of changes of the ensemble", minor=True)
+    spares: int = option(1, "the number of servers that can join, with --reconfigurations", maximum=3, minor=True)
     change: str = option(
         "any",
         "the kind of those changes; role: between voter and observer; weight: one server outweighs the others",
         choices=("any", *KINDS),
+        minor=True,
     )
     change_by: str = option(
         "reconfig",
         "reconfig: a client asks the leader; restart: one server after the other gets an edited zoo.cfg",
         choices=("reconfig", "restart"),
+        minor=True,
     )
     rounds: int = option(3, "the last round of the election, with --election fine", minimum=1)
     window: int = option(
-        500, "the number of proposals that a leader keeps for learners (commitLogCount)", minimum=1
+        500, "the number of proposals that a leader keeps for learners (commitLogCount)", minimum=1, minor=True
     )
-    counter: int = option(2**32 - 1, "the last number in an epoch (rollover)", minimum=1)
+    counter: int = option(2**32 - 1, "the last number in an epoch (rollover)", minimum=1, minor=True)
     grain: str = option(
         "fine",
         "fine: the threads of a server interleave; coarse: they run to the end after each input",
@@ -91,14 +93,22 @@ class Scope:
         "coarse",
         "fine: snapshots and the log are files of their own; coarse: they are one sequence",
         choices=("coarse", "fine"),
+        minor=True,
     )
     phases: str = option(
         "all",
         "the phases of the protocol that are explored: the election alone, or all",
         choices=("election", "all"),
+        minor=True,
     )
     release: str = option(
         DEFAULT, "the release of ZooKeeper (zabcheck releases)", choices=RELEASED, known=known
+    )
+    start: str = option(
+        "cold",
+        "cold: all servers have just started, with equal logs; divergent: also with different logs and epochs; "
+        "serving: any voter leads, and all others follow",
+        choices=("cold", "divergent", "serving"),
     )
     reduced: bool = field(default=True, kw_only=True)
     """leave out what no step and no property can tell apart; the tests compare with the full search"""
@@ -181,6 +191,11 @@ class Scope:
     def rolls(self) -> bool:
         """True if the ensemble is changed by rolling restarts."""
         return bool(self.reconfigurations) and self.change_by == "restart"
+
+    @property
+    def records_crashes(self) -> bool:
+        """Whether states have the history variable `Ghosts.at_crash`, which adds states."""
+        return False
 
     @cached_property
     def missing(self) -> tuple[int, ...]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker import narrate, require
+from zabcheck.checker import narrate, require, require_bound
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import election, telling, threads
 from zabcheck.model.zookeeper import leader as leading
@@ -94,7 +94,7 @@ def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
     require(election.prefers(best, best.vote, election.NOBODY))
     require(all(election.prefers(me, best.vote, election.own_vote(me)) for me in servers if me is not best))
     require(not any(state.are_apart(a, b) for a in supporters for b in supporters if a < b))
-    require(all(me.promised_epoch < state.scope.epochs for me in servers))
+    require_bound(all(me.promised_epoch < state.scope.epochs for me in servers))
     for sid in supporters:
         if sid != leader:
             state.act(sid, lambda me, _: threads.follow(me, leader))

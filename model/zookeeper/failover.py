@@ -1,0 +1,69 @@
+"""The preset ``failover``: both guarantees across a crash and a vote-by-vote election, from a serving ensemble."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import option
+from zabcheck.checker.bounds import override_default
+from zabcheck.checker.model import LIVENESS
+from zabcheck.model.zookeeper import model as zookeeper
+from zabcheck.model.zookeeper.goals import LEADER_CHANGE, ZAB
+from zabcheck.model.zookeeper.scope import Scope
+from zabcheck.model.zookeeper.versions import FIXED
+
+if TYPE_CHECKING:
+    from zabcheck.model.zookeeper.ensemble import State
+
+
+@dataclass(frozen=True)
+class FailoverScope(Scope):
+    """The start-up election uses round 1, so two rounds allow one more election."""
+
+    rounds: int = override_default(Scope, "rounds", 2)
+    grain: str = override_default(Scope, "grain", "coarse")
+    election: str = override_default(Scope, "election", "fine")
+    release: str = override_default(Scope, "release", FIXED)
+    start: str = override_default(Scope, "start", "serving")
+    liveness: str = option(
+        "off", "whether to check the liveness properties, which takes much longer", choices=("off", "on"), minor=True
+    )
+
+    @property
+    def records_crashes(self) -> bool:
+        """The preset's coverage goals read the record."""
+        return True
+
+
+model = zookeeper.make_preset(
+    "failover",
+    "a serving ensemble through a crash and a vote-by-vote election (a preset of zookeeper)",
+    FailoverScope,
+)
+model.guarantees = {
+    "P1s": "committed proposals survive",
+    "P2": "proposals that only a crashed leader had are discarded",
+}
+for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyProposalTruncated")):
+    model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
+for _property in zookeeper.properties.values():
+    if _property.kind in LIVENESS:
+        model.properties[_property.name] = replace(_property, needs={**_property.needs, "liveness": "on"})
+
+
+@model.goal(name="UnannouncedCommitSurvives", needs=ZAB, reached_with=LEADER_CHANGE)
+def has_kept_unannounced_commit(state: State) -> bool:
+    ghosts = state.ghosts
+    at_risk = sorted(ghosts.at_crash.unannounced.value) if ghosts.at_crash else ()
+    return any(txn.zxid.epoch < ghosts.established_epoch and txn in ghosts.initial_history for txn in at_risk)
+
+
+@model.goal(name="LeaderOnlyProposalTruncated", needs=ZAB, reached_with=LEADER_CHANGE | {"servers": 3})
+def has_truncated_leader_only_proposal(state: State) -> bool:
+    """All servers must have joined the later epoch: P2 constrains a log from then on."""
+    at_risk = sorted(state.ghosts.at_crash.leader_only.value) if state.ghosts.at_crash else ()
+    servers = [me for sid, me in state.servers.items() if sid in state.scope.voters and sid not in state.scope.missing]
+    return any(
+        all(me.current_epoch > txn.zxid.epoch and txn not in me.disk.log for me in servers) for txn in at_risk
+    )

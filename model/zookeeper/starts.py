@@ -1,0 +1,135 @@
+"""The initial states of each value of ``--start``.
+
+A start is a disk for every server and a sequence of ordinary transitions. A serving ensemble is therefore reachable
+by construction, and real servers can be brought into the same state.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import UsageError
+from zabcheck.checker.vocabulary import try_step
+from zabcheck.model.zookeeper import election
+from zabcheck.model.zookeeper.ensemble import Disk, boot, first_history, make_cold_disks
+from zabcheck.model.zookeeper.liveness import elected, recovered
+from zabcheck.model.zookeeper.log import log_of
+from zabcheck.model.zookeeper.scope import Scope, model
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from zabcheck.checker.model import Instance
+    from zabcheck.model.zookeeper.ensemble import State
+
+NOT_AT_STARTUP = frozenset({"leader_process_request", "leader_lose_quorum", "learner_find_no_leader"})
+"""Client writes, and timeouts that a prompt start-up does not reach."""
+MAX_SWEEPS = 50
+"""Ends a start-up in which a mutant resends votes for ever; a correct one needs fewer than 20."""
+
+
+@dataclass(frozen=True)
+class Start:
+    """The disks that the servers boot from, and the steps from there to an initial state."""
+
+    disks: Mapping[int, Disk]
+    steps: tuple[Instance, ...] = ()
+
+    def build_state(self, scope: Scope) -> State:
+        """Boot the servers and take the steps."""
+        state = boot(scope, self.disks)
+        for step in self.steps:
+            if not try_step(step.function, state, *step.arguments):
+                raise UsageError(f"--start {scope.start}: {step} is not enabled; use --start cold")
+        return state
+
+
+@model.initial
+def build_initial_states(scope: Scope) -> list[State]:
+    """Build one state for each start."""
+    return [start.build_state(scope) for start in list_starts(scope)]
+
+
+def list_starts(scope: Scope) -> list[Start]:
+    """List the starts of a scope, in the order of its initial states."""
+    if scope.start == "divergent":
+        return [Start(disks) for disks in (make_cold_disks(scope), *_list_divergent_disks(scope))]
+    if scope.start == "serving":
+        starts = [start for sid in scope.voters if (start := _find_serving_start(scope, sid))]
+        if not starts:
+            raise UsageError(
+                "--start serving: no leader can start serving with these bounds and variants; "
+                "raise --epochs, or use --start cold"
+            )
+        return starts
+    return [Start(make_cold_disks(scope))]
+
+
+def _make_disks(scope: Scope, sid: int, own: Disk, others: Disk) -> dict[int, Disk]:
+    return dict.fromkeys(scope.sids, others) | {sid: own}
+
+
+def _split_history(scope: Scope) -> tuple[Disk, Disk]:
+    """Return a disk of epoch 1 with the whole first history, and one without its last transaction."""
+    log = first_history(scope)
+    return Disk(1, log), Disk(1, log_of(*log.txns[:-1]))
+
+
+def _list_divergent_disks(scope: Scope) -> Iterator[dict[int, Disk]]:
+    """Yield, for each voter, the ways in which it alone can differ in the last transaction of the first history."""
+    if not scope.history:
+        raise UsageError("--start divergent needs a transaction to differ in: use --history 1 or more")
+    whole, short = _split_history(scope)
+    for sid in scope.voters:
+        yield _make_disks(scope, sid, whole, short)  # an uncommitted proposal
+        if scope.is_quorum(frozenset(scope.voters) - {sid}):
+            yield _make_disks(scope, sid, short, whole)  # a missed commit
+            if scope.epochs > 1:
+                yield _make_disks(scope, sid, whole, short._replace(epoch=2))  # a missed epoch
+
+
+def _find_serving_start(scope: Scope, leader: int) -> Start | None:
+    """Find a start-up that ``leader`` wins.
+
+    Equal logs are ordered by server id, so the lowest ids win only with a longer log.
+    """
+    candidates = [make_cold_disks(scope)]
+    if scope.history:
+        candidates.append(_make_disks(scope, leader, *_split_history(scope)))
+    for disks in candidates:
+        state = boot(scope, disks)
+        steps = _run_startup(state, leader)
+        if _has_started(state, leader):
+            return Start(disks, tuple(steps))
+    return None
+
+
+def _run_startup(state: State, leader: int) -> list[Instance]:
+    """Run the servers that prefer ``leader`` until they are idle, then all servers; return the steps taken."""
+    scope, vote = state.scope, state.servers[leader].vote
+    supporters = {sid for sid, me in state.servers.items() if sid == leader or election.prefers(me, vote, me.vote)}
+    instances = [
+        instance
+        for transition in model.transitions.values()
+        if transition.fair and not (transition.fault or transition.environment or transition.name in NOT_AT_STARTUP)
+        for instance in transition.instances(scope)
+        if instance.name != "elect" or instance.arguments[0] == leader
+    ]
+    steps: list[Instance] = []
+    if scope.is_quorum(frozenset(supporters).intersection(scope.voters)):
+        for group in ([each for each in instances if _list_servers(each) <= supporters], instances):
+            for _ in range(MAX_SWEEPS):
+                taken = [each for each in group if try_step(each.function, state, *each.arguments)]
+                steps += taken
+                if not taken:
+                    break
+    return steps
+
+
+def _list_servers(step: Instance) -> set[int]:
+    return set(step.arguments[1] if step.name == "elect" else step.arguments)
+
+
+def _has_started(state: State, leader: int) -> bool:
+    return state.servers[leader].is_leading and (elected if state.scope.phases == "election" else recovered)(state)
