@@ -1,5 +1,5 @@
 PYTHON ?= python3
-SCOPE ?= --servers 3 --timeouts 1 --transactions 2 --epochs 3 --restarts 1
+SCOPE ?=
 ARGS ?=
 
 # .venv holds an ordinary installation, as a user has it; .venv-dev an editable one with the tools.
@@ -19,8 +19,8 @@ CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/
 .PHONY: check test test-all test-servers test-clients newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
-check: .venv/installed  ## the main job: every state of ZAB within SCOPE
-	@.venv/bin/zabcheck check zab $(SCOPE)
+check: .venv/installed  ## both guarantees across a leader election; with SCOPE, the model zab in those bounds
+	@.venv/bin/zabcheck check $(if $(SCOPE),zab $(SCOPE),failover)
 
 SPREAD := -n auto --dist worksteal --durations 10
 QUICK := $(SPREAD) -m "not (slow or servers or browser)"

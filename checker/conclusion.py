@@ -54,7 +54,9 @@ def conclude(problem: Problem, tally: Tally) -> CheckResult:
         witness = _trace(problem, problem.model.properties[name], found[name])
     example = violated_by(problem.model, counterexample, problem.variants) if counterexample else None
     said = problem.model.remarks_on(problem.scope, example)
-    on_pass = problem.model.remark_on_pass(problem.scope, problem.options.properties) if verdict == "holds" else ()
+    on_pass = (
+        problem.model.remark_on_pass(problem.scope, problem.options.properties) if verdict == "holds" else ()
+    )
     properties = _properties(problem, tally, notes)
     holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
     return CheckResult(
@@ -146,7 +148,12 @@ def _emptiness(problem: Problem, tally: Tally, notes: dict[str, str]) -> tuple[s
     transitions, never = len(steps), sum(not tally.fired[name] for name in steps)
     if never == transitions:
         return ("no transition ever fired, so only initial states were looked at",)
-    most = (f"{never} of {transitions} transitions never fired",) if 2 * never > transitions else ()
+    is_preset = problem.model.base is not problem.model  # leaves out transitions on purpose
+    most = (
+        (f"{never} of {transitions} transitions never fired",)
+        if 2 * never > transitions and not is_preset
+        else ()
+    )
     return (*most, *grouped(notes))
 
 

@@ -15,7 +15,6 @@ from operator import xor
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
-from zabcheck.checker.bound_index import BoundIndex
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluate import Choices, ReadOnly, answer, blaming, perform
 from zabcheck.checker.symmetry import Image, singled_out, telling
@@ -85,7 +84,8 @@ class Teacher(Numbering):
         """names of the assertions that enabled steps have checked"""
         self.true: set[int] = set()
         """the trees of predicates that are true in some state"""
-        self.bounds = BoundIndex(self)
+        self.bound_paths: set[Path] = set()
+        """the paths on which `require_bound` disabled a transition that is no fault"""
         self._mappings = mappings
         self._elsewhere = [Image(self, self.selection, mapping) for mapping in telling(mappings)]
         self._reads: list[Read] = []
@@ -210,9 +210,10 @@ class Teacher(Numbering):
         if outcome == TRUE:
             self.true.add(tree)
 
-    def _add_bound(self, tree: int, path: Path) -> None:
-        if self.bounds.add(tree, path):
-            self.journal.append(("bound", tree, path))
+    def _add_bound(self, path: Path) -> None:
+        if path not in self.bound_paths:
+            self.journal.append(("bound", path))
+            self.bound_paths.add(path)
 
     def _add_checked(self, names: set[str]) -> None:
         self.journal.append(("checked", names))
@@ -245,8 +246,7 @@ class Teacher(Numbering):
             else:
                 self._tree.original_projection(index, function, args)
 
-    def _transition(self, number: int, ids: Ids, branch: list[int] | None) -> list[tuple[Path, int]]:
-        instance = self.selection.transitions[number]
+    def _transition(self, instance: Instance, ids: Ids, branch: list[int] | None) -> list[tuple[Path, int]]:
         declared = self.evaluator.model.transitions[instance.name]
         outcomes = []
         tree = self._tree
@@ -264,7 +264,7 @@ class Teacher(Numbering):
                         self._check_steps()
                 except NotEnabled as refusal:
                     if isinstance(refusal, BoundReached) and not declared.fault:
-                        self._add_bound(number, tuple(tree.path))
+                        self._add_bound(tuple(tree.path))
                     outcomes.append((tuple(tree.path), FALSE))
                     continue
                 if not checked <= self.checked:
@@ -349,7 +349,7 @@ class Teacher(Numbering):
         self._changes = set()
         transitions = self.selection.transitions
         if tree < len(transitions):
-            return self._transition(tree, ids, branch)
+            return self._transition(transitions[tree], ids, branch)
         number, predicates = tree - len(transitions), len(self.selection.predicates)
         return (
             self._predicate(number, ids)

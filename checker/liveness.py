@@ -19,7 +19,7 @@ from zabcheck.checker.search import Found, Problem, Stop, Tally
 from zabcheck.checker.trace import ReplayError, Unfulfilled
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable
 
     from zabcheck.checker.evaluate import State
     from zabcheck.checker.selection import Demand
@@ -31,16 +31,16 @@ class Graph(Protocol):
     is_demanded: bool
     """true if the goal that was asked for last is demanded in some state"""
 
-    def ask(self, demand: Demand, exempt: Iterable[int] = ()) -> int | None:
+    def ask(self, demand: Demand, *, exempt_bounds: bool = False) -> int | None:
         """The state that shows ``demand`` unfulfilled: of the first level with one, the least by fingerprint.
 
         For a recovery, a state in which it is demanded and from which no goal can be reached. For "eventually", one
         in which it is demanded and from which a fair run avoids all goals. The next methods refer to that run.
-        The ``exempt`` states count as goals.
+        With ``exempt_bounds``, the states that `mark_bounds` found count as goals.
         """
 
-    def find_states_at_bound(self, demand: Demand, /) -> Sequence[int]:
-        """Find states in which a bound disables a step: at least those that fail ``demand``, which was asked last."""
+    def mark_bounds(self) -> bool:
+        """Find the states in which a bound disables a step; return whether there may be any. Call `ask` first."""
 
     def steps(self, state: int) -> list[tuple[int, int]]:
         """The steps from a state: which instance, and the state it leads to."""
@@ -88,8 +88,8 @@ def decide(problem: Problem, tally: Tally, build: Callable[[], Graph]) -> None:
 def _find_violation(tally: Tally, graph: Graph, demand: Demand) -> int | None:
     """Find a state that violates ``demand`` without reaching a bound. Bounds are examined only if they matter."""
     state = graph.ask(demand)
-    if state is not None and (exempt := graph.find_states_at_bound(demand)):
-        state = graph.ask(demand, exempt)
+    if state is not None and graph.mark_bounds():
+        state = graph.ask(demand, exempt_bounds=True)
         if state is None:
             tally.bounded.add(demand.prop.name)
     return state

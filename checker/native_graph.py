@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from array import array
 from bisect import bisect
-from itertools import filterfalse, pairwise
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
+from zabcheck.checker.bound_trie import encode_trie
 from zabcheck.checker.model import Kind
 from zabcheck.checker.search import REPORT_EVERY, Stop
 from zabcheck.checker.trace import ReplayError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable
 
     from zabcheck.checker.evaluate import State, Taken
     from zabcheck.checker.native import NativeSearch
@@ -30,6 +30,7 @@ class NativeGraph:
         self._search = search
         self._taught = search.taught
         self.is_demanded = False
+        self._has_marked_bounds = False
         self._starts = [0]
         for size in search.levels:
             self._starts.append(self._starts[-1] + size)
@@ -77,27 +78,22 @@ class NativeGraph:
             if why == _core.STOP_MEMORY:
                 raise self._too_large
 
-    def ask(self, demand: Demand, exempt: Iterable[int] = ()) -> int | None:
+    def ask(self, demand: Demand, *, exempt_bounds: bool = False) -> int | None:
         """The state that shows ``demand`` unfulfilled, or ``None``."""
-        self._graph.ask(demand.prop.kind is Kind.RECOVERY, demand.goal, demand.when)
-        for state in exempt:
-            self._graph.mark_goal(state)
+        self._graph.ask(demand.prop.kind is Kind.RECOVERY, demand.goal, demand.when, exempt_bounds)
         self._run(self._graph.decide, f"deciding {demand.prop.name}")
         transitions = len(self._search.problem.selection.transitions)
         self.is_demanded = demand.when is None or transitions + demand.when in self._taught.teacher.true
         found = (self._graph.least(first, end) for first, end in pairwise(self._starts))
         return next((state for state in found if state is not None), None)
 
-    def find_states_at_bound(self, demand: Demand) -> Sequence[int]:
-        """Among the states that fail ``demand``, which was asked last, find those in which a bound disables a step."""
-        bounds, graph, found = self._taught.teacher.bounds, self._graph, array("I")
-        # For a recovery, the engine's flag marks the states that can reach a goal.
-        select = filterfalse if demand.prop.kind is Kind.RECOVERY else filter
-        for state in select(graph.avoids, range(graph.count() if bounds else 0)):
-            self._search.problem.pause()
-            if bounds.matches(graph.ids(state)):
-                found.append(state)
-        return found
+    def mark_bounds(self) -> bool:
+        """Find the states in which a bound disables a step, once; return whether there may be any."""
+        paths = self._taught.teacher.bound_paths
+        if paths and not self._has_marked_bounds:
+            self._graph.mark_bounds(encode_trie(paths))
+            self._has_marked_bounds = True
+        return bool(paths)
 
     def steps(self, state: int) -> list[tuple[int, int]]:
         """The steps from a state: which instance, and the state it leads to."""

@@ -11,7 +11,7 @@ from zabcheck.checker.lasso import fairness
 from zabcheck.checker.model import Kind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterator
 
     from zabcheck.checker.evaluate import State, Taken
     from zabcheck.checker.interpreted import InterpretedSearch
@@ -50,9 +50,9 @@ class PlainGraph:
             if after != state
         ]
 
-    def ask(self, demand: Demand, exempt: Iterable[int] = ()) -> int | None:
+    def ask(self, demand: Demand, *, exempt_bounds: bool = False) -> int | None:
         """The state that shows ``demand`` unfulfilled, or ``None``."""
-        goals = self._where(demand.goal).union(exempt)
+        goals = self._where(demand.goal).union(self._states_at_bound if exempt_bounds else ())
         demanded = set(range(len(self._states))) if demand.when is None else self._where(demand.when)
         self.is_demanded = bool(demanded)
         graph: nx.DiGraph[Any] = nx.DiGraph()
@@ -73,9 +73,9 @@ class PlainGraph:
         self.avoids, self.component = avoiding.__contains__, components.get
         return self._least(demanded & avoiding)
 
-    def find_states_at_bound(self, _demand: Demand) -> Sequence[int]:
-        """Find all states in which a bound disables a step."""
-        return self._states_at_bound
+    def mark_bounds(self) -> bool:
+        """Find the states in which a bound disables a step, once; return whether there are any."""
+        return bool(self._states_at_bound)
 
     @cached_property
     def _states_at_bound(self) -> list[int]:

@@ -103,8 +103,13 @@ def question(
         goals = [p.name for p in model.properties.values() if p.kind is Kind.GOAL]
         require_known(options.witness, goals, "goal", f"model {model.name}")
     given, remarks = understood(model.scope, values_set(model, scope))
-    unwidened = Question(model, None, variants, options, tuple(remarks), given=frozenset(given), coverage=False)
-    of_variants, of_properties = _list_variant_needs(model, variants), _list_property_needs(model, options, variants)
+    unwidened = Question(
+        model, None, variants, options, tuple(remarks), given=frozenset(given), coverage=False
+    )
+    of_variants, of_properties = (
+        _list_variant_needs(model, variants),
+        _list_property_needs(model, options, variants),
+    )
     query = _widen(unwidened, given, [*of_variants, *of_properties, *_list_coverage_needs(model, options)])
     earlier = ([*of_variants, *of_properties], of_properties) if options.resume else ()
     return dataclasses.replace(
@@ -197,5 +202,12 @@ def _list_coverage_needs(model: Model[Any], options: Options) -> Iterator[_Need]
     for name in options.properties:
         if goal := model.find_coverage_goal(name):
             for option in goal.reached_with:
-                require_known(option, (f.name for f in dataclasses.fields(model.scope)), "scope option", f"model {model.name}")
-            yield _Need({**goal.needs, **goal.reached_with}, f"exercising {name} needs {{}}".format, is_silent=True)
+                require_known(
+                    option,
+                    (f.name for f in dataclasses.fields(model.scope)),
+                    "scope option",
+                    f"model {model.name}",
+                )
+            yield _Need(
+                {**goal.needs, **goal.reached_with}, f"exercising {name} needs {{}}".format, is_silent=True
+            )

@@ -58,6 +58,7 @@ def rerun(model: Model[Any], scope: Any, written: Trace) -> Rerun:
         parted or reason,
         reason,
         model.glossary.entries.get(prop.name, NO_ENTRY).fault,
+        is_witness=prop.kind is Kind.GOAL,
     )
     return Rerun(evaluator, tuple(path), tuple(states), result)
 
@@ -141,7 +142,7 @@ def _judge(
     try:
         trace = explain(evaluator, prop, states[0], path, unfulfilled)
     except ReplayError:
-        return None, f"{prop.name} is not violated at the end"
+        return None, f"{prop.name} is not {'reached' if prop.kind is Kind.GOAL else 'violated'} at the end"
     if prop.kind is Kind.FINAL and any(
         True for each in evaluator.selection.transitions for _ in evaluator.successors(states[-1], each)
     ):

@@ -159,6 +159,8 @@ class Replay:
     """the bugs that the violation shows"""
     search: CheckResult | None = None
     """the result of re-running the stored query, if the stored trace shows no violation"""
+    is_witness: bool = False
+    """true if ``property`` is a goal; ``trace`` then reaches it"""
 
 
 @dataclass(frozen=True)

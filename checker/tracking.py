@@ -39,7 +39,6 @@ class Numbering:
         self.viewed: dict[int, tuple[int, Callable[..., Any], Exact]] = {}
         """by the slot of a view: the field, the function and its arguments"""
         self._views: dict[tuple[int, str, Exact], int] = {}
-        self._viewed_fields: dict[int, int] = {}
         self._results: dict[tuple[int, int], int] = {}
         """by the slot of a view and the number of the field's value: the number of what it returns"""
 
@@ -77,13 +76,8 @@ class Numbering:
             number = self._add_result(slot, identity, result)
         return slot, number
 
-    def look_up(self, slot: int, ids: Ids) -> int | None:
-        """Return the value id that a read of ``slot`` yields in a state; ``None`` for a view not yet evaluated there."""
-        return ids[slot] if slot < len(ids) else self._results.get((slot, ids[self._viewed_fields[slot]]))
-
     def _add_view(self, index: int, function: str, args: Exact) -> int:
         slot = self._views[index, function, args] = len(self.values)
-        self._viewed_fields[slot] = index
         self.values.append([])
         self._numbers.append({})
         return slot

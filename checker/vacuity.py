@@ -73,7 +73,9 @@ def describe_coverage(problem: Problem, tally: Tally, prop: Property) -> Coverag
     return CoverageGoal(goal.name, goal.sentence, goal.name in tally.found, unmet)
 
 
-def select_prominent(result: CheckResult, selected: Container[str], chosen: Collection[str]) -> tuple[str, ...]:
+def select_prominent(
+    result: CheckResult, selected: Container[str], chosen: Collection[str]
+) -> tuple[str, ...]:
     """Return the vacuous properties that belong in the first line of a pass; ``chosen`` are the caller's bounds."""
 
     def is_limited_by_caller(goal: CoverageGoal | None) -> bool:

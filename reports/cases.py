@@ -43,6 +43,13 @@ class Case:
     """the demand, in a sentence"""
     picture: str = ""
     """a file that shows what was found"""
+    vacuous: bool = False
+    """true for a pass that CI services are to show as a warning"""
+
+    @property
+    def level(self) -> str:
+        """The level in SARIF and in GitHub's annotations; empty for a case that needs no attention."""
+        return LEVELS.get(self.status, "warning" if self.vacuous else "")
 
     @property
     def headline(self) -> str:

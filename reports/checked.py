@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.reports.cases import WIDTH, Case, Status, Suite, paragraphs, prose, timed
 from zabcheck.reports.followed import lines, mistake
+from zabcheck.reports.guarantees import list_context
 from zabcheck.reports.places import location
 from zabcheck.reports.verdict import claim_of, known_in
 
@@ -34,7 +35,7 @@ def check_suite(result: CheckResult, title: str, asked: str = "", command: str =
     if result.verdict == "incomplete":
         details = paragraphs(prose(result.remarks), command=command)
         cases.append(Case("search", "undecided", result.reason, details))
-    remarks = () if result.verdict == "violated" else result.remarks
+    remarks = () if result.verdict == "violated" else list_context(result)
     return Suite(title, timed(cases, result.seconds), remarks, asked or result.model)
 
 
@@ -59,7 +60,9 @@ def _case(result: CheckResult, name: str, outcome: PropertyResult, command: str)
         locations += location(last.where) if last else ()
     elif status == "failed":
         details = paragraphs(prose(result.remarks), command=command)
-    return Case(name, status, message, details, locations, about=outcome.sentence)
+    vacuous = name in result.vacuous
+    status = "skipped" if vacuous else status
+    return Case(name, status, message, details, locations, about=outcome.sentence, vacuous=vacuous)
 
 
 def _story(trace: Trace) -> list[str]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.cases import LEVELS
 from zabcheck.reports.junit import junit
 from zabcheck.reports.legible import passage
 from zabcheck.reports.markdown import markdown
@@ -23,14 +22,18 @@ _LONGEST = 4000
 
 
 def github_annotations(suites: Sequence[Suite]) -> str:
-    """A line for each case that failed or is undecided."""
+    """A line for each case that failed, is undecided or is vacuous."""
     return "".join(
-        f"::{LEVELS[case.status]} {_place(case)}title={_attribute(f'{case.name}: {case.status}')}"
+        f"::{case.level} {_place(case)}title={_attribute(_title(case))}"
         f"::{_command(passage(_text(suite, case), _LONGEST))}\n"
         for suite in suites
         for case in suite.cases
-        if case.status in LEVELS
+        if case.level
     )
+
+
+def _title(case: Case) -> str:
+    return f"{case.name}: {'vacuous' if case.vacuous else case.status}"
 
 
 def _text(suite: Suite, case: Case) -> str:

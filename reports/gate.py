@@ -13,6 +13,7 @@ from rich.text import Text
 from zabcheck.reports.brief import Brief, show_verdict
 from zabcheck.reports.cases import AGAIN
 from zabcheck.reports.console import say
+from zabcheck.reports.guarantees import describe_vacuous
 from zabcheck.reports.legible import bounded
 from zabcheck.reports.quantities import count
 
@@ -53,6 +54,14 @@ class Answer:
     seconds: float = 0.0
     evidence: Mapping[str, str] = field(default_factory=dict)
     """files that show why it is so, by their names"""
+    vacuous: Sequence[str] = ()
+    """the properties that hold without having been exercised"""
+    bounds: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def found(self) -> str:
+        """The result in a few words, marked if it is vacuous."""
+        return self.said + describe_vacuous(self.vacuous)
 
 
 class Board:
@@ -82,7 +91,7 @@ class Board:
             self._states[number] = Text("…")
             return
         self._states[number] = Text(*MARKS[answer.status])
-        self._found[number] = bounded(answer.said) + (" (as before)" if answer.cached else "")
+        self._found[number] = bounded(answer.found) + (" (as before)" if answer.cached else "")
         if not self._quiet and not self._console.is_terminal:
             title, expected = self._checks[number]
             line = f"{self._states[number]} {bounded(title)}: {self._found[number]}, expected: {bounded(expected)}"
@@ -99,9 +108,10 @@ def brief_of_gate(found: Mapping[str, int], cases: Sequence[Case], evidence: str
     """The short answer; ``evidence`` is the page that shows why checks failed, if any did."""
     lines = (line for case in _worst_first(cases) for line in case.details.splitlines())
     again = next((line.removeprefix(AGAIN) for line in lines if line.startswith(AGAIN)), "")
+    vacuous = sum(case.vacuous for case in cases)
     return Brief(
         f"gate {verdict(found)}",
-        claim(found),
+        claim(found) + (f" ({vacuous} vacuous)" if vacuous else ""),
         story=lambda console: show_cases(console, cases, told=1),
         next=(("the first of them", again),) if again else (),
         open=(f"pages, pictures and runs of what failed: {evidence}",) if evidence else (),
@@ -132,10 +142,10 @@ def show_cases(console: Console, cases: Sequence[Case], told: int | None = None)
     for number, case in enumerate(_worst_first(cases)):
         mark, style = MARKS[case.status]
         line = Text(f"{mark} ", style=style).append(case.name, style="none")
-        if case.status != "passed":
+        if case.level:
             line.append(f": {case.message}", style="none")
         say(console, line, hanging=2)
-        if case.status != "passed" and (told is None or number < told):
+        if told is None or (case.status != "passed" and number < told):
             parts = case.details.split("\n\n")[: None if told is None else STORY]
             for passage in "\n".join(parts).splitlines():
                 margin = len(passage) - len(passage.lstrip())

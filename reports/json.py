@@ -23,6 +23,7 @@ def document(result: CheckResult, simulation: dict[str, int] | None = None) -> d
     return {
         **vars(result),
         "known_bugs": [asdict(bug) for bug in result.known_bugs],
+        "suggestions": [asdict(suggestion) for suggestion in result.suggestions],
         "simulation": simulation,
         "release": result.scope.get("release"),
         "grain": result.scope.get("grain"),

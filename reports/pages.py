@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from zabcheck.reports.diagram.events import of_outcome
 from zabcheck.reports.diagram.page import Page, Table
 from zabcheck.reports.diagram.runs import of_performance, of_trace
+from zabcheck.reports.guarantees import describe_vacuous, list_context
 from zabcheck.reports.incident import answer
 from zabcheck.reports.legible import bounded
 from zabcheck.reports.quantities import count
@@ -55,9 +56,9 @@ def page_of(result: CheckResult) -> Page:
         verdict=result.verdict,
         question=result.title,
         diagram=diagram,
-        title=f"{result.model}: {result.verdict}",
+        title=f"{result.model}: {result.verdict}{describe_vacuous(result.vacuous)}",
         summary=result.reason or "every reachable state within these bounds was explored",
-        remarks=tuple(remark for remark in result.remarks if remark not in known_in(result)),
+        remarks=tuple(remark for remark in list_context(result) if remark not in known_in(result)),
         tables=(properties, transitions, search),
         charts=charts_of(result),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import asdict, replace
 from shlex import quote
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from rich.text import Text
 
@@ -26,13 +26,15 @@ if TYPE_CHECKING:
     from zabcheck.traces.outcome import Outcome
 
 
-def _decide_verdict(again: Replay, played: Reenactment | None) -> Verdict:
+def _decide_verdict(again: Replay, played: Reenactment | None) -> Verdict | Literal["reached"]:
     """Return the verdict for the text, the JSON and the exit code. Only a complete search gives ``holds``."""
     if played and not played.agrees:
         return "incomplete"
     if again.search:
         return again.search.verdict
-    return "violated" if again.trace else "incomplete"
+    if again.trace:
+        return "reached" if again.is_witness else "violated"
+    return "incomplete"
 
 
 def brief_of_replay(again: Replay, about: str, played: Reenactment | None, outcome: Outcome | None) -> Brief:
@@ -42,6 +44,12 @@ def brief_of_replay(again: Replay, about: str, played: Reenactment | None, outco
         brief = brief_of(again.search)
         if not again.search.distinct_states:  # a simulation does not count states
             brief = replace(brief, size="")
+    elif run and again.is_witness:
+        brief = Brief(
+            verdict,
+            f"{about} still reaches {again.property}: {again.sentence}",
+            story=lambda console: show_story(console, run, clause_of(run, "", "is reached")),
+        )
     elif run:
         what = wrong(again.property, again.fault, again.sentence)
         brief = Brief(
@@ -63,17 +71,24 @@ def _besides(again: Replay, played: Reenactment | None, outcome: Outcome | None)
     """Describe how the replay differs from the stored trace, and its outcome on real servers."""
     if again.search:
         yield bounded(
-            f"the query was run again, because the stored trace no longer violates {again.property}: {again.reason}"
+            f"the query was run again, because the stored trace no longer "
+            f"{'reaches' if again.is_witness else 'violates'} {again.property}: {again.reason}"
         )
     if again.parted and again.parted != again.reason:
         yield f"it is another run than the one in the file: {again.parted}"
     if played and played.agrees:
         yield f"{played.by} took the same {count(played.steps, 'step')}, with the same outcome"
         yield from played.clients
-    if outcome and again.trace:
+    if outcome and _shows_witness(again):
+        yield f"validation of their recording: {outcome.verdict}"
+    elif outcome and again.trace:
         found = [finding.property for finding in outcome.findings if not finding.doubt]
         shown = f"shows it too, as {listed(found)}" if found else "does not show it"
         yield f"what these servers recorded {shown}"
+
+
+def _shows_witness(again: Replay) -> bool:
+    return again.is_witness and again.trace is not None and again.trace.property == again.property
 
 
 def _parting(played: Reenactment) -> str:
@@ -98,12 +113,11 @@ def show_replay(
     for sentence in (*brief.known, *brief.open):
         say(console, Text(sentence), hanging=2)
     if run := again.trace:
-        heading(
-            console, "The new counterexample" if again.search else "The run", count(len(run.steps), "step")
-        )
+        kind = "witness" if _shows_witness(again) else "counterexample"
+        heading(console, f"The new {kind}" if again.search else "The run", count(len(run.steps), "step"))
         show_steps(console, run, whole=True)
         sentence = again.search.properties[run.property].sentence if again.search else again.sentence
-        show_clause(console, run, sentence, "is false")
+        show_clause(console, run, sentence, "is reached" if _shows_witness(again) else "is false")
     if played is not None:
         (_show_servers if played.rows else _show_clients)(
             console, len(run.steps) if run else again.taken, played
@@ -176,7 +190,8 @@ def replay_document(
         "steps": again.steps,
         "taken": again.taken,
         "parted": again.parted,
-        "counterexample": trace_document(again.trace),
+        "counterexample": None if _shows_witness(again) else trace_document(again.trace),
+        "witness": trace_document(again.trace) if _shows_witness(again) else None,
         "search": None if again.search is None else document(again.search),
         "servers": None
         if played is None

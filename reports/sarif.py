@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from zabcheck import __version__
-from zabcheck.reports.cases import LEVELS
 from zabcheck.reports.fingerprint import fingerprint
 from zabcheck.reports.json import encode_verbatim
 from zabcheck.reports.legible import bounded, passage
@@ -26,7 +25,7 @@ _LONGEST_DESCRIPTION = 1000
 
 def sarif(suites: Sequence[Suite]) -> bytes:
     """Suites as a log with one run: a result for each case with a problem, a rule for each name of such a case."""
-    shown = [(suite, case) for suite in suites for case in suite.cases if case.status in LEVELS]
+    shown = [(suite, case) for suite in suites for case in suite.cases if case.level]
     rules = {passage(case.name): case.about for _, case in shown}
     driver = {"name": "zabcheck", "version": __version__, "rules": [_rule(*rule) for rule in rules.items()]}
     results = [_result(suite, case, list(rules)) for suite, case in shown]
@@ -51,7 +50,7 @@ def _result(suite: Suite, case: Case, rules: list[str]) -> dict[str, Any]:
     return {
         "ruleId": name,
         "ruleIndex": rules.index(name),
-        "level": LEVELS[case.status],
+        "level": case.level,
         "message": {"text": passage(text)},
         "locations": [_location(*first)],
         "relatedLocations": [_location(*place) for place in others],

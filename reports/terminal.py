@@ -9,6 +9,7 @@ from rich.text import Text
 from zabcheck.checker.bounds import typed
 from zabcheck.reports.brief import show_verdict
 from zabcheck.reports.console import STYLES, beside, cut, flow, heading, say
+from zabcheck.reports.guarantees import describe_guarantees
 from zabcheck.reports.quantities import count, duration, probability_below, rate, size
 from zabcheck.reports.trace import show_clause, show_steps
 from zabcheck.reports.verdict import brief_of, what_becomes
@@ -35,7 +36,7 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
     """Print all there is to say about ``result``, which comes from random ``walks`` or an exhaustive search."""
     brief = brief_of(result, walks)
     show_verdict(console, brief)
-    for remark in result.remarks:
+    for remark in (*describe_guarantees(result), *result.remarks):
         say(console, Text(remark), hanging=2)
     for note in result.notes:
         say(console, Text(f"note: {note}"), hanging=2)

@@ -9,6 +9,7 @@ from rich.text import Text
 from zabcheck.reports.brief import Brief, unfinished
 from zabcheck.reports.console import say
 from zabcheck.reports.estimate import SLOW, states_left
+from zabcheck.reports.guarantees import describe_bounds, describe_guarantees, describe_vacuous, list_exercised
 from zabcheck.reports.legible import bounded
 from zabcheck.reports.quantities import count, duration, listed, size
 from zabcheck.reports.trace import clause_of, show_story
@@ -35,7 +36,7 @@ def brief_of(result: CheckResult, walks: str = "") -> Brief:
     return Brief(
         result.verdict,
         claim_of(result),
-        known,
+        (*known, *describe_guarantees(result), *describe_bounds(result)),
         (lambda console: _show_stories(console, result, run)) if run else None,
         (
             *_open(result, tuple(each for each in result.remarks if each not in known)),
@@ -90,7 +91,10 @@ def claim_of(result: CheckResult) -> str:
         kept = f"all {len(having['holds'])} properties{' that were asked' if unasked else ''}"
     ended = count(result.cut_states, "state")
     cut = f" within its constraints, which end the search at {ended}" if result.cut_states else ""
-    return f"{subject} keeps {kept}{cut}"
+    guarantees = ", and ".join(list_exercised(result).values())
+    return (
+        f"{guarantees}{'; ' * bool(guarantees)}{subject} keeps {kept}{cut}{describe_vacuous(result.vacuous)}"
+    )
 
 
 def wrong(name: str, fault: str, sentence: str) -> str:

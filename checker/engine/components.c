@@ -23,15 +23,32 @@ static void begin(Graph *graph, u8 barred, u8 sought) {
     if (graph->number) memset(graph->number, 0, graph->count * sizeof(u32));
 }
 
-/* A recovery may pass through any state; a run that avoids the goals, through none of them. */
-void graph_ask(Graph *graph, bool recovery, u32 goal, u32 when) {
+/* A recovery may pass through any state; a run that avoids the goals, through none of them.
+ * With exempt_bounds, the states that are marked BOUND count as goals. */
+void graph_ask(Graph *graph, bool recovery, u32 goal, u32 when, bool exempt_bounds) {
     graph->recovery = recovery;
     graph->cut = false;
     graph->predicate[0] = goal;
     graph->predicate[1] = when;
     graph->labels_done = graph->labelled = 0;
-    if (graph->marks) memset(graph->marks, 0, graph->count);
+    u8 at_bound = exempt_bounds ? MARK_BOUND | MARK_GOAL : MARK_BOUND;
+    for (u32 state = 0; graph->marks && state < graph->count; state++)
+        graph->marks[state] = graph->marks[state] & MARK_BOUND ? at_bound : 0;
     begin(graph, recovery ? 0 : MARK_GOAL | MARK_CUT, recovery ? MARK_GOAL : 0);
+}
+
+/* Marks the states that match a path of the trie. Its nodes are in preorder, three words each: a slot, the value id that
+ * the slot must have, and the offset after the node's subtree. A node with offset 0 ends a path. */
+void graph_mark_bounds(Graph *graph, const u32 *trie, size_t words) {
+    for (u32 state = 0; state < graph->count; state++) {
+        graph_rows(graph, state, graph->row_of);
+        size_t at = 0;
+        while (at < words && trie[at + 2]) {
+            const Slot *slot = &graph->core->slot[trie[at]];
+            at = slot_key(slot, graph->row_of[slot->block]) == trie[at + 1] + 1 ? at + 3 : trie[at + 2];
+        }
+        if (at < words) graph->marks[state] |= MARK_BOUND;
+    }
 }
 
 static bool prepare(Graph *graph) {

@@ -12,8 +12,8 @@ enum { ROLE_FAULT, ROLE_UNFAIR, ROLE_FAIR, ROLE_STRONGLY_FAIR };
 
 /* Of a state, for the question asked last. GOAL and WHEN: what its predicates say. FAIR: it is in a component in which
  * a fair run can stay. REACHES: from here such a component (or, for a recovery, a goal) can be reached. CUT: no strongly
- * fair run that avoids the goals comes here again and again. */
-enum { MARK_GOAL = 1, MARK_WHEN = 2, MARK_FAIR = 4, MARK_REACHES = 8, MARK_ROOT = 16, MARK_CUT = 32 };
+ * fair run that avoids the goals comes here again and again. BOUND, for all questions: a bound disables a step. */
+enum { MARK_GOAL = 1, MARK_WHEN = 2, MARK_FAIR = 4, MARK_REACHES = 8, MARK_ROOT = 16, MARK_CUT = 32, MARK_BOUND = 64 };
 
 /* A successor of the state being expanded, until all of them are known. */
 typedef struct {
@@ -75,7 +75,8 @@ void *graph_resize(Graph *graph, void *old, size_t before, size_t after);
 bool graph_fits(const Graph *graph, size_t bytes);
 
 /* components.c */
-void graph_ask(Graph *graph, bool recovery, u32 goal, u32 when);
+void graph_ask(Graph *graph, bool recovery, u32 goal, u32 when, bool exempt_bounds);
+void graph_mark_bounds(Graph *graph, const u32 *trie, size_t words);
 int graph_decide(Graph *graph, double seconds);
 u32 graph_least(Graph *graph, u32 from, u32 to);
 

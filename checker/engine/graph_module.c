@@ -62,15 +62,15 @@ static PyObject *Graph_grow(GraphObject *self, PyObject *args) { return run(self
 static PyObject *Graph_decide(GraphObject *self, PyObject *args) { return run(self, args, false); }
 
 static PyObject *Graph_ask(GraphObject *self, PyObject *args) {
-    int recovery;
+    int recovery, exempt_bounds;
     unsigned goal;
     PyObject *when;
-    if (!PyArg_ParseTuple(args, "pIO", &recovery, &goal, &when)) return NULL;
+    if (!PyArg_ParseTuple(args, "pIOp", &recovery, &goal, &when, &exempt_bounds)) return NULL;
     u32 condition = when == Py_None ? NO_ID : (u32)PyLong_AsUnsignedLong(when);
     u32 predicates = self->owner->core.predicates;
     if (PyErr_Occurred() || !in_range(goal, predicates, "predicate")) return NULL;
     if (when != Py_None && !in_range(condition, predicates, "predicate")) return NULL;
-    graph_ask(&self->graph, recovery, goal, condition);
+    graph_ask(&self->graph, recovery, goal, condition, exempt_bounds);
     Py_RETURN_NONE;
 }
 
@@ -95,12 +95,27 @@ static int64_t state_of(const GraphObject *self, PyObject *number) {
     return state;
 }
 
-/* Between `ask` and `decide`. The marks exist once a question has been decided. */
-static PyObject *Graph_mark_goal(GraphObject *self, PyObject *number) {
-    int64_t state = state_of(self, number);
-    if (state < 0) return NULL;
-    if (!self->graph.marks) return PyErr_Format(PyExc_ValueError, "no question has been decided yet");
-    self->graph.marks[state] |= MARK_GOAL;
+static bool is_trie(const Core *core, const u32 *trie, Py_ssize_t words) {
+    bool valid = words % 3 == 0;
+    for (Py_ssize_t at = 0; valid && at < words; at += 3) {
+        Py_ssize_t skip = trie[at + 2];
+        valid = !skip || (trie[at] < core->slots && skip > at && skip <= words && skip % 3 == 0);
+    }
+    return valid;
+}
+
+static PyObject *Graph_mark_bounds(GraphObject *self, PyObject *sequence) {
+    Py_ssize_t words;
+    u32 *trie = small_numbers(sequence, &words);
+    if (!trie) return NULL;
+    bool valid = self->graph.marks && is_trie(self->graph.core, trie, words);
+    if (valid) {
+        Py_BEGIN_ALLOW_THREADS
+        graph_mark_bounds(&self->graph, trie, (size_t)words);
+        Py_END_ALLOW_THREADS
+    }
+    free(trie);
+    if (!valid) return PyErr_Format(PyExc_ValueError, "bounds are marked after the first decision, with a valid trie");
     Py_RETURN_NONE;
 }
 
@@ -139,8 +154,8 @@ static PyObject *Graph_count(GraphObject *self, PyObject *Py_UNUSED(unused)) {
 
 static PyMethodDef methods[] = {
     {"grow", (PyCFunction)Graph_grow, METH_VARARGS, "grow(seconds, memory_limit) -> why it stopped"},
-    {"ask", (PyCFunction)Graph_ask, METH_VARARGS, "ask(recovery, goal, when or None)"},
-    {"mark_goal", (PyCFunction)Graph_mark_goal, METH_O, "mark_goal(state): count it as a goal of this question"},
+    {"ask", (PyCFunction)Graph_ask, METH_VARARGS, "ask(recovery, goal, when or None, exempt_bounds)"},
+    {"mark_bounds", (PyCFunction)Graph_mark_bounds, METH_O, "mark_bounds(trie)"},
     {"decide", (PyCFunction)Graph_decide, METH_VARARGS, "decide(seconds, memory_limit) -> why it stopped"},
     {"miss", (PyCFunction)Graph_miss, METH_NOARGS, "miss() -> (tree, ids)"},
     {"least", (PyCFunction)Graph_least, METH_VARARGS, "least(first, end) -> state or None"},

@@ -41,7 +41,10 @@ class Refinement(Protocol):
     """A mapping of the states and steps of a model to those of a theory."""
 
     def start(self, theory: Theory, scope: Any) -> Structure:
-        """The state of the theory that goes with every initial state of the model."""
+        """The state of the theory from which `initial_steps` begin."""
+
+    def initial_steps(self, state: Any, /) -> Iterable[tuple[str, ...]]:
+        """The steps of the theory that lead from `start` to an initial state of the model."""
 
     def steps(self, before: Any, after: Any, instance: Instance) -> Iterable[tuple[str, ...]]:
         """The steps of the theory that a step of the model is, each a transition and the names of its arguments."""
@@ -117,6 +120,14 @@ class _Check:
         self._taken: dict[str, int] = {}
         self._start = self._number(refinement.start(theory, problem.scope))
 
+    def _map_root(self, root: State) -> int:
+        """Return the number of the theory's state that corresponds to an initial state."""
+        steps = tuple(self._refinement.initial_steps(self._problem.evaluator.view(root)))
+        reasons, number = self._take(self._start, steps)
+        if reasons:
+            raise UsageError(f"the proved protocol cannot reach an initial state: {reasons[0].plain}")
+        return number
+
     def conclude(self, explore: Callable[[], _Wrong | str]) -> RefinementResult:
         """The result of an exploration, which returns a wrong step, the reason why it is not complete, or nothing."""
         outcome: _Wrong | str
@@ -153,8 +164,8 @@ class _Check:
 
     def breadth_first(self) -> _Wrong | str:
         """Explore pairs."""
-        roots = map(self._known.ids_of, self._problem.evaluator.initial)
-        frontier: deque[Pair] = deque((root, self._start) for root in roots)
+        roots = self._problem.evaluator.initial
+        frontier: deque[Pair] = deque((self._known.ids_of(root), self._map_root(root)) for root in roots)
         self._parents = dict.fromkeys(frontier)
         while frontier:
             self._levels.append(len(frontier))
@@ -175,7 +186,7 @@ class _Check:
         """Walk from an initial state until there is no step, again and again."""
         while True:
             root = random.choice(self._problem.evaluator.initial)
-            state, number, path = self._known.ids_of(root), self._start, list[Taken]()
+            state, number, path = self._known.ids_of(root), self._map_root(root), list[Taken]()
             while options := list(self._known.steps(state)):
                 step, after = random.choice(options)
                 path.append(step)
@@ -189,7 +200,7 @@ class _Check:
 
     def follow(self, root: State, path: Sequence[Taken]) -> _Wrong | str:
         """Follow a run."""
-        number = self._start
+        number = self._map_root(root)
         states = replay(self._problem.evaluator, root, path)
         for i, step in enumerate(path):
             reasons, number = self._follow(states[i], states[i + 1], step.instance, number)

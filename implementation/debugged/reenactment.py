@@ -19,13 +19,15 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import release_in
 from zabcheck.implementation.stage.reenacted import Reenactment
 from zabcheck.implementation.stage.staged_ensemble import StagedEnsemble, data_of
+from zabcheck.implementation.stage.startup import prepend_startup
 from zabcheck.model.zookeeper.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Sequence
+    from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
     from zabcheck.checker.evaluate import Evaluator, State, Taken
+    from zabcheck.model.zookeeper.ensemble import Disk
     from zabcheck.model.zookeeper.ensemble import State as ModelState
     from zabcheck.model.zookeeper.scope import Scope
 
@@ -63,7 +65,9 @@ def take(
         raise UsageError(
             "real servers take changes of runs with --election coarse --discovery fine --grain fine only"
         )
-    _seed(scope, folder)
+    run = prepend_startup(evaluator, path, states)
+    path, states = run.path, run.states
+    _seed(scope, folder, run.disks)
     company = Company(scope, folder, jars, sends_log=sends_log(path))
     steps, wrong, clients = 0, "", list[str]()
     try:
@@ -88,7 +92,7 @@ def take(
                 wrong = str(refusal)
             if wrong:
                 company.require_machine()
-                wrong = f"step {number + 1}, {taken.instance}: {wrong}{_hint(scope)}"
+                wrong = f"{run.name_step(number)}: {wrong}{_hint(scope)}"
             else:
                 steps += 1
             evaluator.pause()
@@ -97,7 +101,10 @@ def take(
     finally:
         company.close()
     return Reenactment(
-        steps, wrong, clients=tuple(clients), by=f"unmodified servers of ZooKeeper {release_in(jars)}"
+        run.count_trace_steps(steps),
+        wrong,
+        clients=tuple(clients),
+        by=f"unmodified servers of ZooKeeper {release_in(jars)}",
     )
 
 
@@ -109,10 +116,10 @@ def _candidates(end: ModelState) -> Iterator[int]:
             yield sid
 
 
-def _seed(scope: Scope, folder: Path) -> None:
-    """Write the history that all have in the beginning, by servers of ours; their recordings would hide the logs."""
+def _seed(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -> None:
+    """Write the initial disks, by servers of ours; their recordings would hide the logs."""
     StagedEnsemble(
-        replace(scope, reconfigurations=0, observers=len(scope.sids) - len(scope.voters)), folder
+        replace(scope, reconfigurations=0, observers=len(scope.sids) - len(scope.voters)), folder, disks
     ).end()
     for recording in folder.glob("s*/data/recording"):
         shutil.rmtree(recording)

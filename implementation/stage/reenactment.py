@@ -10,6 +10,7 @@ from zabcheck.implementation.disk.storage import epochs_in
 from zabcheck.implementation.stage.reenacted import OnDisk, Reenactment
 from zabcheck.implementation.stage.staged_ensemble import StagedEnsemble, data_of
 from zabcheck.implementation.stage.staged_server import stored_in
+from zabcheck.implementation.stage.startup import prepend_startup
 from zabcheck.implementation.stage.writes import as_modelled
 from zabcheck.model.zookeeper import steps as steps_of
 
@@ -54,11 +55,13 @@ def reenact(
     evaluator: Evaluator, path: Sequence[Taken], states: Sequence[Values], folder: Path
 ) -> Reenactment:
     """Let real servers, each with its files in ``folder``, take ``path``; ``states`` are those of the model."""
+    run = prepend_startup(evaluator, path, states)
+    path, states = run.path, run.states
     script = _Choices()
     before = set_run(script)
     ensemble: StagedEnsemble | None = None
     try:
-        ensemble = StagedEnsemble(evaluator.scope, folder)
+        ensemble = StagedEnsemble(evaluator.scope, folder, run.disks)
         steps, wrong = 0, _difference(evaluator, ensemble, states[0])
         for taken, state in zip(path, states[1:], strict=True):
             if wrong:
@@ -73,14 +76,15 @@ def reenact(
                 ensemble.settle()
                 wrong = wrong or _difference(evaluator, ensemble, state)
             if wrong:
-                wrong = f"step {steps + 1}, {taken.instance}: {wrong}"
+                wrong = f"{run.name_step(steps)}: {wrong}"
             else:
                 steps += 1
     finally:
         set_run(before)
         if ensemble is not None:
             ensemble.end()
-    return Reenactment(steps, wrong, frozenset(script.failed), _rows(evaluator, states[steps], folder))
+    rows = _rows(evaluator, states[steps], folder)
+    return Reenactment(run.count_trace_steps(steps), wrong, frozenset(script.failed), rows)
 
 
 def _held(ensemble: StagedEnsemble, instance: Instance) -> str:

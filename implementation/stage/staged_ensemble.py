@@ -23,7 +23,7 @@ from zabcheck.implementation.wire import notifications, quorum_messages
 from zabcheck.implementation.wire.quorum_messages import Joined
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper import learner, messages, threads
-from zabcheck.model.zookeeper.ensemble import EnsembleOutbox, State, first_history, initial
+from zabcheck.model.zookeeper.ensemble import EnsembleOutbox, State, boot, make_cold_disks
 from zabcheck.model.zookeeper.events import Event, TxnProposed
 from zabcheck.model.zookeeper.log import log_of
 from zabcheck.model.zookeeper.messages import Link, Mailbox, Notification, Role
@@ -32,10 +32,12 @@ from zabcheck.traces import event as kinds
 from zabcheck.traces.members import members
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Mapping
     from pathlib import Path
 
     from zabcheck.implementation.replication import Entry
+    from zabcheck.model.zookeeper.ensemble import Disk
+    from zabcheck.model.zookeeper.log import Log
     from zabcheck.model.zookeeper.messages import End, Packet
     from zabcheck.model.zookeeper.scope import Scope
     from zabcheck.model.zookeeper.server import Server
@@ -47,8 +49,9 @@ FIRST_PORT = 2000
 class StagedEnsemble(State):
     """The state of the model, with real servers in it."""
 
-    def __init__(self, scope: Scope, folder: Path) -> None:
-        blank = initial(scope)
+    def __init__(self, scope: Scope, folder: Path, disks: Mapping[int, Disk] | None = None) -> None:
+        disks = disks or make_cold_disks(scope)
+        blank = boot(scope, disks)
         super().__init__(**{f.name: getattr(blank, f.name) for f in fields(State)})
         observers = frozenset(scope.sids) - frozenset(scope.voters)
         ensemble = replace(
@@ -65,16 +68,16 @@ class StagedEnsemble(State):
         }
         self.processes: dict[int, StagedServer] = {}
         self.client = StagedClient(folder)
-        log = log_of(*(Txn(txn.zxid, entry_of(txn.value)) for txn in first_history(scope)))
         for sid in scope.sids:
             self._connect(sid)
             self._boot(sid)
-            self.processes[sid].begin_with(log)
+            self.processes[sid].begin_with(_encode_log(disks[sid].log), disks[sid].epoch)
             self.let(self.servers[sid], lambda me, _: threads.start(me))
             if sid in scope.missing:
                 self.servers[sid].role = Role.DOWN
-        self.ghosts.initial_history = log
-        self.ghosts.committed.value = self.ghosts.proposed.value = frozenset(log)
+        self.ghosts.initial_history = _encode_log(self.ghosts.initial_history)
+        for txns in (self.ghosts.committed, self.ghosts.proposed):
+            txns.value = frozenset(_encode_log(txns.value))
         if scope.election == "fine":
             for sid in scope.sids:
                 self.act(sid, lambda _me, _out: None)
@@ -169,6 +172,11 @@ class StagedEnsemble(State):
     def config(self, sid: int) -> str:
         """The ensemble as a server tells it."""
         return self._configurations[sid].text
+
+
+def _encode_log(txns: Iterable[Txn]) -> Log:
+    """Replace the model's write numbers with real transactions."""
+    return log_of(*(Txn(txn.zxid, entry_of(txn.value)) for txn in txns))
 
 
 def data_of(folder: Path, sid: int) -> Path:

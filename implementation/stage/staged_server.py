@@ -81,11 +81,11 @@ class StagedServer:
         """True while there is a process."""
         return self.me.role is not Role.DOWN
 
-    def begin_with(self, log: Log) -> None:
-        """Put a first history on an empty disk, in an epoch that everybody took part in."""
+    def begin_with(self, log: Log, epoch: int) -> None:
+        """Write a log and both epoch files to an empty disk."""
         self._stored.disk.storage.restore(self.database, KEPT)
         self._stored.disk.storage.append(log)
-        self._stored.disk.storage.write_epochs(log.zxid.epoch, log.zxid.epoch)
+        self._stored.disk.storage.write_epochs(epoch, epoch)
         self._read()
 
     def started(self) -> None:

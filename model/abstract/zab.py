@@ -179,6 +179,10 @@ class ZabRefinement:
             theory, tuple(map(_unnamed, ids(scope))), epochs=scope.epochs, counter=scope.transactions
         )
 
+    def initial_steps(self, _state: State) -> tuple[()]:
+        """No steps: the one initial state corresponds to `start`."""
+        return ()
+
     def steps(self, before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
         """The abstract steps that a step of the model is."""
         mapped = MAPPED.get(instance.name)

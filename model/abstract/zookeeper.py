@@ -188,6 +188,10 @@ class ZooKeeperRefinement:
 
     def start(self, theory: Theory, scope: Scope) -> Structure:
         """Every server has just started, with the history of an epoch 1 that all took part in."""
+        if scope.start == "divergent":
+            raise UsageError(
+                "divergent disks are not mapped to the proved protocol: use --start cold or serving"
+            )
         empty = ensemble(
             theory,
             tuple(map(str, scope.voters)),
@@ -198,6 +202,12 @@ class ZooKeeperRefinement:
         )
         run = play(theory, empty, _first_epoch(scope) if scope.history else ())
         return run[-1].structure if run else empty
+
+    def initial_steps(self, state: State) -> Iterator[tuple[str, ...]]:
+        """The abstract steps from `start` to a serving ensemble; none for a cold start."""
+        for me in state.servers.values():
+            if _serves(me):
+                yield from (tuple(map(str, step)) for step in _start_serving(state, me))
 
     def steps(self, before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
         """The abstract steps that a step of the model is."""
@@ -236,6 +246,23 @@ def _first_epoch(scope: Scope) -> Iterator[tuple[str, ...]]:
         yield "commit", "1", zxid, quorum
     for sid in sids:
         yield "crash", sid
+
+
+def _start_serving(state: State, leader: Server) -> Iterator[Step]:
+    """The running servers adopt the leader's epoch and log, and deliver that log."""
+    epoch, last = leader.epoch, last_of(leader.tree.log.txns)
+    running = [sid for sid, me in state.servers.items() if me.phase is Phase.BROADCAST]
+    quorum = quorum_among(quorums(state.scope), running)
+    for sid in running:
+        yield "promise", sid, epoch, leader.sid
+    yield "newleader", leader.sid, epoch, quorum, leader.sid, epoch - 1, last
+    for sid in running:
+        yield from adopt(sid, epoch, last)
+    yield "establish", epoch, quorum
+    for txn in leader.tree.log:
+        yield "commit", epoch, txn.zxid, quorum
+    for sid in running if state.scope.history else ():
+        yield "deliver", sid, epoch, last
 
 
 def _differences(me: Server, number: int, structure: Structure) -> Iterator[str]:

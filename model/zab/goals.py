@@ -45,7 +45,9 @@ def commit_seen_by_leader_only(state: State, leader: Id) -> bool:
     return all(server.last_committed.zxid < me.last_committed.zxid for server in others)
 
 
-@model.goal(name="LaterEpochDelivers", over=server, reached_with={"timeouts": 1, "transactions": 1, "epochs": 2})
+@model.goal(
+    name="LaterEpochDelivers", over=server, reached_with={"timeouts": 1, "transactions": 1, "epochs": 2}
+)
 def later_epoch_delivers(state: State, leader: Id) -> bool:
     me = state.servers[leader]
     if not broadcasts(me, Role.LEADING) or me.current_epoch < 2:
@@ -80,7 +82,11 @@ def _sources(proposals: frozenset[Proposal], epoch: int) -> frozenset[tuple[Id, 
     return frozenset((p.source, p.txn) for p in proposals if p.epoch == p.txn.zxid.epoch < epoch)
 
 
-@model.goal(name="OrphanDiscarded", over=server, reached_with={"servers": 3, "timeouts": 2, "transactions": 1, "epochs": 3})
+@model.goal(
+    name="OrphanDiscarded",
+    over=server,
+    reached_with={"servers": 3, "timeouts": 2, "transactions": 1, "epochs": 3},
+)
 def orphan_discarded(state: State, server: Id) -> bool:
     me = state.servers[server]
     if not broadcasts(me, Role.FOLLOWING):

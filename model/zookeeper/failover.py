@@ -27,7 +27,10 @@ class FailoverScope(Scope):
     release: str = override_default(Scope, "release", FIXED)
     start: str = override_default(Scope, "start", "serving")
     liveness: str = option(
-        "off", "whether to check the liveness properties, which takes much longer", choices=("off", "on"), minor=True
+        "off",
+        "whether to check the liveness properties, which takes much longer",
+        choices=("off", "on"),
+        minor=True,
     )
 
     @property
@@ -63,7 +66,11 @@ def has_kept_unannounced_commit(state: State) -> bool:
 def has_truncated_leader_only_proposal(state: State) -> bool:
     """All servers must have joined the later epoch: P2 constrains a log from then on."""
     at_risk = sorted(state.ghosts.at_crash.leader_only.value) if state.ghosts.at_crash else ()
-    servers = [me for sid, me in state.servers.items() if sid in state.scope.voters and sid not in state.scope.missing]
+    servers = [
+        me
+        for sid, me in state.servers.items()
+        if sid in state.scope.voters and sid not in state.scope.missing
+    ]
     return any(
         all(me.current_epoch > txn.zxid.epoch and txn not in me.disk.log for me in servers) for txn in at_risk
     )

@@ -30,6 +30,7 @@ ELECTION_PROPERTIES = frozenset(
 class ElectionScope(Scope):
     """Two rounds allow one failed election and a retry."""
 
+    crashes: int = override_default(Scope, "crashes", 0)
     rounds: int = override_default(Scope, "rounds", 2)
     election: str = override_default(Scope, "election", "fine")
     phases: str = override_default(Scope, "phases", "election")
@@ -47,7 +48,9 @@ model.guarantees = {
 for _property in zookeeper.properties.values():
     if _property.name not in ELECTION_PROPERTIES:
         model.properties[_property.name] = replace(_property, needs={**_property.needs, **ZAB})
-model.properties["ElectionTerminates"] = replace(model.properties["ElectionTerminates"], exercised_by="ElectionEnded")
+model.properties["ElectionTerminates"] = replace(
+    model.properties["ElectionTerminates"], exercised_by="ElectionEnded"
+)
 
 
 def _get_recency(me: Server) -> tuple[int, Zxid]:
@@ -67,10 +70,19 @@ def is_leader_up_to_date(state: State, leader: int) -> Verdict:
     )
 
 
-@model.goal(name="LongerLogLoses", over=learner_and_leader, reached_with={"start": "divergent", "servers": 3, "epochs": 2})
+@model.goal(
+    name="LongerLogLoses",
+    over=learner_and_leader,
+    reached_with={"start": "divergent", "servers": 3, "epochs": 2},
+)
 def is_longer_log_following(state: State, learner: int, leader: int) -> bool:
     me, other = state.servers[learner], state.servers[leader]
-    return me.leader == leader and other.is_leading and me.disk.zxid > other.disk.zxid and me.current_epoch < other.current_epoch
+    return (
+        me.leader == leader
+        and other.is_leading
+        and me.disk.zxid > other.disk.zxid
+        and me.current_epoch < other.current_epoch
+    )
 
 
 @model.goal(name="ElectionEnded")

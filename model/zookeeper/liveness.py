@@ -52,7 +52,9 @@ def final(state: State) -> bool:
 
 def is_stable(state: State) -> bool:
     """Return whether no rolling restart is under way: servers with different lists may not find a leader."""
-    return not state.scope.rolls or all(me.configuration == state.changed.latest for me in state.servers.values())
+    return not state.scope.rolls or all(
+        me.configuration == state.changed.latest for me in state.servers.values()
+    )
 
 
 def _serves(state: State) -> bool:

@@ -56,7 +56,9 @@ class Scope:
         0, "the number of times that an accepted epoch, or a record of the log, cannot be written", minor=True
     )
     reconfigurations: int = option(0, "the number of changes of the ensemble", minor=True)
-    spares: int = option(1, "the number of servers that can join, with --reconfigurations", maximum=3, minor=True)
+    spares: int = option(
+        1, "the number of servers that can join, with --reconfigurations", maximum=3, minor=True
+    )
     change: str = option(
         "any",
         "the kind of those changes; role: between voter and observer; weight: one server outweighs the others",
@@ -71,7 +73,10 @@ class Scope:
     )
     rounds: int = option(3, "the last round of the election, with --election fine", minimum=1)
     window: int = option(
-        500, "the number of proposals that a leader keeps for learners (commitLogCount)", minimum=1, minor=True
+        500,
+        "the number of proposals that a leader keeps for learners (commitLogCount)",
+        minimum=1,
+        minor=True,
     )
     counter: int = option(2**32 - 1, "the last number in an epoch (rollover)", minimum=1, minor=True)
     grain: str = option(

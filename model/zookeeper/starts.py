@@ -108,11 +108,14 @@ def _find_serving_start(scope: Scope, leader: int) -> Start | None:
 def _run_startup(state: State, leader: int) -> list[Instance]:
     """Run the servers that prefer ``leader`` until they are idle, then all servers; return the steps taken."""
     scope, vote = state.scope, state.servers[leader].vote
-    supporters = {sid for sid, me in state.servers.items() if sid == leader or election.prefers(me, vote, me.vote)}
+    supporters = {
+        sid for sid, me in state.servers.items() if sid == leader or election.prefers(me, vote, me.vote)
+    }
     instances = [
         instance
         for transition in model.transitions.values()
-        if transition.fair and not (transition.fault or transition.environment or transition.name in NOT_AT_STARTUP)
+        if transition.fair
+        and not (transition.fault or transition.environment or transition.name in NOT_AT_STARTUP)
         for instance in transition.instances(scope)
         if instance.name != "elect" or instance.arguments[0] == leader
     ]
@@ -132,4 +135,6 @@ def _list_servers(step: Instance) -> set[int]:
 
 
 def _has_started(state: State, leader: int) -> bool:
-    return state.servers[leader].is_leading and (elected if state.scope.phases == "election" else recovered)(state)
+    return state.servers[leader].is_leading and (elected if state.scope.phases == "election" else recovered)(
+        state
+    )

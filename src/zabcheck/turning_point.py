@@ -88,8 +88,8 @@ def _misstep(asked: Question, run: Trace) -> Misstep | None:
     from zabcheck.model import shipped  # noqa: PLC0415 - as above
     from zabcheck.model.abstract.refinements import REFINEMENTS  # noqa: PLC0415
 
-    name = asked.model.name
-    if name not in REFINEMENTS or asked.model is not shipped(name):
+    name = asked.model.base.name
+    if name not in REFINEMENTS or asked.model.base is not shipped(name):
         return None
     from zabcheck.checker.proof.refinement import follow_run  # noqa: PLC0415
     from zabcheck.checker.rerun import rerun  # noqa: PLC0415

@@ -57,7 +57,7 @@ def run(arguments: Sequence[str]) -> int:
     model, parsed = parser().for_model(arguments)
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
-    if model.name not in REFINEMENTS:
+    if model.base.name not in REFINEMENTS:
         return _own(model, parsed, arguments)
     asked = question(model, parsed)
     delivery = Delivery(parsed)
@@ -101,7 +101,7 @@ def _refine(
     from zabcheck.model.abstract import THEORY
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
-    refinement = REFINEMENTS[asked.model.name]
+    refinement = REFINEMENTS[asked.model.base.name]
     if not parsed.counterexample:
         limits = Limits(seconds=parsed.max_seconds)
         options = Options((_any_invariant(asked),), limits, on_progress=listener)

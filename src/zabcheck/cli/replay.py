@@ -21,7 +21,7 @@ from zabcheck.cli.arguments import again as again_with
 from zabcheck.cli.delivery import Delivery, add_detail, add_json
 from zabcheck.cli.options import add_limits, add_written_model, needing_kazoo, tell_remarks, written_model
 from zabcheck.cli.output import empty_folder
-from zabcheck.cli.status import STATUSES, tell
+from zabcheck.cli.status import STATUSES, Status, tell
 from zabcheck.cli.stored_query import run_stored_query
 from zabcheck.implementation.local.apache import ensemble_of, installed
 from zabcheck.implementation.stage.reenacted import Reenactment
@@ -42,14 +42,15 @@ if TYPE_CHECKING:
     from zabcheck.traces.outcome import Outcome
 
 DESCRIPTION = """\
-Replay the counterexample that `zabcheck check MODEL --json FILE` wrote, in the current model. If
-the trace no longer shows the violation, run the stored query again and report its result.
-For model zookeeper, an in-process ensemble with real files and packets also executes the trace.
+Replay the counterexample, or else the witness, that `zabcheck check MODEL --json FILE` wrote. If
+the trace no longer applies to the current model, run the stored query again and report its result.
+For zookeeper and its presets, an in-process ensemble with real files and packets also executes the trace.
 It is compared with the model after every step, and its recording is validated. For a recipe,
 kazoo clients execute the trace against a local ensemble."""
 
 EPILOG = """\
-exit status: 0 a complete search found no violation, 1 a property is violated,
+exit status: 0 a complete search found no violation, or a witness reaches its goal,
+             1 a property is violated,
              2 wrong usage or bad input, such as a step that the model does not define,
              3 inconclusive (a limit, a simulation, or servers that diverge from the model)"""
 
@@ -80,13 +81,13 @@ def run(arguments: Sequence[str]) -> int:
     if written.differences:
         return _conform(written.differences, parsed)
     delivery = Delivery(parsed)
-    if written.counterexample is None:
-        raise UsageError(f"{parsed.file}: there is no counterexample in it: nothing was violated")
-    recorded = written.counterexample.trace()
+    stored_trace = written.counterexample or written.witness
+    assert stored_trace is not None  # noqa: S101 - `read_result` refuses a file without a run
+    recorded = stored_trace.trace()
     watched(recorded, parsed.watch)  # reject a mistyped expression before a long search
     model = written_model(parsed.file, written.model, parsed.of)
     recipe = model if isinstance(model, Coordination) else None
-    is_zookeeper = model.name == "zookeeper" and model is shipped("zookeeper")
+    is_zookeeper = model.base.name == "zookeeper" and model.base is shipped("zookeeper")
     for option, has_it, whose in (
         ("data", recipe or is_zookeeper, "model zookeeper and recipes have"),
         ("release", is_zookeeper, "model zookeeper has"),
@@ -105,7 +106,7 @@ def run(arguments: Sequence[str]) -> int:
     again = _replay_or_search(asked, written, recorded, parsed)
     played: Reenactment | None = None
     outcome: Outcome | None = None
-    if recipe and again.result.trace:
+    if recipe and again.result.trace and not again.result.is_witness:
         played, outcome = _by_clients(recipe, again, parsed)
     elif is_zookeeper and (parsed.on or parsed.jars):
         played, outcome = _by_apache(again, parsed)
@@ -127,7 +128,7 @@ def run(arguments: Sequence[str]) -> int:
     if parsed.watch and not parsed.quiet:
         run = again.result.trace or recorded
         delivery.show(lambda console: show_watched(console, run, watched(run, parsed.watch)))
-    return STATUSES[brief.verdict]
+    return Status.HOLDS if brief.verdict == "reached" else STATUSES[brief.verdict]
 
 
 def _replay_or_search(
@@ -140,11 +141,13 @@ def _replay_or_search(
     model, scope = query.model, query.varied
     replayed = rerun(model, scope, recorded)
     result = replayed.result
+    if result.trace is not None and result.is_witness:
+        return replayed
     if result.trace is not None:
         remarks = model.remarks_on(scope, violated_by(model, result.trace, query.variants))
         bugs = tuple(remark for remark in remarks if isinstance(remark, KnownBug))
-        trace = turning(query, result.trace, bugs)
-        return replace(replayed, result=replace(result, trace=trace, known_bugs=bugs))
+        explained = turning(query, result.trace, bugs)
+        return replace(replayed, result=replace(result, trace=explained, known_bugs=bugs))
     if not (prop := model.properties[result.property]).applies(scope):
         raise UsageError(
             f"{parsed.file}: property {prop.name} cannot be checked in the stored scope: "
@@ -153,9 +156,9 @@ def _replay_or_search(
     with _folder(parsed):  # reject an unusable --data before a long search
         pass
     search = run_stored_query(query, stored, result.property, parsed)
-    if search.counterexample is not None:
-        replayed = rerun(model, scope, search.counterexample)
-    result = replace(result, search=search, trace=search.counterexample, known_bugs=search.known_bugs)
+    if trace := search.counterexample or search.witness:
+        replayed = rerun(model, scope, trace)
+    result = replace(result, search=search, trace=trace, known_bugs=search.known_bugs)
     return replace(replayed, result=result)
 
 

@@ -94,11 +94,17 @@ def _add_skipped_properties(result: CheckResult, asked: Question) -> CheckResult
 
 def _next(parsed: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:
     """The commands that one would type next, each after what it is good for."""
+    from zabcheck.reports.guarantees import list_exercised
+
     has_run = result.counterexample or result.witness
+    for name in () if has_run else list_exercised(result):
+        if goal := result.properties[name].coverage_goal:
+            yield f"run for {name}", again(parsed, "--witness", goal.name)
+    yield from ((each.purpose, each.command) for each in result.suggestions)
     yield "every step" if has_run else "more", again(parsed, "--verbose")
     if has_run and not parsed.html:
         yield "as a page", again(parsed, "--html", "run.html")
-    if result.counterexample and parsed.json:
+    if has_run and parsed.json:
         own = ["--model", parsed.model] if is_path(parsed.model) else []
         yield "take it again", shlex.join(["zabcheck", "replay", parsed.json, *own])
 

@@ -28,6 +28,7 @@ def run_stored_query(
     """Repeat the search or simulation of ``stored`` in the scope of ``query``, under the command line's limits.
 
     The property ``violated``, that of the stored counterexample, is always checked and is reported in preference.
+    If it is the goal of a stored witness, the search looks for a new witness.
     """
     options = _restore_options(query.model, stored, violated, options_in(vars(parsed)))
     walks = stored.simulation
@@ -37,6 +38,8 @@ def run_stored_query(
         with progress_shown(query, quiet=parsed.quiet) as listener:
             return answer(replace(query, options=options).heard_by(listener), simulation=simulation)
 
+    if query.model.properties[violated].kind is Kind.GOAL:
+        return search(replace(options, witness=violated))
     result = search(options)
     if result.counterexample is None or result.counterexample.property == violated:
         return result

@@ -28,18 +28,21 @@ EXAMPLE = f"""\
 {FORMAT_KEY} = {GATE_FILE.version}
 {TOOL_KEY} = "{__version__}"  # the release that created this file; not a requirement
 
+# Committed proposals survive a leader's crash, and proposals that only this leader had are discarded.
+[[check]]
+model = "failover"
+expect = "holds"
+
 [[check]]
 model = "zab"
-servers = [2, 3]
-transactions = 1
-epochs = 2
-timeouts = 1
-restarts = 1
+timeouts = 2
+epochs = 3
 expect = "holds"
 
 [[check]]
 model = "zookeeper"
 release = "fixed"
+storage = ["coarse", "fine"]
 expect = "holds"
 
 [[check]]

@@ -7,6 +7,7 @@ from pathlib import Path
 from shlex import join, quote
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.bounds import typed
 from zabcheck.reports.cases import AGAIN, Case, Suite, paragraphs
 from zabcheck.reports.diagram.index import index
 from zabcheck.reports.evidence import HERE, PICTURE, README
@@ -42,6 +43,8 @@ class Report:
                 "status": answer.status,
                 "reason": answer.said,
                 "evidence": str(self._place(number)) if answer.status == "failed" else None,
+                "vacuous": list(answer.vacuous),
+                "bounds": dict(answer.bounds),
             }
             for number, (check, answer) in enumerate(self._found, 1)
         ]
@@ -49,8 +52,9 @@ class Report:
     @property
     def suite(self) -> Suite:
         """The checks as cases."""
-        cases = (self._case(number, *found) for number, found in enumerate(self._found, 1))
-        return Suite(f"zabcheck gate {self._path}", tuple(cases), asked=str(self._path))
+        cases = tuple(self._case(number, *found) for number, found in enumerate(self._found, 1))
+        remarks = tuple(case.headline for case in cases if case.vacuous)
+        return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path))
 
     @property
     def evidence(self) -> dict[str, bytes]:
@@ -83,6 +87,8 @@ class Report:
         details, picture = "", ""
         if answer.status != "passed":
             details = self._told(check, answer)
+        elif answer.bounds:
+            details = f"bounds: {typed(answer.bounds)}"
         if answer.status == "failed":
             place = self._place(number)
             details += f"\n\nevidence: {place}"
@@ -97,6 +103,7 @@ class Report:
             answer.seconds,
             f"expected: {check.expected}",
             picture,
+            vacuous=answer.status == "passed" and bool(answer.vacuous),
         )
 
     def _told(self, check: Check, answer: Answer) -> str:
@@ -110,4 +117,4 @@ class Report:
 
 
 def _claim(check: Check, answer: Answer) -> str:
-    return f"expected: {check.expected}; found: {answer.said}"
+    return f"expected: {check.expected}; found: {answer.found}"

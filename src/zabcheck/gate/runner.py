@@ -11,8 +11,9 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.cli.status import Status
 from zabcheck.gate import cache
@@ -82,7 +83,7 @@ class Runner:
     def _answer(self, check: Check, part: Part) -> Answer:
         key = cache.make_result_key(check, self._folder) if self._uses_cache else None
         if key and (known := cache.load_result(key, self._folder)):
-            return Answer(*check.expected.judge(known), cached=True, evidence=known.get("evidence", {}))
+            return replace(_judge(check, known), cached=True, evidence=known.get("evidence", {}))
         begun = time.monotonic()
         with tempfile.TemporaryFile() as report, tempfile.TemporaryDirectory() as made:
             evidence, inputs = Path(made, "evidence"), Path(made, "inputs.json")
@@ -99,7 +100,7 @@ class Runner:
             if key and status in DECIDED and key == cache.make_result_key(check, self._folder):
                 with suppress(OSError, ValueError):  # the check could not list its inputs
                     cache.store_result(key, result | {"evidence": shown}, json.loads(inputs.read_bytes()))
-        return Answer(*check.expected.judge(result), seconds=seconds, evidence=shown)
+        return replace(_judge(check, result), seconds=seconds, evidence=shown)
 
     def _process(
         self, check: Check, part: Part, report: int, evidence: Path, inputs: Path | None
@@ -138,6 +139,11 @@ class Runner:
             with self._lock:
                 self._running.discard(process)
         return process.returncode, (said.strip().splitlines() or [""])[-1].removeprefix("zabcheck: ")
+
+
+def _judge(check: Check, result: dict[str, Any]) -> Answer:
+    status, said = check.expected.judge(result)
+    return Answer(status, said, vacuous=result.get("vacuous", ()), bounds=result.get("bounds", {}))
 
 
 @contextmanager

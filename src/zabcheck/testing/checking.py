@@ -78,6 +78,8 @@ class Claims:
         asked, result = self._search()
         if result.verdict != "holds":
             _refuse(self, asked, result, "hold")
+        if result.vacuous:  # appears in pytest's JUnit XML
+            self.item.user_properties.append(("vacuous", ", ".join(result.vacuous)))
         return result
 
     def violated_by(self, name: str) -> CheckResult:
