@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from zabcheck.checker.proof.result import INTERRUPTED, RESOURCE_LIMIT, TIMEOUT
 from zabcheck.reports.brief import Brief, show_verdict
 from zabcheck.reports.console import STYLES, beside, flow, heading, say
 from zabcheck.reports.quantities import count, duration
@@ -21,6 +22,14 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.result import Judged, MutantRun, ProofResult, Refutation, Rows
 
 _NAME = 24
+_ADVICE = {
+    RESOURCE_LIMIT: "Retry with another --seed, or replace the resource limit with a long time limit, "
+    "such as --obligation-seconds 600.",
+    TIMEOUT: "Raise --obligation-seconds, or omit the option: the default budget does not depend on machine load.",
+    INTERRUPTED: "Run the command again and let it finish.",
+}
+"""The next step for each reason of an unknown result."""
+_DEFAULT_ADVICE = "Retry with another --seed, or export the obligations for another solver with --smtlib DIR."
 
 
 class Stages:
@@ -56,15 +65,10 @@ def _show_stage(console: Console, judged: list[Judged]) -> None:
 
 def brief_of_proof(result: ProofResult) -> Brief:
     """The short answer."""
-    claim = result.sentence
-    if result.servers:
-        claim += f", but only in ensembles of at most {count(result.servers, 'server')}"
-    if result.mutant:
-        claim = f"{result.theory} with {result.mutant}: {result.mutant_sentence}"
     left = result.total - len(result.judged)
     return Brief(
         result.verdict,
-        claim,
+        _format_claim(result),
         story=lambda console: _show_why(console, result),
         open=(f"not asked: {count(left, 'obligation')} (leave out --obligation)",) if left else (),
         size=f"{result.counts['proved']:,} of {count(len(result.judged), 'obligation')} proved, "
@@ -72,9 +76,21 @@ def brief_of_proof(result: ProofResult) -> Brief:
     )
 
 
+def _format_claim(result: ProofResult) -> str:
+    """Return the text after the verdict, with every restriction on the result."""
+    bound = f", but only in ensembles of at most {count(result.servers, 'server')}" if result.servers else ""
+    selected = f"{len(result.judged):,} of {count(result.total, 'obligation')}"
+    mutated = f"{result.theory} with {result.mutant}"
+    if result.is_subset and result.verdict == "proved":
+        subject = f" of {mutated}" if result.mutant else ""
+        return f"{selected}{subject}{bound} (a subset; this does not prove the theorem)"
+    claim = f"{mutated}{bound}: {result.mutant_sentence}" if result.mutant else f"{result.sentence}{bound}"
+    return f"{claim} (a subset: {selected} selected)" if result.is_subset else claim
+
+
 def _show_why(console: Console, result: ProofResult) -> None:
     """Print what is not proved: a run that shows it, or else the state in which it fails; and what is unknown."""
-    _show_open(console, [j for j in result.judged if j.verdict == "unknown"])
+    _show_open(console, result)
     if result.replay:
         _show_replay(console, result.replay)
     elif result.refutation:
@@ -95,19 +111,22 @@ def show_proof(console: Console, result: ProofResult) -> None:
         f"not asked for: {result.total - asked:,}" if asked < result.total else "",
         duration(result.seconds),
     )
-    _show_open(console, [j for j in result.judged if j.verdict == "unknown"])
+    _show_open(console, result)
     if result.refutation:
         _show_refutation(console, result.refutation)
     if result.replay:
         _show_replay(console, result.replay)
 
 
-def _show_open(console: Console, unknown: list[Judged]) -> None:
-    """The reasons for which obligations are unknown; unknown is never proved."""
+def _show_open(console: Console, result: ProofResult) -> None:
+    """Print the unknown obligations by reason, with the next step unless a refutation has settled the verdict."""
+    unknown = [j for j in result.judged if j.verdict == "unknown"]
     for reason, some in groupby(sorted(unknown, key=lambda j: j.reason), key=lambda j: j.reason):
         names = [f"{j.stage}/{j.claim}" for j in some]
         rest = f" and {len(names) - 3:,} more" if len(names) > 3 else ""
         say(console, Text(f"unknown ({reason}): {', '.join(names[:3])}{rest}", style="yellow"), hanging=2)
+        if result.verdict == "unknown":
+            say(console, Text(_ADVICE.get(reason, _DEFAULT_ADVICE)), hanging=2)
 
 
 def _show_refutation(console: Console, found: Refutation) -> None:
@@ -171,6 +190,8 @@ def proof_document(result: ProofResult) -> dict[str, Any]:
         "refuted": result.counts["refuted"],
         "unknown": result.counts["unknown"],
         "total": result.total,
+        "selected": len(result.judged),
+        "subset": result.is_subset,
         "obligations": [asdict(judged) for judged in result.judged],
         "counterexample": None if result.refutation is None else _refutation(result.refutation),
         "run": None if result.replay is None else asdict(result.replay),

@@ -13,7 +13,7 @@ from zabcheck.checker.proof.finite import Domain, Structure, TheoryStep
 from zabcheck.checker.proof.formula import Quantified
 from zabcheck.checker.proof.obligations import INITIAL
 from zabcheck.checker.proof.result import Refutation
-from zabcheck.checker.proof.solving import Language, Solved, solve
+from zabcheck.checker.proof.solving import Budget, Language, Solved, solve
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -27,13 +27,13 @@ MOST = 6
 
 
 def smallest(
-    language: Language, obligation: Obligation, answer: Solved, seconds: float, bounds: Mapping[Sort, int]
+    language: Language, obligation: Obligation, answer: Solved, budget: Budget, bounds: Mapping[Sort, int]
 ) -> Solved:
     """A model of a refuted obligation with as few individuals of each sort as possible, the first sort first."""
     known = dict(bounds)
     for sort in language.theory.sorts:
         for count in range(1, min(known.get(sort, MOST), MOST) + 1):
-            found = solve(language, obligation, seconds, bounds={**known, sort: count})
+            found = solve(language, obligation, budget, bounds={**known, sort: count})
             if found.verdict == "refuted":
                 answer, known[sort] = found, count
                 break
@@ -52,6 +52,7 @@ def refutation(
     Raises:
         AssertionError: evaluated in plain Python, the model is no counterexample.
     """
+    language = Language(language.theory, model.ctx)  # a model evaluates only terms of its own context
     reader = _Reader(language, model)
     structure, after, step = reader.structure(), None, None
     if obligation.transition is not None:

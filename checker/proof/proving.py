@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import signal
 import time
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.proof.counterexample import numbered, refutation, smallest
 from zabcheck.checker.proof.obligations import obligations
-from zabcheck.checker.proof.result import Judged, ProofResult, Refutation
-from zabcheck.checker.proof.solving import Language, Solved, solve
+from zabcheck.checker.proof.result import INTERRUPTED, Judged, ProofResult, Refutation
+from zabcheck.checker.proof.solving import Budget, Language, Solved, solve
 from zabcheck.checker.search import Stop
 
 if TYPE_CHECKING:
@@ -23,20 +22,25 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
     from zabcheck.checker.proof.theory import Theory
 
+RLIMIT = 50_000_000
+"""The default budget of an obligation, in z3 resource units. docs/proof.md describes the measurement."""
 SHARES = (0.2, 0.2, 0.4)
-"""Of the time for an obligation, what z3 gets with each seed: another seed often helps more than more time. The rest
-is for a search among few individuals of each sort: `FEW`, and one more where they are ordered."""
+"""The fraction of the budget for each seed: another seed often helps more than a longer search. The remainder is for
+a counterexample search among `FEW` individuals of each sort, or two more if the sort is ordered."""
 FEW = 3
-INTERRUPTED = "interrupted"
 
 
 @dataclass(frozen=True)
 class Effort:
-    """Bounds of a proof: the most seconds for each obligation, the first seed, the most servers if bounded."""
+    """Limits of a proof."""
 
-    seconds: float = 20.0
+    seconds: float | None = None
+    """a wall-clock limit for each obligation, which replaces ``rlimit``"""
     seed: int = 0
+    """the seed of the first attempt; each retry adds one"""
     servers: int | None = None
+    rlimit: int = RLIMIT
+    """z3 resource units for each obligation"""
 
 
 def chosen(theory: Theory, names: tuple[str, ...]) -> list[Obligation]:
@@ -75,12 +79,7 @@ def prove(
     with suppress(Stop):
         for obligation in todo:
             judged.append(prover.judge(obligation))
-            interrupted = judged[-1].reason == INTERRUPTED
-            if interrupted:
-                signal.raise_signal(signal.SIGINT)  # z3 took it from whoever it was for
             listener(judged[-1])
-            if interrupted:
-                break
     judged += [
         Judged(o.stage, o.claim.name, o.claim.sentence, "unknown", 0.0, INTERRUPTED)
         for o in todo[len(judged) :]
@@ -101,7 +100,8 @@ class _Prover:
 
     def __init__(self, theory: Theory, effort: Effort, individuals: Callable[[Structure], Domain]) -> None:
         self._language = Language(theory)
-        self._effort = effort
+        self._seed = effort.seed
+        self._budget = Budget(effort.rlimit, effort.seconds)
         self._individuals = individuals
         self._bounds: dict[Sort, int] = {} if effort.servers is None else {theory.sorts[0]: effort.servers}
         self.refutation: Refutation | None = None
@@ -111,39 +111,43 @@ class _Prover:
         answer = self._answer(obligation)
         claim = obligation.claim
         judged = Judged(
-            obligation.stage, claim.name, claim.sentence, answer.verdict, answer.seconds, _why(answer.reason)
+            obligation.stage,
+            claim.name,
+            claim.sentence,
+            answer.verdict,
+            answer.seconds,
+            answer.reason,
+            answer.resources,
         )
         if answer.verdict == "refuted" and self.refutation is None:
             self._keep(obligation, judged, answer)
         return judged
 
     def _answer(self, obligation: Obligation) -> Solved:
-        spent = 0.0
+        calls: list[Solved] = []
         for attempt, share in enumerate(SHARES):
-            answer = self._solve(obligation, share, self._effort.seed + attempt, self._bounds)
-            spent += answer.seconds
+            answer = self._solve(obligation, share, self._seed + attempt, self._bounds)
+            calls.append(answer)
             if answer.verdict == "unknown" and attempt == 0:
-                small = self._solve(obligation, share, self._effort.seed, self._few())
-                spent += small.seconds
+                small = self._solve(obligation, share, self._seed, self._few())
+                calls.append(small)
                 if small.verdict == "refuted":  # that there is none among few proves nothing
                     answer = small
-            # Once something is refuted, nothing is to be gained from insisting on the rest.
-            if answer.verdict != "unknown" or _why(answer.reason) == INTERRUPTED or self.refutation:
+            # After a refutation, retries cannot change the overall verdict.
+            if answer.verdict != "unknown" or self.refutation:
                 break
-        return Solved(answer.verdict, spent, answer.reason, answer.model)
+        return replace(
+            answer, seconds=sum(c.seconds for c in calls), resources=sum(c.resources for c in calls)
+        )
 
     def _solve(self, obligation: Obligation, share: float, seed: int, bounds: Mapping[Sort, int]) -> Solved:
-        return solve(self._language, obligation, self._effort.seconds * share, seed, bounds)
+        return solve(self._language, obligation, self._budget.scale(share), seed, bounds)
 
     def _few(self) -> dict[Sort, int]:
         """Bounds within which z3 finds counterexamples that it does not find among structures of any size."""
-        few = {sort: FEW + sort.order for sort in self._language.theory.sorts}
+        few = {sort: FEW + 2 * sort.order for sort in self._language.theory.sorts}
         return few | {sort: min(few[sort], bound) for sort, bound in self._bounds.items()}
 
     def _keep(self, obligation: Obligation, judged: Judged, answer: Solved) -> None:
-        small = smallest(self._language, obligation, answer, self._effort.seconds * SHARES[0], self._bounds)
+        small = smallest(self._language, obligation, answer, self._budget.scale(SHARES[0]), self._bounds)
         self.refutation = refutation(self._language, obligation, judged, small.model, self._individuals)
-
-
-def _why(reason: str) -> str:
-    return INTERRUPTED if reason in ("canceled", "interrupted from keyboard", "interrupted") else reason

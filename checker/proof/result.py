@@ -15,6 +15,11 @@ if TYPE_CHECKING:
 Verdict = Literal["proved", "refuted", "unknown"]
 Rows = frozenset[tuple[str, ...]]
 
+# Values of `Judged.reason`; any other value is a message from z3.
+INTERRUPTED = "interrupted"
+RESOURCE_LIMIT = "resource limit"
+TIMEOUT = "timeout"
+
 
 @dataclass(frozen=True)
 class Judged:
@@ -26,6 +31,8 @@ class Judged:
     verdict: Verdict
     seconds: float = 0.0
     reason: str = ""
+    resources: int = 0
+    """z3 resource units consumed by all attempts"""
 
 
 @dataclass(frozen=True)
@@ -77,6 +84,11 @@ class ProofResult:
     mutant_sentence: str = ""
     refutation: Refutation | None = None
     replay: MutantRun | None = None
+
+    @property
+    def is_subset(self) -> bool:
+        """True if the selection omits an obligation, so that the result cannot establish the theorem."""
+        return len(self.judged) < self.total
 
     @property
     def counts(self) -> Counter[str]:

@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
 def script(language: Language, obligation: Obligation) -> str:
     """The negation of an obligation as a script of SMT-LIB 2.6."""
-    solver = z3.Solver()
-    solver.add(*language.premise(obligation), z3.Not(language.claim(obligation)))
+    solver = z3.Solver(ctx=language.context)
+    solver.add(language.build_query(obligation))
     text = re.sub(r"\(set-info :status .*\)\n|^; .*\n", "", solver.to_smt2(), flags=re.MULTILINE)
     sentence = f"; {obligation.name}: {obligation.claim.sentence or 'an assertion'}\n"
     return f"{sentence}; unsat means proved\n; {EXPORT.comment}\n(set-logic UF)\n{text}"

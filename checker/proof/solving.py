@@ -26,6 +26,7 @@ from zabcheck.checker.proof.formula import (
     Variable,
 )
 from zabcheck.checker.proof.obligations import INITIAL, Obligation
+from zabcheck.checker.proof.result import RESOURCE_LIMIT, TIMEOUT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -37,21 +38,23 @@ Values = dict[Variable, Any]
 
 
 class Language:
-    """The symbols of a theory as z3 has them."""
+    """The symbols of a theory in a z3 context; by default in a new one."""
 
-    def __init__(self, theory: Theory) -> None:
+    def __init__(self, theory: Theory, context: Any = None) -> None:
         self.theory = theory
-        self.sorts = {sort: z3.DeclareSort(sort.name) for sort in theory.sorts}
+        self.context = context or z3.Context()
+        self._bound_variables = 0
+        self.sorts = {sort: z3.DeclareSort(sort.name, self.context) for sort in theory.sorts}
+        boolean = z3.BoolSort(self.context)
         self.functions = {
             f: z3.Function(f.name, *(self.sorts[s] for s in f.domain), self.sorts[f.sort])
             for f in theory.functions
         }
         self.relations = {
-            r: z3.Function(r.name, *(self.sorts[s] for s in r.domain), z3.BoolSort())
-            for r in theory.relations
+            r: z3.Function(r.name, *(self.sorts[s] for s in r.domain), boolean) for r in theory.relations
         }
         self.orders = {
-            sort: z3.Function(f"{sort.name}_at_most", self.sorts[sort], self.sorts[sort], z3.BoolSort())
+            sort: z3.Function(f"{sort.name}_at_most", self.sorts[sort], self.sorts[sort], boolean)
             for sort in theory.sorts
             if sort.order
         }
@@ -61,6 +64,11 @@ class Language:
     def constant(self, variable: Variable) -> Any:
         """A symbol for a parameter."""
         return z3.Const(variable.name, self.sorts[variable.sort])
+
+    def _declare_bound(self, variable: Variable) -> Any:
+        # The numbering of z3.FreshConst cannot be reset, and names influence z3's search order.
+        self._bound_variables += 1
+        return z3.Const(f"{variable.name}!{self._bound_variables}", self.sorts[variable.sort])
 
     def _order_axioms(self) -> list[Any]:
         axioms = []
@@ -99,15 +107,15 @@ class Language:
             case Not(body):
                 return z3.Not(make(body))
             case And(parts):
-                return z3.And(*map(make, parts)) if parts else z3.BoolVal(True)
+                return z3.And(*map(make, parts)) if parts else z3.BoolVal(True, self.context)
             case Or(parts):
-                return z3.Or(*map(make, parts)) if parts else z3.BoolVal(False)
+                return z3.Or(*map(make, parts)) if parts else z3.BoolVal(False, self.context)
             case Implies(premise, conclusion):
                 return z3.Implies(make(premise), make(conclusion))
             case Iff(left, right):
                 return make(left) == make(right)
             case Quantified(universal, variables, body):
-                bound = [z3.FreshConst(self.sorts[v.sort], v.name) for v in variables]
+                bound = [self._declare_bound(v) for v in variables]
                 inner = self.formula(body, values | dict(zip(variables, bound, strict=True)), reading)
                 return (z3.ForAll if universal else z3.Exists)(bound, inner)
         raise TypeError(formula)
@@ -139,6 +147,18 @@ class Language:
         x = z3.Const("x", self.sorts[sort])
         return z3.ForAll([x], z3.Or([x == name for name in names]))
 
+    def build_query(self, obligation: Obligation, bounds: Mapping[Sort, int] | None = None) -> Any:
+        """Return a vector of formulas that is unsatisfiable if and only if the obligation holds within ``bounds``.
+
+        The formulas do not depend on earlier queries.
+        """
+        self._bound_variables = 0  # safe: each formula binds all of its own variables
+        query = z3.AstVector(ctx=self.context)
+        sizes = [self.at_most(sort, count) for sort, count in (bounds or {}).items()]
+        for formula in (*self.premise(obligation), z3.Not(self.claim(obligation)), *sizes):
+            query.push(formula)
+        return query
+
     def premise(self, obligation: Obligation) -> list[Any]:
         """The premise of an obligation: the axioms and, but for initial states, the invariant, guards and lemmas."""
         if obligation.stage == INITIAL:
@@ -165,13 +185,26 @@ class Language:
 
     def _initial(self) -> Any:
         """The reading of relations in the initial state: empty, unless they never change or start otherwise."""
-        empty = {r: (lambda *_: z3.BoolVal(False)) for r in self.relations if not r.rigid}
+        empty = {r: (lambda *_: z3.BoolVal(False, self.context)) for r in self.relations if not r.rigid}
         given = {u.relation: self._updated(u, {}) for u in self.theory.initially}
         return {**self.relations, **empty, **given}
 
     def parameters(self, step: Transition) -> Values:
         """Symbols for the parameters of a transition."""
         return {v: self.constant(v) for v in step.parameters}
+
+
+@dataclass(frozen=True)
+class Budget:
+    """The limit of a solver call: ``seconds`` of wall-clock time if given, otherwise ``rlimit`` resource units."""
+
+    rlimit: int
+    seconds: float | None = None
+
+    def scale(self, share: float) -> Budget:
+        """Return a fraction of this budget."""
+        seconds = None if self.seconds is None else self.seconds * share
+        return Budget(max(1, int(self.rlimit * share)), seconds)  # z3 reads 0 as unlimited
 
 
 @dataclass(frozen=True)
@@ -182,30 +215,50 @@ class Solved:
     seconds: float
     reason: str = ""
     model: Any = None
+    """belongs to the z3 context of the solver call"""
+    resources: int = 0
+    """resource units consumed, as counted by z3's rlimit"""
 
 
 def solve(
     language: Language,
     obligation: Obligation,
-    seconds: float,
+    budget: Budget,
     seed: int = 0,
     bounds: Mapping[Sort, int] | None = None,
 ) -> Solved:
-    """The verdict of z3 on an obligation within so many seconds, ``bounds`` being the most individuals of a sort."""
+    """Decide an obligation within a budget; ``bounds`` limits the number of individuals of each sort.
+
+    Without a wall-clock limit, the result depends only on the arguments and the build of z3.
+    """
     started = time.monotonic()
-    model, reason = None, ""
+    model, reason, resources = None, "", 0
     try:
-        solver = z3.Solver()
+        # Terms left in a context change the search order of later calls, so each call gets a new context.
+        context = z3.Context()
+        # Unlike z3.Solver, this solver runs no tactics, some of which have their own timeouts.
+        solver = z3.SimpleSolver(ctx=context)
         # An interruption is Python's to handle: z3 would forget one that comes as it finds its answer.
-        solver.set("timeout", max(1, int(seconds * 1000)), "random_seed", seed, "ctrl_c", False)
-        solver.add(*language.premise(obligation), z3.Not(language.claim(obligation)))
-        solver.add(*(language.at_most(sort, count) for sort, count in (bounds or {}).items()))
+        solver.set("random_seed", seed, "ctrl_c", False)
+        if budget.seconds is None:
+            solver.set("rlimit", budget.rlimit)
+        else:
+            solver.set("timeout", max(1, int(budget.seconds * 1000)))
+        solver.add(language.build_query(obligation, bounds).translate(context))
         answer = solver.check()
+        resources = getattr(solver.statistics(), "rlimit_count", 0)
         if answer == z3.unknown:
-            reason = solver.reason_unknown()
+            reason = _explain_unknown(solver.reason_unknown(), budget, resources)
         elif answer == z3.sat:
             model = solver.model()
     except z3.Z3Exception as error:  # out of memory, for one
         answer, reason = z3.unknown, str(error)
     verdict: Verdict = "proved" if answer == z3.unsat else "refuted" if answer == z3.sat else "unknown"
-    return Solved(verdict, time.monotonic() - started, reason, model)
+    return Solved(verdict, time.monotonic() - started, reason, model, resources)
+
+
+def _explain_unknown(reason: str, budget: Budget, resources: int) -> str:
+    """Name the limit that stopped z3, whose own message depends on the phase in which it stopped."""
+    if budget.seconds is None:
+        return RESOURCE_LIMIT if resources >= budget.rlimit else reason
+    return TIMEOUT if reason == "canceled" else reason

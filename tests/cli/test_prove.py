@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import json
 import signal
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
 import z3
+
+from tests.checker.proof import lamp
+from zabcheck.checker.proof import proving
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -20,8 +24,54 @@ def test_some_obligations(zabcheck: Callable[..., Any]) -> None:
     lines = outcome.out.splitlines()
     assert lines[0].startswith("  crash                     44 of 44  proved ")
     assert lines[1].startswith("  safety                     1 of 1   proved ")
-    assert lines[3] == "proved: Zab for any number of servers, epochs and transactions"
+    assert lines[3] == "proved: 45 of 810 obligations (a subset; this does not prove the theorem)"
     assert lines[4].startswith("  45 of 45 obligations proved · not asked for: 765 · ")
+
+
+@pytest.mark.parametrize(
+    ("options", "detail"),
+    [
+        ((), ""),
+        (("--servers", "3"), ", but only in ensembles of at most 3 servers"),
+        (("--mutant", "early-proposals"), " of zab with early-proposals"),
+    ],
+)
+def test_a_subset_does_not_claim_the_theorem(
+    zabcheck: Callable[..., Any], tmp_path: Path, options: tuple[str, ...], detail: str
+) -> None:
+    report = tmp_path / "proof.json"
+    outcome = zabcheck("prove", "--obligation", "safety/P1s", *options, "--quiet", "--json", report)
+    assert outcome.status == 0
+    assert (
+        outcome.out == f"proved: 1 of 810 obligations{detail} (a subset; this does not prove the theorem)\n"
+    )
+    document = json.loads(report.read_text())
+    assert [document[key] for key in ("verdict", "subset", "selected", "total")] == ["proved", True, 1, 810]
+
+
+def test_selecting_every_obligation_is_the_whole_proof(
+    zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("zabcheck.model.abstract.THEORY", lamp.THEORY)
+    report = tmp_path / "proof.json"
+    names = [f"--obligation={name}" for name in ("initial-state", "light", "darken", "safety", "no-gap")]
+    outcome = zabcheck("prove", *names, "--quiet", "--json", report)
+    assert (outcome.status, outcome.out) == (0, "proved: Lamps in a row\n")
+    document = json.loads(report.read_text())
+    assert (document["subset"], document["selected"]) == (False, 8)
+
+
+def test_an_exhausted_budget_suggests_a_next_step(
+    zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(proving, "Effort", partial(proving.Effort, rlimit=100))
+    outcome = zabcheck("prove", "--obligation", "safety/P1s")
+    text = " ".join(outcome.out.split())
+    assert outcome.status == 3
+    assert text.startswith("unknown: Zab for any number of ")
+    assert "(a subset: 1 of 810 obligations selected) unknown (resource limit): safety/P1s Retry " in text
+    assert "--obligation-seconds 600" in text
+    assert zabcheck("prove", "--obligation", "safety/P1s", "--obligation-seconds", "600").status == 0
 
 
 def test_a_mutant(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
@@ -73,6 +123,7 @@ def test_smtlib(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     folder = tmp_path / "smt"
     outcome = zabcheck("prove", "--smtlib", folder, "--obligation", "safety")
     assert outcome.status == 0
+    assert outcome.out.startswith("11 of 810 obligations (a subset) in ")
     assert len(list(folder.iterdir())) == 11
     (text,) = (path.read_text() for path in folder.iterdir() if path.name.endswith("-P1s.smt2"))
     assert text.startswith("; safety/P1s: What was ever committed")

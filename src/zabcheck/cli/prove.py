@@ -33,11 +33,12 @@ exit status: 0 all that was asked for is proved, 1 something is refuted, 2 wrong
 def parser() -> Parser:
     """The options of the command."""
     made = Parser("prove", DESCRIPTION, EPILOG)
-    add(made, "--obligation NAME...", "only these: a stage, a claim, or stage/claim")
+    add(made, "--obligation NAME...", "check only a subset: a stage, a claim, or stage/claim")
     add(made, "--mutant NAME", "put a mistake into the protocol (--mutants lists them)")
     add(made, "--mutants", "list the mistakes there are, and prove nothing")
     add(made, "--servers N", "only ensembles of at most N servers; by default any number", type=whole(1, 9))
-    add(made, "--obligation-seconds S", "the most for each obligation (20)", type=seconds, default=20.0)
+    text = "wall-clock limit per obligation; replaces the default budget, which is independent of load"
+    add(made, "--obligation-seconds S", text, type=seconds)
     add(made, "--seed S", "the first seed of z3 (0)", type=whole(0, 2**31), default=0)
     add(made, "--smtlib DIR", "write each obligation as SMT-LIB into this new or empty folder; prove nothing")
     add_json(made)
@@ -125,6 +126,12 @@ def _export(theory: Theory, names: tuple[str, ...], name: str) -> Status:
     with empty_folder(name, "--smtlib") as folder:
         for file, text in scripts.items():
             (folder / file).write_text(text, encoding="utf-8")
+    total = len(chosen(theory, ()))
+    written = (
+        f"{len(todo):,} of {total:,} obligations (a subset)"
+        if len(todo) < total
+        else f"{total:,} obligations"
+    )
     with printing() as stream:
-        stream.write(f"{len(todo):,} obligations in {folder}; each is proved if a solver answers unsat\n")
+        stream.write(f"{written} in {folder}; each is proved if a solver answers unsat\n")
     return Status.HOLDS

@@ -73,6 +73,37 @@ def test_what_z3_does_not_decide_is_unknown(monkeypatch: pytest.MonkeyPatch, err
     assert {j.reason for j in result.judged} == {"out of memory" if error else "timeout"}
 
 
+@pytest.mark.parametrize("rlimit", [1, 50])
+def test_an_exhausted_resource_limit_is_unknown(rlimit: int) -> None:
+    result = prove(THEORY, ("light/no-gap",), Effort(rlimit=rlimit))
+    assert [(j.verdict, j.reason) for j in result.judged] == [("unknown", "resource limit")]
+
+
+@pytest.mark.parametrize(
+    ("effort", "limits"), [(Effort(), {"rlimit": 10_000_000}), (Effort(seconds=500), {"timeout": 100_000})]
+)
+def test_only_an_explicit_time_limit_sets_a_timeout(
+    monkeypatch: pytest.MonkeyPatch, effort: Effort, limits: dict[str, int]
+) -> None:
+    options: dict[object, object] = {}
+    set_options = z3.Solver.set
+
+    def record(solver: z3.Solver, *pairs: object) -> None:
+        options.update(zip(pairs[::2], pairs[1::2], strict=True))
+        set_options(solver, *pairs)
+
+    monkeypatch.setattr(z3.Solver, "set", record)
+    # A refutation also covers the calls that minimize the counterexample.
+    assert prove(CARELESS.apply(THEORY), ("light/no-gap",), effort).refutation
+    assert {name: options[name] for name in ("rlimit", "timeout") if name in options} == limits
+
+
+def test_a_timeout_is_not_an_interruption(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(z3.Solver, "check", lambda _: z3.unknown)
+    monkeypatch.setattr(z3.Solver, "reason_unknown", lambda _: "canceled")
+    assert [j.reason for j in prove(THEORY, ("safety",), Effort(seconds=1)).judged] == ["timeout"]
+
+
 def test_what_an_interruption_leaves_is_unknown() -> None:
     seen: list[Judged] = []
 

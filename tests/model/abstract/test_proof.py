@@ -25,6 +25,15 @@ def test_every_obligation_is_proved(seed: int) -> None:
     result = prove(THEORY, effort=Effort(seed=seed))
     assert [f"{j.stage}/{j.claim}: {j.verdict}" for j in result.judged if j.verdict != "proved"] == []
     assert (result.verdict, result.counts["proved"]) == ("proved", 810)
+    assert not result.is_subset
+
+
+def test_the_cost_of_an_obligation_does_not_depend_on_earlier_ones() -> None:
+    last = "safety/PrimaryIntegrity"
+    (alone,) = prove(THEORY, (last,)).judged
+    after_others = prove(THEORY, ("promise/leader-quorum", "safety/P1s", last)).judged[-1]
+    assert after_others.claim == alone.claim
+    assert after_others.resources == alone.resources > 0
 
 
 def test_a_run_takes_every_transition_within_the_invariant() -> None:
@@ -62,7 +71,7 @@ SLOWLY = {"zxid-before-epoch", "any-history", "epoch-only", "partial-history"}
 )
 def test_an_unsafe_mutant_is_refuted_and_its_run_violates_what_it_says(mutant: Mutant) -> None:
     theory = mutant.apply(THEORY)
-    result = prove(theory, changed_stages(mutant), Effort(seconds=60), first_refuted, individuals)
+    result = prove(theory, changed_stages(mutant), Effort(), first_refuted, individuals)
     assert result.verdict == "refuted"
     run = play(theory, start_of(theory, mutant), mutant.script)
     assert mutant.refutes in run[-1].violated
