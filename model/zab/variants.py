@@ -32,15 +32,20 @@ NEED_ESTABLISHED = (
 """The goals that need an established epoch."""
 
 
-def variant(name: str, caught_by: str, source: str = "") -> Callable[[type[Rules]], type[Rules]]:
-    """Register a class of rules as a variant of the model; its docstring is the variant's sentence."""
+def variant(
+    name: str, caught_by: str, source: str = "", **needs: int
+) -> Callable[[type[Rules]], type[Rules]]:
+    """Register a class of rules as a variant of the model; its docstring is the variant's sentence.
+
+    ``needs`` raises the default bounds that are too small for a property in ``caught_by`` to fail.
+    """
 
     def register(rules: type[Rules]) -> type[Rules]:
         def apply(scope: Scope) -> Scope:
             return replace(scope, rules=rules())
 
         sentence = " ".join((rules.__doc__ or "").split())
-        model.variant(name, sentence, caught_by=tuple(caught_by.split()), source=source)(apply)
+        model.variant(name, sentence, caught_by=tuple(caught_by.split()), source=source, needs=needs)(apply)
         return rules
 
     return register
@@ -49,7 +54,7 @@ def variant(name: str, caught_by: str, source: str = "") -> Callable[[type[Rules
 # The ambiguities of the paper, as first understood by the authors of the specification
 
 
-@variant("propose-to-established-only", "ProposalConsistent", source=f"{PUBLISHED}, issue 1")
+@variant("propose-to-established-only", "ProposalConsistent", source=f"{PUBLISHED}, issue 1", transactions=2)
 class ProposeToEstablishedOnly(Rules):
     """Proposals go only to followers that acknowledged NEWLEADER, so a latecomer misses those made meanwhile."""
 
@@ -65,7 +70,9 @@ class RedundantProposalIllegal(Rules):
         return False
 
 
-@variant("latecomer-delivers-acknowledged", "CommitConsistent", source=f"{PUBLISHED}, issue 3")
+@variant(
+    "latecomer-delivers-acknowledged", "CommitConsistent", source=f"{PUBLISHED}, issue 3", transactions=2
+)
 class LatecomerDeliversAcknowledged(Rules):
     """COMMITLD tells a latecomer to deliver all that it acknowledged, even if less is committed by then."""
 
@@ -76,7 +83,7 @@ class LatecomerDeliversAcknowledged(Rules):
 # Mutants of discovery
 
 
-@variant("half-is-a-quorum", "Leadership1 Leadership2")
+@variant("half-is-a-quorum", "Leadership1 Leadership2", servers=4)
 class HalfIsAQuorum(Rules):
     """Half of the servers are a quorum."""
 
@@ -92,7 +99,7 @@ class EpochReused(Rules):
         return max(*accepted, 1)
 
 
-@variant("earlier-epoch-accepted", "EpochsMonotone")
+@variant("earlier-epoch-accepted", "EpochsMonotone", timeouts=2, epochs=3)
 class EarlierEpochAccepted(Rules):
     """A follower accepts any epoch it is offered."""
 
@@ -111,7 +118,7 @@ class PromiseForgotten(Rules):
         return True
 
 
-@variant("promise-unrecorded", NEED_ESTABLISHED)
+@variant("promise-unrecorded", f"Leadership1 Leadership2 {NEED_ESTABLISHED}")
 class PromiseUnrecorded(Rules):
     """A follower does not keep the epoch that it accepts, and so takes NEWLEADER for another's."""
 
@@ -119,7 +126,7 @@ class PromiseUnrecorded(Rules):
         return accepted
 
 
-@variant("leader-keeps-its-history", "P1s LeaderLogCompleteness PrefixConsistency Agreement")
+@variant("leader-keeps-its-history", "P1s LeaderLogCompleteness PrefixConsistency Agreement", transactions=2)
 class LeaderKeepsItsHistory(Rules):
     """A leader starts its epoch with its own log, even if others report a more recent one."""
 
@@ -127,7 +134,7 @@ class LeaderKeepsItsHistory(Rules):
         return reports[leader].txns
 
 
-@variant("zxid-before-epoch", "P2")
+@variant("zxid-before-epoch", "P2", timeouts=2, epochs=3)
 class ZxidBeforeEpoch(Rules):
     """The log with the highest zxid wins, even one whose owner missed a later epoch."""
 
@@ -136,7 +143,7 @@ class ZxidBeforeEpoch(Rules):
         return max(report.txns for report in reports.values() if report.summary[1] == best)
 
 
-@variant("histories-merged", "P2")
+@variant("histories-merged", "P2", timeouts=2, epochs=3)
 class HistoriesMerged(Rules):
     """A leader puts transactions that only others have logged after the best log instead of dropping them."""
 
@@ -153,6 +160,7 @@ class HistoriesMerged(Rules):
     "sync-skips-committed",
     "PrefixConsistency Agreement TotalOrder LocalPrimaryOrder HistoryConsistency ProcessConsistency "
     "LogContiguity PublishedAgreement PublishedTotalOrder CommitConsistency CommittedLogKept InitialHistoryIntegrity",
+    transactions=2,
 )
 class SyncSkipsCommitted(Rules):
     """NEWLEADER carries only transactions that are not committed yet, taking the rest to be known."""
@@ -161,7 +169,7 @@ class SyncSkipsCommitted(Rules):
         return leader.history.value[leader.last_committed.index :]
 
 
-@variant("follower-keeps-its-tail", "ProcessConsistency P2 OrphanDiscarded")
+@variant("follower-keeps-its-tail", "ProcessConsistency P2 OrphanDiscarded", epochs=3)
 class FollowerKeepsItsTail(Rules):
     """A follower adds the leader's history to its own log instead of replacing it."""
 
@@ -170,7 +178,11 @@ class FollowerKeepsItsTail(Rules):
         history.value = tuple(entry for entry in history.value if entry.txn.zxid not in new) + received
 
 
-@variant("leader-delivers-late", "PrimaryIntegrity PublishedPrimaryIntegrity CommittedLogMonotonicity")
+@variant(
+    "leader-delivers-late",
+    "PrimaryIntegrity PublishedPrimaryIntegrity CommittedLogMonotonicity",
+    transactions=2,
+)
 class LeaderDeliversLate(Rules):
     """A leader lets its followers deliver the initial history but does not itself."""
 
@@ -197,7 +209,7 @@ class CommitldForgotten(Rules):
 # Mutants of broadcast
 
 
-@variant("epoch-falls", "GlobalPrimaryOrder")
+@variant("epoch-falls", "GlobalPrimaryOrder", transactions=2)
 class EpochFalls(Rules):
     """A leader stamps its second and later transactions with the epoch before its own."""
 
@@ -229,7 +241,7 @@ class ValueMangled(Rules):
         history.append(LogEntry(Txn(txn.zxid, -1), frozenset()))
 
 
-@variant("committed-out-of-order", "CommitConsistent")
+@variant("committed-out-of-order", "CommitConsistent", transactions=2)
 class CommittedOutOfOrder(Rules):
     """A leader commits any transaction that a quorum has, also before an earlier one."""
 
@@ -256,7 +268,7 @@ class MessagesSurvive(Rules):
         return False
 
 
-@variant("restart-loses-accepted-epoch", "EpochFiles EpochsMonotone")
+@variant("restart-loses-accepted-epoch", "EpochFiles EpochsMonotone", restarts=1)
 class RestartLosesAcceptedEpoch(Rules):
     """The accepted epoch is not on disk."""
 
@@ -265,7 +277,7 @@ class RestartLosesAcceptedEpoch(Rules):
         server.accepted_epoch = 0
 
 
-@variant("restart-loses-current-epoch", "EpochsMonotone EpochFiles")
+@variant("restart-loses-current-epoch", "EpochsMonotone EpochFiles", restarts=1)
 class RestartLosesCurrentEpoch(Rules):
     """The current epoch is not on disk."""
 
@@ -274,7 +286,7 @@ class RestartLosesCurrentEpoch(Rules):
         server.current_epoch = 0
 
 
-@variant("restart-loses-log", "P1s LeaderLogCompleteness CommittedLogKept")
+@variant("restart-loses-log", "P1s LeaderLogCompleteness CommittedLogKept", restarts=1)
 class RestartLosesLog(Rules):
     """The log is not on disk."""
 

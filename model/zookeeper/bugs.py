@@ -4,7 +4,7 @@ Beside the name of a bug stand the releases that have it, by the tags of ZooKeep
 otherwise, and what it can do to its user; below it, when that happens | how it shows, if that is known.
 Then, for a mistake as well: the cause | the switches that have another value | the smallest bounds that are known to
 show it, with everything else fixed | the properties that catch it, the one that tells most first | the place in the
-code.
+code. A mutant that is harmless by design has ``harmless: REASON`` instead of properties.
 """
 
 from __future__ import annotations
@@ -271,19 +271,18 @@ half-is-a-quorum
     | half-is-a-quorum=yes | servers=4 | Leadership1 Leadership2
 silence
     A server that has a leader does not answer who looks for one.
-    | answers-candidates=no | election=fine | Join ElectionTerminates
+    | answers-candidates=no | election=fine phases=election | Join ElectionTerminates
 vote-by-sid
     The largest sid wins, whatever its log.
     | vote-order=sid checks-recency=no | | LeaderLogCompleteness P1s CommittedLogMonotonicity InitialHistoryIntegrity
     PrefixConsistency Agreement PrimaryIntegrity
 commit-in-any-order
-    A proposal is committed as soon as a quorum has it, even before the one before it. Harmless as long as the voters do
-    not change: acknowledgements come in order.
-    | commit-order=any-order | |
+    A proposal is committed as soon as a quorum has it, even before the one before it.
+    | commit-order=any-order | | harmless: with a fixed set of voters, proposals reach a quorum in zxid order, because
+    each follower acknowledges them in that order
 recency-unchecked
-    A leader does not mind followers that know more than it does. Harmless where the election lets the best of a quorum
-    win.
-    | checks-recency=no | |
+    A leader does not mind followers that know more than it does.
+    | checks-recency=no | | harmless: the check is redundant if the election picks the most recent log of a quorum
 zxid-without-epoch
     A zxid is a number and has no epoch.
     | zxid-has-epoch=no | | GlobalPrimaryOrder
@@ -346,6 +345,8 @@ class Mistake:
     needs: Mapping[str, Any]
     caught_by: tuple[str, ...]
     source: str = ""
+    harmless: str = ""
+    """the reason why no property catches the mutant, if that is by design"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -403,8 +404,10 @@ def _read(name: str, affects: str, harm: str, text: str) -> Mistake:
     sentence, switches, bounds, caught_by, *source = columns
     pairs = (bound.replace("-", "_").split("=") for bound in bounds.replace("CHANGE", CHANGE).split())
     needs = {option: int(value) if value.isdigit() else value for option, value in pairs}
+    caught_by, _, harmless = caught_by.partition("harmless: ")
     kind = Bug if harm else Mistake
-    return kind(name, sentence, switched(switches), needs, tuple(caught_by.split()), *source, **operators)
+    properties = tuple(caught_by.split())
+    return kind(name, sentence, switched(switches), needs, properties, "".join(source), harmless, **operators)
 
 
 _ROWS = [

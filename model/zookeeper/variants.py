@@ -15,6 +15,13 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.scope import Scope
 
+SWITCH_USERS = {
+    name: tuple(bug.name for bug in (*BUGS, *MUTANTS) if setting in bug.switches.items())
+    for name, setting in SETTINGS.items()
+}
+"""The variants that only set a configuration switch, each with the bugs and mutants that use the same setting."""
+SWITCH_USERS["log-writes-fail=yes"] = SWITCH_USERS["stops-when-log-fails=no"]
+
 
 def _register(name: str, sentence: str, changed: Mapping[str, Any], **more: Any) -> None:
     def apply(scope: Scope) -> Scope:
@@ -34,6 +41,7 @@ for _bug in (*BUGS, *MUTANTS):
         needs={"release": FIXED, **_bug.needs},  # so nothing else is found, unless another release is named
         source=_bug.source,
         affects=f"{_releases} (open)" if _is_open else _releases,
+        harmless=_bug.harmless,
     )
 
 for _words, (_switch, _value) in SETTINGS.items():

@@ -10,16 +10,17 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.bounds import typed
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.model import LIVENESS
+from zabcheck.checker.model import LIVENESS, Kind
 from zabcheck.checker.question import question as plain_question
 from zabcheck.checker.run import answer as plain_answer
 from zabcheck.loading import Asked, load
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
-    from zabcheck.checker.model import Model
+    from zabcheck.checker.model import Model, Variant
     from zabcheck.checker.question import Question
     from zabcheck.checker.result import CheckResult
     from zabcheck.checker.search import Limits, Options
@@ -62,20 +63,23 @@ def answer(asked: Question, engine: str | None = None, simulation: Simulation | 
     """The answer to a question that was put together before, with the turning point of what is violated.
 
     A known bug often violates something small long before it does harm: it is first asked by the property that tells
-    what it is known for, and by all others only if that one holds.
+    what it is known for, and by all others only if that one holds. Likewise, a variant that only goals catch is first
+    checked against those goals, because an unreached goal fails a check only if the goal is selected.
     """
     from zabcheck.turning_point import explained  # noqa: PLC0415 - needs the engines
 
+    result = None
     if simulation is None and (telling := _telling(asked)):
         options = dataclasses.replace(asked.options, properties=telling)
         result = plain_answer(dataclasses.replace(asked, options=options), engine)
-        if result.verdict != "holds":
-            return explained(asked, result)
-    return explained(asked, plain_answer(asked, engine, simulation))
+    if result is None or result.verdict == "holds":
+        result = plain_answer(asked, engine, simulation)
+    remarks = (*result.remarks, *_explain_variants(asked, result))
+    return explained(asked, dataclasses.replace(result, remarks=remarks))
 
 
 def _telling(asked: Question) -> tuple[str, ...]:
-    """The first property of the one known bug that is asked for; none where the caller has chosen."""
+    """Return the properties to check first for a single variant; none if the caller selected properties."""
     options = asked.options
     if (
         len(asked.variants) != 1
@@ -87,8 +91,37 @@ def _telling(asked: Question) -> tuple[str, ...]:
     ):
         return ()
     bug, properties = asked.model.variants[asked.variants[0]], asked.model.properties
+    if all(name in properties and properties[name].kind is Kind.GOAL for name in bug.caught_by):
+        return bug.caught_by
     is_about_runs = bug.caught_by and properties[bug.caught_by[0]].kind in LIVENESS
     return bug.caught_by[:1] if bug.affects and (options.liveness or not is_about_runs) else ()
+
+
+def _explain_variants(asked: Question, result: CheckResult) -> Iterator[str]:
+    """Yield a remark for each harmless variant, and for each harmful variant that a passing check missed."""
+    for name in asked.variants:
+        variant = asked.model.variants[name]
+        if variant.harmless:
+            yield f"{name} is harmless by design: {variant.harmless}"
+        elif variant.caught_by and result.verdict == "holds":
+            yield from _explain_miss(asked, result, variant)
+
+
+def _explain_miss(asked: Question, result: CheckResult, variant: Variant) -> Iterator[str]:
+    """Yield the differences between a passing check and the check that catches ``variant``."""
+    # `question` already reports conflicts with `variant.needs`; all other bounds are expected at their defaults.
+    defaults = {f.name: f.default for f in dataclasses.fields(asked.model.scope)}
+    changed = {
+        name: value
+        for name, value in asked.chosen.items()
+        if name in defaults and name not in variant.needs and value != defaults[name]
+    }
+    if changed:
+        expected = typed({name: defaults[name] for name in changed})
+        yield f"{variant.name} is known to show with {expected}, but {typed(changed)} was asked for"
+    checked = {name for name, each in result.properties.items() if each.verdict != "not checked"}
+    if checked.isdisjoint(variant.caught_by):
+        yield f"{variant.name} is caught by properties that were not checked: {', '.join(variant.caught_by)}"
 
 
 def validate(

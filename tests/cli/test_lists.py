@@ -59,6 +59,30 @@ def test_variants(zabcheck: Callable[..., Any]) -> None:
     )
 
 
+def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any]) -> None:
+    listed = zabcheck("variants", "zookeeper").out
+    assert "\nrecency-unchecked  harmless by design\n" in listed
+    assert "\n    harmless: the check is redundant" in listed
+    assert (
+        "\nchecks-recency=no  configuration switch\n"
+        "    The switch checks_recency is no, whatever the release.\n"
+        "    used by: vote-by-sid, recency-unchecked\n"
+    ) in listed
+    described = " ".join(zabcheck("models", "zookeeper").out.split())
+    assert "recency-unchecked (harmless by design) A leader" in described
+    assert "checks-recency=no (configuration switch) The switch" in described
+
+
+def test_variant_labels_in_json(zabcheck: Callable[..., Any]) -> None:
+    variants = {v["name"]: v for v in json.loads(zabcheck("variants", "zookeeper", "--json", "-").out)}
+    harmless = {name: v["harmless"] for name, v in variants.items() if v["harmless"]}
+    assert list(harmless) == ["commit-in-any-order", "recency-unchecked"]
+    assert json.loads(zabcheck("models", "zookeeper", "--json", "-").out)["harmless_variants"] == harmless
+    assert all(v["switch"] == ("=" in name) for name, v in variants.items())
+    assert variants["epoch-marker=no"]["used_by"] == ["ZOOKEEPER-1653", "ZOOKEEPER-2354"]
+    assert variants["log-writes-fail=yes"]["used_by"] == ["ZOOKEEPER-4882"]
+
+
 def test_json(zabcheck: Callable[..., Any]) -> None:
     properties = json.loads(zabcheck("properties", TWO_PHASE_COMMIT, "--json", "-").out)
     assert [p["name"] for p in properties] == ["consistent", "all_committed"]

@@ -43,6 +43,8 @@ CAUGHT = [
     Caught("epoch-reused", "Leadership2", (2, 1, 0, 2, 0), 14, 200),
     Caught("earlier-epoch-accepted", "EpochsMonotone", (3, 2, 0, 3, 0), 19, 87_784),
     Caught("promise-forgotten", "EpochFiles", (2, 0, 0, 1, 0), 8, 17),
+    Caught("promise-unrecorded", "Leadership1", (3, 0, 0, 2, 0), 13, 475),
+    Caught("promise-unrecorded", "Leadership2", (3, 0, 0, 2, 0), 13, 475),
     Caught("leader-keeps-its-history", "P1s", (3, 1, 1, 2, 0), 23, 31_033),
     Caught("leader-keeps-its-history", "LeaderLogCompleteness", (3, 1, 1, 2, 0), 21, 24_280),
     Caught("leader-keeps-its-history", "PrefixConsistency", (3, 1, 2, 2, 0), 28, 184_966),
@@ -124,9 +126,10 @@ def fitting_engine(states: int) -> str:
     return "interpreted"
 
 
-def scope_of(name: str, bounds: tuple[int, ...]) -> Scope:
+def scope_of(name: str, bounds: tuple[int, ...]) -> dict[str, Any]:
+    """Return a mapping, since a variant can raise the fields of a `Scope` that equal their defaults."""
     needs: Mapping[str, Any] = model.properties[name].needs
-    return Scope(*bounds, **needs)
+    return vars(Scope(*bounds, **needs))
 
 
 @pytest.mark.slow

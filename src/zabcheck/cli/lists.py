@@ -65,7 +65,8 @@ def variants(arguments: Sequence[str]) -> int:
     """Run ``zabcheck variants``."""
 
     def entry(v: Described) -> Entry:
-        return v["name"], "", (v["sentence"], *_more(v, "affects", "source", "caught_by"))
+        details = _more(v, "affects", "source", "caught_by", "harmless", "used_by")
+        return v["name"], _format_label(v), (v["sentence"], *details)
 
     about = "List the variants of a model: known ambiguities, bugs and mutants."
     return _list("variants", about, arguments, _variants, entry)
@@ -113,6 +114,7 @@ def _model(model: Model[Any]) -> Described:
         "constraints": [_plain(t, "name", "sentence") for t in model.transitions.values() if t.is_constraint],
         "properties": list(model.properties),
         "variants": list(model.variants),
+        "harmless_variants": {v.name: v.harmless for v in model.variants.values() if v.harmless},
     }
 
 
@@ -128,8 +130,28 @@ def _properties(model: Model[Any]) -> list[Described]:
 
 
 def _variants(model: Model[Any]) -> list[Described]:
-    keys = ("name", "sentence", "source", "caught_by", "affects", "needs")
-    return [_plain(v, *keys) for v in model.variants.values()]
+    keys = ("name", "sentence", "source", "caught_by", "affects", "needs", "harmless")
+    switches = _find_switches(model)
+    return [
+        _plain(v, *keys) | {"switch": v.name in switches, "used_by": switches.get(v.name, ())}
+        for v in model.variants.values()
+    ]
+
+
+def _find_switches(model: Model[Any]) -> dict[str, tuple[str, ...]]:
+    """Map each variant that only sets a configuration switch to the bugs and mutants that use the setting."""
+    if model.name != "zookeeper":
+        return {}
+    from zabcheck.model.zookeeper.variants import SWITCH_USERS
+
+    return SWITCH_USERS
+
+
+def _format_label(variant: Described) -> str:
+    """Return the label of a variant that no property is expected to catch, or ``""``."""
+    if variant["harmless"]:
+        return "harmless by design"
+    return "configuration switch" if variant["switch"] else ""
 
 
 def _plain(each: object, *keys: str) -> Described:
@@ -174,9 +196,13 @@ def _show_model(console: Console, model: Model[Any]) -> None:
         ("Transitions", [each for each in steps if not each.is_constraint]),
         ("Constraints", [each for each in steps if each.is_constraint]),
         ("Properties", model.properties.values()),
-        ("Variants", model.variants.values()),
     ):
         show_table(console, title, {each.name: each.sentence for each in found})
+    labelled = {
+        v["name"]: f"({label}) {v['sentence']}" if (label := _format_label(v)) else v["sentence"]
+        for v in _variants(model)
+    }
+    show_table(console, "Variants", labelled)
     if file := sys.modules[model.scope.__module__].__file__:
         heading(console, "Source")
         console.print(f"  {file}", soft_wrap=True, highlight=False)

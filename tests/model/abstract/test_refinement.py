@@ -56,6 +56,7 @@ WRONG = (
     ("half-is-a-quorum", (4, 0, 0, 2, 0), "leader_process_ackepoch", needs("a quorum promised")),
     ("epoch-reused", SMALL, "follower_process_newepoch", needs("nobody leads it")),
     ("promise-forgotten", SMALL, "follower_process_newepoch", needs("promised to this epoch")),
+    ("promise-unrecorded", SMALL, "follower_process_newepoch", needs("promised to this epoch")),
     ("leader-keeps-its-history", SMALL, "leader_process_ackepoch", needs("none has a later currentEpoch")),
     ("sync-skips-committed", SMALL, "follower_process_newleader", needs("all of the initial history")),
     ("acknowledged-before-logged", SMALL, "follower_process_propose", needs("is logged")),
@@ -104,6 +105,5 @@ def test_what_abstract_zab_allows(variant: str) -> None:
 
 
 def test_every_variant_is_accounted_for() -> None:
-    """With `promise-unrecorded` goals are out of reach, and nothing is violated: there is no run to follow."""
     names = {case[0] for case in (*WRONG, *WRONG_LATE)} | set(ALLOWED)
-    assert set(model.variants) - names == {"promise-unrecorded"}
+    assert set(model.variants) == names

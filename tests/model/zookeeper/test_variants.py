@@ -15,9 +15,6 @@ from zabcheck.checker.model import Kind
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.switches import SETTINGS
 
-HARMLESS = {"commit-in-any-order", "recency-unchecked"}
-"""mutants that nothing can catch in these scopes, and whose sentence says why"""
-
 
 @dataclass(frozen=True)
 class Caught:
@@ -179,20 +176,11 @@ def test_variant_is_caught(row: Caught) -> None:
 def test_every_bug_and_mutant_is_in_the_table() -> None:
     named = {(v.name, p) for v in model.variants.values() for p in v.caught_by}
     assert named == {(row.variant, row.property) for row in CAUGHT}
-    unnamed = {v.name for v in model.variants.values() if not v.caught_by and "=" not in v.name}
-    assert unnamed == HARMLESS
 
 
 def test_every_property_catches_something() -> None:
     expected = {p.name for p in model.properties.values() if p.kind is not Kind.GOAL}
     assert expected == {row.property for row in CAUGHT}
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("variant", sorted(HARMLESS))
-def test_harmless(variant: str) -> None:
-    result = check(model, Scope(release="fixed"), Options(workers=2), variant=variant)
-    assert result.verdict == "holds"
 
 
 @pytest.mark.parametrize("name", SETTINGS)

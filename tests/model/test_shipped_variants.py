@@ -1,0 +1,132 @@
+"""A check with no option but the variant catches every shipped bug and mutant; other variants are labelled."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import pytest
+
+from zabcheck import check
+from zabcheck.checker import Model, Options, native_available, option, require
+from zabcheck.model import EXAMPLES, NAMES, shipped
+from zabcheck.model.zookeeper.bugs import MUTANTS
+from zabcheck.model.zookeeper.variants import SWITCH_USERS
+from zabcheck.reports.verdict import claim_of
+
+needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
+
+HARMLESS = [("zookeeper", "commit-in-any-order"), ("zookeeper", "recency-unchecked")]
+
+# zookeeper/test_bugs.py and recipes/test_recipes.py run the same check for ZooKeeper's bugs and the recipes.
+HARMFUL = [
+    *((name, variant) for name in (*EXAMPLES, "zab") for variant in shipped(name).variants),
+    *(("zookeeper", mutant.name) for mutant in MUTANTS if not mutant.harmless),
+]
+
+NEED_OTHER_BOUNDS = {
+    # The known counterexample uses two servers and more faults; PublishedAgreement needs three servers.
+    ("sync-skips-committed", "InitialHistoryIntegrity"),
+    # These goals are unreachable only with --timeouts 0.
+    ("promise-unrecorded", "LeaderInBroadcast"),
+    ("promise-unrecorded", "DeposedLeaderStays"),
+    ("promise-unrecorded", "JoinsDuringBroadcast"),
+}
+"""Pairs of a `zab` variant and a property that test_variants.py checks with explicit bounds only."""
+
+ZAB_PAIRS = [
+    (variant.name, name)
+    for variant in shipped("zab").variants.values()
+    for name in variant.caught_by
+    if (variant.name, name) not in NEED_OTHER_BOUNDS
+]
+
+
+def test_each_variant_is_either_caught_or_harmless_or_a_switch() -> None:
+    harmless = []
+    for name in NAMES:
+        for variant in shipped(name).variants.values():
+            is_switch = name == "zookeeper" and variant.name in SWITCH_USERS
+            kinds = [bool(variant.caught_by), bool(variant.harmless), is_switch]
+            assert kinds.count(True) == 1, (name, variant.name)
+            if variant.harmless:
+                harmless.append((name, variant.name))
+    assert harmless == HARMLESS
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "variant"), HARMFUL)
+def test_variant_is_caught_without_options(name: str, variant: str) -> None:
+    result = check(name, variant=variant)
+    assert result.verdict == "violated"
+    assert result.counterexample is not None
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "variant"), HARMLESS)
+def test_harmless_variant_holds_and_gives_the_reason(name: str, variant: str) -> None:
+    result = check(name, variant=variant)
+    assert result.verdict == "holds"
+    assert f"{variant} is harmless by design: {shipped(name).variants[variant].harmless}" in result.remarks
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize(("variant", "name"), ZAB_PAIRS)
+def test_zab_variant_violates_the_selected_property_without_bounds(variant: str, name: str) -> None:
+    result = check("zab", options=Options(properties=(name,)), variant=variant)
+    assert result.verdict == "violated"
+    assert result.properties[name].verdict in ("violated", "unreached")
+
+
+def test_passing_check_names_the_bounds_that_catch_the_variant() -> None:
+    result = check("zab", {"servers": 2, "timeouts": 0, "restarts": 0}, variant="restart-loses-log")
+    assert result.verdict == "holds"
+    assert result.remarks == (
+        "restart-loses-log is known to show with --restarts 1, but --restarts 0 was asked for",
+        "restart-loses-log is known to show with --servers 3 --timeouts 1, but --servers 2 --timeouts 0 was asked for",
+    )
+
+
+def test_passing_check_names_the_properties_that_catch_the_variant() -> None:
+    result = check("two-phase-commit", options=Options(properties=("all_committed",)), variant="hasty")
+    assert result.verdict == "holds"
+    assert result.remarks == ("hasty is caught by properties that were not checked: consistent",)
+
+
+@dataclass(frozen=True)
+class CounterScope:
+    limit: int = option(2, "the highest value")
+    stuck: bool = False
+
+
+@dataclass
+class Counter:
+    scope: CounterScope
+    value: int = 0
+
+
+def test_variant_that_only_a_goal_catches_fails_the_check() -> None:
+    model = Model("counter", "A counter.", CounterScope)
+
+    @model.initial
+    def create_counter(scope: CounterScope) -> Counter:
+        return Counter(scope)
+
+    @model.transition()
+    def increment(s: Counter) -> None:
+        require(s.value < s.scope.limit and not s.scope.stuck)
+        s.value += 1
+
+    @model.goal()
+    def at_limit(s: Counter) -> bool:
+        return s.value == s.scope.limit
+
+    @model.variant("stuck", "The counter never increments.", caught_by=("at_limit",))
+    def disable_increment(scope: CounterScope) -> CounterScope:
+        return replace(scope, stuck=True)
+
+    assert check(model, engine="interpreted").verdict == "holds"
+    result = check(model, variant="stuck", engine="interpreted")
+    assert (result.verdict, claim_of(result)) == ("violated", "counter with stuck never reaches at_limit")
