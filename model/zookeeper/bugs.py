@@ -345,8 +345,13 @@ class Mistake:
     needs: Mapping[str, Any]
     caught_by: tuple[str, ...]
     source: str = ""
-    harmless: str = ""
-    """the reason why no property catches the mutant, if that is by design"""
+
+
+@dataclass(frozen=True, kw_only=True)
+class HarmlessMutant(Mistake):
+    """A mutant that no property catches, by design."""
+
+    reason: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -404,10 +409,10 @@ def _read(name: str, affects: str, harm: str, text: str) -> Mistake:
     sentence, switches, bounds, caught_by, *source = columns
     pairs = (bound.replace("-", "_").split("=") for bound in bounds.replace("CHANGE", CHANGE).split())
     needs = {option: int(value) if value.isdigit() else value for option, value in pairs}
-    caught_by, _, harmless = caught_by.partition("harmless: ")
+    if reason := caught_by.partition("harmless: ")[2]:
+        return HarmlessMutant(name, sentence, switched(switches), needs, (), *source, reason=reason)
     kind = Bug if harm else Mistake
-    properties = tuple(caught_by.split())
-    return kind(name, sentence, switched(switches), needs, properties, "".join(source), harmless, **operators)
+    return kind(name, sentence, switched(switches), needs, tuple(caught_by.split()), *source, **operators)
 
 
 _ROWS = [

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.zookeeper.bugs import BUGS, MUTANTS, Bug
+from zabcheck.model.zookeeper.bugs import BUGS, MUTANTS, Bug, HarmlessMutant
 from zabcheck.model.zookeeper.scope import model
 from zabcheck.model.zookeeper.switches import SETTINGS
 from zabcheck.model.zookeeper.versions import FIXED
@@ -41,7 +41,7 @@ for _bug in (*BUGS, *MUTANTS):
         needs={"release": FIXED, **_bug.needs},  # so nothing else is found, unless another release is named
         source=_bug.source,
         affects=f"{_releases} (open)" if _is_open else _releases,
-        harmless=_bug.harmless,
+        harmless=_bug.reason if isinstance(_bug, HarmlessMutant) else "",
     )
 
 for _words, (_switch, _value) in SETTINGS.items():

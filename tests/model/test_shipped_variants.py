@@ -20,7 +20,7 @@ HARMLESS = [("zookeeper", "commit-in-any-order"), ("zookeeper", "recency-uncheck
 # zookeeper/test_bugs.py and recipes/test_recipes.py run the same check for ZooKeeper's bugs and the recipes.
 HARMFUL = [
     *((name, variant) for name in (*EXAMPLES, "zab") for variant in shipped(name).variants),
-    *(("zookeeper", mutant.name) for mutant in MUTANTS if not mutant.harmless),
+    *(("zookeeper", mutant.name) for mutant in MUTANTS if mutant.caught_by),
 ]
 
 NEED_OTHER_BOUNDS = {
