@@ -14,13 +14,13 @@ from importlib import import_module
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from zabcheck.checker.bounds import option
+    from zabcheck.checker.bounds import option, override_default
     from zabcheck.checker.errors import CheckerError, CheckpointError, ContractError, UsageError
     from zabcheck.checker.followed import Standing
     from zabcheck.checker.glossary import Entry, Glossary
     from zabcheck.checker.growing import DictOf
     from zabcheck.checker.model import Model
-    from zabcheck.checker.result import CheckResult, KnownBug
+    from zabcheck.checker.result import CheckResult, KnownBug, Suggestion
     from zabcheck.checker.run import check, native_available, simulate
     from zabcheck.checker.script import Act, Claim, Do, Let, Script, play
     from zabcheck.checker.search import Limits, Options
@@ -70,6 +70,7 @@ __all__ = [
     "SetOf",
     "Simulation",
     "Standing",
+    "Suggestion",
     "Task",
     "UsageError",
     "because",
@@ -82,6 +83,7 @@ __all__ = [
     "native_available",
     "option",
     "optional",
+    "override_default",
     "play",
     "require",
     "require_bound",

@@ -24,8 +24,8 @@ def option(
     """A field of a scope that the command line offers: its default, what it means, its sensible values.
 
     It is a number between ``minimum`` and ``maximum``, or one of the words in ``choices``. Where other words stand for
-    these, ``known`` gives the choice that one means, with a remark or ``""``, or raises a `UsageError`. The summary of a
-    result lists a ``minor`` option only if it differs from its default.
+    these, ``known`` gives the choice that one means, with a remark or ``""``, or raises a `UsageError`. The summary
+    of a result lists a ``minor`` option only if it differs from its default.
     """
     sensible = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
     return dataclasses.field(default=default, metadata=sensible | {"minor": minor})

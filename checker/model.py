@@ -220,7 +220,7 @@ class About(TypedDict, Generic[C], total=False):
     exercised_by: str
     """the name of the coverage goal: if no state reaches it, the property is reported as vacuous"""
     reached_with: Mapping[str, int | str]
-    """of a goal: bounds that reach it; unset bounds are raised to these when a property that it exercises is selected"""
+    """of a goal: bounds that reach it; selecting a property that it exercises raises unset bounds to these"""
 
 
 class Model(Generic[C]):

@@ -182,8 +182,12 @@ class _Need(NamedTuple):
 
 def _list_variant_needs(model: Model[Any], variants: tuple[str, ...]) -> list[_Need]:
     return [
-        _Need(model.variants[name].needs, f"{name} is known to show with {{}}".format, is_exact=True)
-        for name in variants
+        _Need(
+            each.needs,
+            f"{each.name} is {'meant to be checked' if each.harmless else 'known to show'} with {{}}".format,
+            is_exact=True,
+        )
+        for each in map(model.variants.__getitem__, variants)
     ]
 
 

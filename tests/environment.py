@@ -1,6 +1,7 @@
-"""A pytest plugin that makes results independent of the terminal, locale, user and random seeds."""
+"""A pytest plugin that makes results independent of the terminal, locale, user, machine load and random seeds."""
 
 import locale
+import math
 import os
 
 import pytest
@@ -36,4 +37,6 @@ def isolated_environment(tmp_path_factory):
         locale.setlocale(locale.LC_CTYPE, "C.UTF-8")
         patch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("shared-cache")))
         patch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
+        # Otherwise a loaded machine adds progress lines to the stderr that tests compare.
+        patch.setattr("zabcheck.reports.progress.INTERVAL", math.inf)
         yield

@@ -81,7 +81,7 @@ def take(
             wrong = _difference(evaluator, company, states[0])
         except Refused as refusal:
             wrong = str(refusal)
-        for number, taken in enumerate(path):
+        for number in range(len(path)):
             if wrong:
                 break
             try:

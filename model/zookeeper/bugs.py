@@ -319,6 +319,14 @@ OUTSIDE = {
     "ZOOKEEPER-4708": "a leader takes its unresolved address for a new one; the model resolves no names",
 }
 """Known bugs of reconfiguration that no property can catch, each with the reason."""
+WIDER_BOUNDS: dict[tuple[str, str], dict[str, int | str]] = {
+    ("ZOOKEEPER-1136", "P1s"): {"crashes": 2},
+    ("ZOOKEEPER-1136", "LeaderLogCompleteness"): {"crashes": 2},
+    ("ZOOKEEPER-3911", "P1s"): {"crashes": 2},
+    ("ZOOKEEPER-3911", "LeaderLogCompleteness"): {"crashes": 2},
+    ("trunc-of-committed", "P1s"): {"crashes": 2},
+}
+"""By bug and property: the bounds that this violation needs beyond those in the bug's row."""
 CHANGE = "reconfigurations=1 transactions=0 grain=coarse discovery=coarse"
 """The bounds that this word stands for in a row; those behind it count more."""
 

@@ -5,15 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import option
-from zabcheck.checker.bounds import override_default
+from zabcheck.checker import Suggestion, option, override_default
 from zabcheck.checker.model import LIVENESS
 from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper.goals import LEADER_CHANGE, ZAB
+from zabcheck.model.zookeeper.remarks import list_missed_bugs
 from zabcheck.model.zookeeper.scope import Scope
-from zabcheck.model.zookeeper.versions import FIXED
+from zabcheck.model.zookeeper.versions import FIXED, NUMBERED
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from zabcheck.model.zookeeper.ensemble import State
 
 
@@ -53,6 +55,16 @@ for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyPro
 for _property in zookeeper.properties.values():
     if _property.kind in LIVENESS:
         model.properties[_property.name] = replace(_property, needs={**_property.needs, "liveness": "on"})
+
+
+@model.pass_remarks
+def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator[str | Suggestion]:
+    """Keep readers from taking a pass of release ``fixed`` for a statement about a real release."""
+    yield from list_missed_bugs(scope, selected)
+    if scope.release == FIXED:
+        latest = NUMBERED[-1]
+        yield f"release {FIXED} is the model with all known bugs fixed; no released ZooKeeper has all these fixes"
+        yield Suggestion(f"{latest} fails", f"zabcheck check failover --release {latest} --grain fine")
 
 
 @model.goal(name="UnannouncedCommitSurvives", needs=ZAB, reached_with=LEADER_CHANGE)

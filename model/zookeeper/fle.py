@@ -5,8 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import because
-from zabcheck.checker.bounds import override_default
+from zabcheck.checker import because, override_default
 from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper.goals import ZAB
 from zabcheck.model.zookeeper.liveness import elected

@@ -7,13 +7,13 @@ from textwrap import wrap
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import KnownBug
-from zabcheck.model.zookeeper.bugs import BUGS
+from zabcheck.model.zookeeper.bugs import BUGS, WIDER_BOUNDS
 from zabcheck.model.zookeeper.releases import RELEASES, bugs_of
 from zabcheck.model.zookeeper.scope import Scope, model
 from zabcheck.model.zookeeper.versions import FIXED
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from zabcheck.checker.model import Violated
     from zabcheck.model.zookeeper.bugs import Bug
@@ -34,13 +34,29 @@ def remarks(scope: Scope, violated: Violated[Scope] | None) -> Iterator[str | Kn
     hidden = [
         f"{bug.name} ({' '.join(lacking)})"
         for bug in bugs_of(scope.release)
-        if not bug.switches.keys() & dict(scope.changed) and (lacking := _lacking(scope, bug))
+        if not bug.switches.keys() & dict(scope.changed) and (lacking := _lacking(scope, bug.needs))
     ]
     if hidden:
         shown = sorted(hidden, key=len)
         while len(wrap(text := _sentence(scope.release, shown, len(hidden) - len(shown)), WIDTH)) > LINES:
             shown.pop()
         yield text
+
+
+@model.pass_remarks
+def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[str]:
+    """Name the known bugs, of the release or switched on, that violate a selected property in wider bounds."""
+    changed = dict(scope.changed).items()
+    own = [bug for bug in bugs_of(scope.release) if not bug.switches.keys() & dict(changed)]
+    present = [bug for bug in BUGS if bug in own or bug.switches.items() <= changed]
+    for name in selected:
+        missed = []
+        for bug in present:
+            if name in bug.caught_by:
+                lacking = _lacking(scope, {**bug.needs, **WIDER_BOUNDS.get((bug.name, name), {})})
+                missed.append(f"{bug.name} ({' '.join(lacking) or '--start cold'})")
+        if missed:
+            yield f"known bugs that violate {name} in wider bounds: {', '.join(missed)}"
 
 
 def _found(scope: Scope, violated: Violated[Scope]) -> Iterator[KnownBug]:
@@ -75,15 +91,15 @@ def _sentence(release: str, shown: list[str], more: int) -> str:
     return f"known in {release}, outside these bounds: {', '.join([*shown, *rest])}"
 
 
-def _lacking(scope: Scope, bug: Bug) -> list[str]:
-    """The options that ``scope`` lacks for ``bug`` to show; those that its row does not name are as by default."""
-    shows = replace(Scope(), **bug.needs)
+def _lacking(scope: Scope, needs: Mapping[str, Any]) -> list[str]:
+    """The options that ``scope`` lacks for a bug to show; those that ``needs`` does not name are as by default."""
+    shows = replace(Scope(), **needs)
     return [
         f"--{name.replace('_', '-')} {needed}"
         for name, needed in vars(shows).items()
         if shows.reconfigurations or name not in OF_CHANGES
         if isinstance(needed, (int, str))
-        and name not in ("release", "reduced")
+        and name not in ("release", "reduced", "start")
         and not _covers(name, getattr(scope, name), needed)
     ]
 

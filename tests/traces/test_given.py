@@ -37,7 +37,8 @@ ARCHIVE = Path(__file__).parents[1] / "data" / "recordings" / f"{RECORDING}.tar.
 def folder(tmp_path: Path) -> Path:
     """A sound recording of five servers: logs, disks, configurations."""
     with tarfile.open(ARCHIVE) as tar:
-        tar.extractall(tmp_path, filter="data")
+        tar.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
+        tar.extractall(tmp_path)  # noqa: S202 - our own files
     for path in (tmp_path / RECORDING).iterdir():
         if path.is_file() and path.name != "zoo.cfg":
             path.unlink()

@@ -140,7 +140,7 @@ def _variants(model: Model[Any]) -> list[Described]:
 
 def _find_switches(model: Model[Any]) -> dict[str, tuple[str, ...]]:
     """Map each variant that only sets a configuration switch to the bugs and mutants that use the setting."""
-    if model.name != "zookeeper":
+    if model.base.name != "zookeeper":
         return {}
     from zabcheck.model.zookeeper.variants import SWITCH_USERS
 

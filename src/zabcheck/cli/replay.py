@@ -21,7 +21,7 @@ from zabcheck.cli.arguments import again as again_with
 from zabcheck.cli.delivery import Delivery, add_detail, add_json
 from zabcheck.cli.options import add_limits, add_written_model, needing_kazoo, tell_remarks, written_model
 from zabcheck.cli.output import empty_folder
-from zabcheck.cli.status import STATUSES, Status, tell
+from zabcheck.cli.status import STATUSES, tell
 from zabcheck.cli.stored_query import run_stored_query
 from zabcheck.implementation.local.apache import ensemble_of, installed
 from zabcheck.implementation.stage.reenacted import Reenactment
@@ -128,7 +128,7 @@ def run(arguments: Sequence[str]) -> int:
     if parsed.watch and not parsed.quiet:
         run = again.result.trace or recorded
         delivery.show(lambda console: show_watched(console, run, watched(run, parsed.watch)))
-    return Status.HOLDS if brief.verdict == "reached" else STATUSES[brief.verdict]
+    return STATUSES[brief.verdict]
 
 
 def _replay_or_search(

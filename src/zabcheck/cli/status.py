@@ -23,7 +23,7 @@ class Status(IntEnum):
 
 
 STATUSES = {
-    **dict.fromkeys(("holds", "conforms", "proved", "passed"), Status.HOLDS),
+    **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), Status.HOLDS),
     **dict.fromkeys(("violated", "violates", "refuted", "failed"), Status.VIOLATED),
     **dict.fromkeys(("incomplete", "inconclusive", "unknown", "undecided"), Status.UNDECIDED),
     "mistaken": Status.BAD_INPUT,
