@@ -54,7 +54,7 @@ def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[str]:
         for bug in present:
             if name in bug.caught_by:
                 lacking = _lacking(scope, {**bug.needs, **WIDER_BOUNDS.get((bug.name, name), {})})
-                missed.append(f"{bug.name} ({' '.join(lacking) or '--start cold'})")
+                missed.append(f"{bug.name} ({' '.join(lacking) or f'see zabcheck bugs {bug.name}'})")
         if missed:
             yield f"known bugs that violate {name} in wider bounds: {', '.join(missed)}"
 

@@ -77,7 +77,7 @@ def _split_history(scope: Scope) -> tuple[Disk, Disk]:
 
 
 def _list_divergent_disks(scope: Scope) -> Iterator[dict[int, Disk]]:
-    """Yield, for each voter, the ways in which it alone can differ in the last transaction of the first history."""
+    """Yield, for each voter, the ways in which its last transaction or its epoch can differ from all others."""
     if not scope.history:
         raise UsageError("--start divergent needs a transaction to differ in: use --history 1 or more")
     whole, short = _split_history(scope)
@@ -86,7 +86,8 @@ def _list_divergent_disks(scope: Scope) -> Iterator[dict[int, Disk]]:
         if scope.is_quorum(frozenset(scope.voters) - {sid}):
             yield _make_disks(scope, sid, short, whole)  # a missed commit
             if scope.epochs > 1:
-                yield _make_disks(scope, sid, whole, short._replace(epoch=2))  # a missed epoch
+                for others in (whole, short):  # a missed epoch, which kept or discarded the transaction
+                    yield _make_disks(scope, sid, whole, others._replace(epoch=2))
 
 
 def _find_serving_start(scope: Scope, leader: int) -> Start | None:

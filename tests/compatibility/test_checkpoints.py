@@ -44,6 +44,20 @@ def test_a_checkpoint_resumes_with_its_progress(tmp_path, name, model, scope, op
 
 
 @pytest.mark.parametrize(
+    ("name", "variant"),
+    [("a4ecc25-zab-p2", None), ("0.2.0-zab-p2", None), ("a4ecc25-zab-variant", "follower-keeps-its-tail")],
+)
+def test_a_checkpoint_resumes_although_its_arguments_now_widen_the_bounds(tmp_path, name, variant):
+    path, limits = unpack(name, tmp_path), Limits(depth=12)
+    resumed = native(load("zab"), {}, resume=path, properties=("P2",), variant=variant, limits=limits)
+    original_bounds = {"timeouts": 1, "transactions": 1, "epochs": 2, "restarts": 0}
+    fresh = native(load("zab"), original_bounds, properties=("P2",), variant=variant, limits=limits)
+    assert resumed.notes[0].startswith("resumed")
+    assert (resumed.scope, resumed.states_by_depth) == (fresh.scope, fresh.states_by_depth)
+    assert "may be vacuous" in resumed.remarks[-1]
+
+
+@pytest.mark.parametrize(
     ("scope", "options"),
     [
         ({"servers": 3}, {}),

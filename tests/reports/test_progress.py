@@ -9,7 +9,14 @@ from typing import TextIO
 import pytest
 
 from zabcheck.checker.result import Progress
+from zabcheck.reports.progress import INTERVAL as REAL_INTERVAL
 from zabcheck.reports.progress import LiveDisplay, LogLines, Silent, reporter_for
+
+
+@pytest.fixture(autouse=True)
+def real_interval(monkeypatch):
+    """Undo `tests.environment`, which turns progress lines off."""
+    monkeypatch.setattr("zabcheck.reports.progress.INTERVAL", REAL_INTERVAL)
 
 
 class Terminal(io.StringIO):
