@@ -25,7 +25,7 @@ Names are those of the Java code, which the comments cite.
 `goals`, `liveness`               what must be reached, what must follow when faults stop, where a run may end
 `bugs`, `variants`, `remarks`     known bugs, mutants, single switches; what the bounds of a search hide
 `course`                          what is told first of a run: where a transaction is
-`failover`, `fle`                 presets: other defaults, and their own goals
+`presets`, `failover`, `fle`      presets: other defaults, and their own goals
 `prepared`, `examples`            worked examples
 ================================  =======================================================
 """

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import Suggestion, option, override_default
 from zabcheck.checker.model import LIVENESS
-from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper.goals import LEADER_CHANGE, ZAB
+from zabcheck.model.zookeeper.presets import make_preset
 from zabcheck.model.zookeeper.remarks import list_missed_bugs
 from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.versions import FIXED, NUMBERED
@@ -41,10 +41,36 @@ class FailoverScope(Scope):
         return True
 
 
-model = zookeeper.make_preset(
-    "failover",
-    "a serving ensemble through a crash and a vote-by-vote election (a preset of zookeeper)",
-    FailoverScope,
+CAUGHT: dict[str, dict[str, int | str]] = {
+    **{
+        name: {}
+        for name in (
+            "ZOOKEEPER-975",
+            "ZOOKEEPER-2845",
+            "ZOOKEEPER-3911",
+            "ZOOKEEPER-4394",
+            "vote-by-sid",
+            "zxid-without-epoch",
+            "acknowledged-before-logged",
+            "no-trunc",
+            "uptodate-before-quorum",
+            "value-mangled",
+        )
+    },
+    **{
+        name: {"grain": "fine"}
+        for name in (
+            "ZOOKEEPER-3023",
+            "ZOOKEEPER-4646",
+            "ZOOKEEPER-4685",
+            "ZOOKEEPER-4712",
+            "trunc-of-committed",
+        )
+    },
+}
+
+model = make_preset(
+    "failover", "a serving ensemble through a crash and a vote-by-vote election", FailoverScope, CAUGHT
 )
 model.guarantees = {
     "P1s": "committed proposals survive",
@@ -52,7 +78,7 @@ model.guarantees = {
 }
 for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyProposalTruncated")):
     model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
-for _property in zookeeper.properties.values():
+for _property in model.base.properties.values():
     if _property.kind in LIVENESS:
         model.properties[_property.name] = replace(_property, needs={**_property.needs, "liveness": "on"})
 

@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because, override_default
-from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper.goals import ZAB
 from zabcheck.model.zookeeper.liveness import elected
+from zabcheck.model.zookeeper.presets import make_preset
 from zabcheck.model.zookeeper.scope import Scope, learner_and_leader, voter
 from zabcheck.model.zookeeper.versions import FIXED
 
@@ -37,14 +37,25 @@ class ElectionScope(Scope):
     start: str = override_default(Scope, "start", "divergent")
 
 
-model = zookeeper.make_preset(
-    "fle", "FastLeaderElection alone, from equal and divergent logs (a preset of zookeeper)", ElectionScope
-)
+CAUGHT: dict[str, dict[str, int | str]] = {
+    name: {}
+    for name in (
+        "ZOOKEEPER-975",
+        "ZOOKEEPER-1419",
+        "ZOOKEEPER-1514",
+        "ZOOKEEPER-3769",
+        "silence",
+        "vote-by-sid",
+    )
+}
+
+model = make_preset("fle", "FastLeaderElection alone, from equal and divergent logs", ElectionScope, CAUGHT)
+model.variants["vote-by-sid"] = replace(model.variants["vote-by-sid"], caught_by=("LeaderUpToDate",))
 model.guarantees = {
     "LeaderUpToDate": "the elected leader is up to date",
     "ElectionTerminates": "the election can always terminate",
 }
-for _property in zookeeper.properties.values():
+for _property in model.base.properties.values():
     if _property.name not in ELECTION_PROPERTIES:
         model.properties[_property.name] = replace(_property, needs={**_property.needs, **ZAB})
 model.properties["ElectionTerminates"] = replace(

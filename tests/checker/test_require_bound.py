@@ -114,7 +114,9 @@ def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bo
     for _ in ("computed tables", "cached tables"):
         result = check(shipped("failover"), scope, Options(properties=("Recovery", "RecoversEventually")))
         assert result.verdict == "holds"
-        assert {each.note for each in result.properties.values()} == {"not required of runs that exhaust a bound"}
+        assert {each.note for each in result.properties.values()} == {
+            "not required of runs that exhaust a bound"
+        }
 
 
 @pytest.mark.slow

@@ -1,0 +1,35 @@
+"""Creates presets of the model `zookeeper` in which every bug and mutant is still caught."""
+
+from __future__ import annotations
+
+from dataclasses import fields, replace
+from typing import TYPE_CHECKING, TypeVar
+
+from zabcheck.model.zookeeper import model
+from zabcheck.model.zookeeper.scope import Scope
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from zabcheck.checker import Model
+
+S = TypeVar("S", bound=Scope)
+
+
+def make_preset(
+    name: str, sentence: str, scope: type[S], caught: Mapping[str, Mapping[str, int | str]]
+) -> Model[S]:
+    """Create a preset. ``caught`` lists the variants that it catches, with any further options that they need.
+
+    Other bugs and mutants take the defaults of `zookeeper`, to which their own needs refer.
+    """
+    preset = model.make_preset(name, f"{sentence} (a preset of {model.name})", scope)
+    base, own = Scope(), scope()
+    defaults = {
+        f.name: value for f in fields(Scope) if (value := getattr(base, f.name)) != getattr(own, f.name)
+    }
+    for variant in model.variants.values():
+        if variant.caught_by:
+            needs = {**caught.get(variant.name, defaults), **variant.needs}
+            preset.variants[variant.name] = replace(variant, needs=needs)
+    return preset
