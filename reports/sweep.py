@@ -44,11 +44,12 @@ class Row:
 
     @property
     def why(self) -> str:
-        """The properties that are violated, or the reason why it is not decided."""
+        """The properties that are violated or vacuous, or the reason why it is not decided."""
         if self.result is None:
             return NOT_ASKED
         broken = [name for name, each in self.result.properties.items() if each.verdict == "violated"]
-        return self.result.reason or ", ".join(broken)
+        vacuous = f"vacuous: {', '.join(self.result.vacuous)}" if self.result.vacuous else ""
+        return self.result.reason or ", ".join(broken) or vacuous
 
 
 def brief_of_sweep(model: str, rows: Sequence[Row]) -> Brief:
@@ -58,6 +59,8 @@ def brief_of_sweep(model: str, rows: Sequence[Row]) -> Brief:
     having = ", ".join(f"{verdict} in {found[verdict]}" for verdict in WORST_FIRST if found[verdict])
     missing = sum(row.result is None for row in rows)
     left = f" ({missing} not asked)" if missing else ""
+    if vacuous := sum(bool(row.result and row.result.vacuous) for row in rows):
+        left += f" ({vacuous} vacuous)"
     first = next(row for row in rows if row.verdict == worst)
     return Brief(
         worst,

@@ -252,7 +252,7 @@ def _start_serving(state: State, leader: Server) -> Iterator[Step]:
     """The running servers adopt the leader's epoch and log, and deliver that log."""
     epoch, last = leader.epoch, last_of(leader.tree.log.txns)
     running = [sid for sid, me in state.servers.items() if me.phase is Phase.BROADCAST]
-    quorum = quorum_among(quorums(state.scope), running)
+    quorum = quorum_among((each for each in quorums(state.scope) if leader.sid in each), running)
     for sid in running:
         yield "promise", sid, epoch, leader.sid
     yield "newleader", leader.sid, epoch, quorum, leader.sid, epoch - 1, last

@@ -15,7 +15,17 @@ if TYPE_CHECKING:
     from zabcheck.gate.checks import Check
     from zabcheck.gate.inputs import Input
 
-STORED_KEYS = ("verdict", "properties", "property_aliases", "reason", "incident", "answer", "evidence")
+STORED_KEYS = (
+    "vacuous",
+    "bounds",
+    "verdict",
+    "properties",
+    "property_aliases",
+    "reason",
+    "incident",
+    "answer",
+    "evidence",
+)
 """The parts of a result that expectations and reports use."""
 
 

@@ -1,0 +1,258 @@
+"""The presets `failover` and `fle`, and vacuous passes, as the command line reports them."""
+
+import json
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from tests.checker.agreement import needs_core
+from zabcheck.api import question
+from zabcheck.model import PRESETS, shipped
+
+pytestmark = needs_core
+
+SMALL = ("failover", "--election", "coarse", "--discovery", "coarse")
+"""Reaches both critical situations in a fraction of the default's states."""
+
+
+@pytest.fixture(autouse=True)
+def shared_tables(own_surroundings, tmp_path_factory, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "failover-cache"))
+    monkeypatch.setenv("COLUMNS", "400")
+    monkeypatch.chdir(tmp_path)
+
+
+def read_json(name):
+    return json.loads(Path(name).read_bytes())
+
+
+def find_command(output, purpose):
+    (line,) = (line for line in output.splitlines() if line.startswith(f"  {purpose}:"))
+    return shlex.split(line.partition(": ")[2])[1:]
+
+
+def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck):
+    outcome = zabcheck(
+        "check", *SMALL, "--json", "result.json", "--markdown", "result.md", "--html", "result.html"
+    )
+    first, committed, uncommitted, bounds, *_ = outcome.out.splitlines()
+    assert outcome.status == 0
+    assert first.startswith(
+        "holds: committed proposals survive, and proposals that only a crashed leader had are"
+    )
+    assert "a commit that no follower had heard of" in committed
+    assert "removed it from its log" in uncommitted
+    assert {"--crashes 1", "--release fixed", "--start serving"} <= {
+        f"--{option.strip()}" for option in bounds.split("--")
+    }
+    assert find_command(outcome.out, "3.9.5 fails") == [
+        "check",
+        "failover",
+        "--release",
+        "3.9.5",
+        "--grain",
+        "fine",
+    ]
+    result = read_json("result.json")
+    assert result["vacuous"] == []
+    assert [result["property_details"][name]["coverage_goal"]["reached"] for name in ("P1s", "P2")] == [
+        True,
+        True,
+    ]
+    for report in ("result.md", "result.html"):
+        assert "bounds: --servers 3" in Path(report).read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("guarantee", ["P1s", "P2"])
+def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guarantee):
+    command = find_command(zabcheck("check", *SMALL).out, f"run for {guarantee}")
+    assert zabcheck(*command, "--json", "run.json").status == 0
+    steps = [step["transition"] for step in read_json("run.json")["witness"]["steps"]]
+    before_crash = set(steps[: steps.index("crash")])
+    if guarantee == "P1s":
+        assert "leader_process_ack" in before_crash
+        assert "learner_process_commit" not in before_crash
+    else:
+        assert "learner_process_proposal" not in before_crash
+        assert "learner_process_trunc" in steps
+    assert zabcheck("replay", "run.json", "--data", "servers", "--json", "replay.json").status == 0
+    replay = read_json("replay.json")
+    assert (replay["verdict"], replay["servers"]["agree"], replay["servers"]["taken"]) == (
+        "reached",
+        True,
+        len(steps),
+    )
+    assert zabcheck("validate", "servers").out.startswith("conforms")
+
+
+@pytest.mark.slow
+def test_a_witness_that_no_longer_applies_is_searched_again(zabcheck):
+    zabcheck("check", *SMALL, "--witness", "LeaderOnlyProposalTruncated", "--json", "run.json")
+    stored = read_json("run.json")
+    del stored["witness"]["steps"][0]
+    for transactions, status in ((1, 0), (0, 1)):
+        stored["scope"]["transactions"] = transactions
+        Path("edited.json").write_text(json.dumps(stored), encoding="utf-8")
+        assert zabcheck("replay", "edited.json", "--json", "replay.json").status == status
+        replay = read_json("replay.json")
+        assert (replay["search"] is not None, replay["witness"] is not None) == (True, status == 0)
+
+
+MUTANTS = [
+    ("vote-by-sid", "CommittedSurvives", "P1s"),
+    ("acknowledged-before-logged", "CommittedSurvives", "P1s"),
+    ("no-trunc", "UncommittedDiscarded", "P2"),
+]
+FAULTY_STEPS = {
+    "vote-by-sid": {"leader_process_ackepoch"},
+    "acknowledged-before-logged": {"leader_process_request"},
+    "no-trunc": {"learner_process_newleader"},
+}
+
+
+def check_mutant_on_servers(zabcheck, query, variant, alias, name):
+    options = ("--variant", variant, "--property", alias, "--json", "run.json")
+    assert zabcheck("check", *query, *options).status == 1
+    trace = read_json("run.json")["counterexample"]
+    assert trace["property"] == name
+    assert trace["steps"][trace["followed"]["turning_point"] - 1]["transition"] in FAULTY_STEPS[variant]
+    assert zabcheck("replay", "run.json", "--data", "servers", "--json", "replay.json").status == 1
+    assert read_json("replay.json")["servers"]["agree"]
+    validated = zabcheck("validate", "servers")
+    assert (validated.status, validated.out.split(":")[0]) == (1, "violates")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("variant", "alias", "name"), MUTANTS)
+def test_a_counterexample_replays_and_its_recording_is_rejected(zabcheck, variant, alias, name):
+    check_mutant_on_servers(zabcheck, ("failover",), variant, alias, name)
+
+
+def test_a_counterexample_with_a_coarse_election_replays(zabcheck):
+    check_mutant_on_servers(zabcheck, SMALL, *MUTANTS[2])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("goal", ["Snap", "Diff"])
+def test_each_kind_of_synchronization_occurs_and_replays(zabcheck, goal):
+    assert zabcheck("check", *SMALL, "--witness", goal, "--json", "run.json").status == 0
+    assert zabcheck("replay", "run.json").out.startswith("reached")
+
+
+@pytest.mark.slow
+def test_a_generated_test_replays_from_the_same_initial_leader(zabcheck):
+    zabcheck("check", *SMALL, "--variant", "no-trunc", "--property", "P2", "--write-test", "test_it.py")
+    source = Path("test_it.py").read_text(encoding="utf-8")
+    Path("test_it.py").write_text(source.replace(", search=True).violates", ").keeps"), encoding="utf-8")
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_it.py"]
+    output = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+    assert "1 failed" in output
+    assert "P2" in output
+
+
+def test_the_serving_start_refines_the_proved_protocol(zabcheck):
+    assert (
+        zabcheck(
+            "refine", *SMALL, "--transactions", 0, "--crashes", 0, "--timeouts", 1, "--epochs", 2, "--quiet"
+        ).status
+        == 0
+    )
+    refused = zabcheck("refine", "fle")
+    assert (refused.status, "--start cold" in refused.err) == (2, True)
+
+
+def test_limiting_bounds_make_every_report_say_vacuous(zabcheck):
+    reports = ("--json", "r.json", "--junit", "r.xml", "--sarif", "r.sarif", "--markdown", "r.md", "--github")
+    outcome = zabcheck("check", *SMALL, "--crashes", 0, *reports)
+    first = outcome.out.splitlines()[0]
+    assert outcome.status == 0
+    assert first.startswith("holds: ZooKeeper")
+    assert first.endswith("(vacuous: P1s, P2)")
+    assert read_json("r.json")["vacuous"] == ["P1s", "P2"]
+    skipped = ET.parse("r.xml").find(".//testcase[@name='P2']/skipped")  # noqa: S314 - our own file
+    assert skipped.get("message").startswith("vacuous")
+    assert [(each["ruleId"], each["level"]) for each in read_json("r.sarif")["runs"][0]["results"]] == [
+        ("P1s", "warning"),
+        ("P2", "warning"),
+    ]
+    assert outcome.err.count("::warning ") == 2
+
+
+def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path):
+    table = (
+        '[[check]]\nmodel = "zab"\nservers = 2\nepochs = 1\ntimeouts = 0\nproperty = "UncommittedDiscarded"\n'
+    )
+    (tmp_path / "zabcheck.toml").write_text(f'{table}expect = "holds"\n', encoding="utf-8")
+    for _ in ("computed", "cached"):
+        outcome = zabcheck("gate", "--json", "gate.json", "--junit", "gate.xml", "--github")
+        assert (outcome.status, outcome.out.splitlines()[0]) == (
+            0,
+            "gate passed: 1 check as expected (1 vacuous)",
+        )
+        (cell,) = read_json("gate.json")["cells"]
+        assert (cell["status"], cell["vacuous"], cell["bounds"]["epochs"]) == ("passed", ["P2"], 1)
+        assert "::warning " in outcome.err
+        assert "vacuous: P2" in (tmp_path / "gate.xml").read_text(encoding="utf-8")
+
+
+@pytest.mark.slow
+def test_selecting_p2_widens_the_bounds_of_zab_until_it_is_exercised(zabcheck):
+    assert zabcheck("check", "zab", "--property", "P2", "--json", "r.json").status == 0
+    result = read_json("r.json")
+    assert (result["scope"]["timeouts"], result["scope"]["epochs"], result["vacuous"]) == (2, 3, [])
+
+
+@pytest.mark.parametrize(("release", "is_named"), [("3.9.4", True), ("fixed", False)])
+def test_a_pass_names_the_bugs_that_violate_the_property_in_wider_bounds(zabcheck, release, is_named):
+    outcome = zabcheck("check", "zookeeper", "--release", release, "--property", "P1s", "--servers", 2)
+    assert outcome.status == 0
+    assert (
+        "violate P1s in wider bounds: trunc-of-committed (--servers 3 --crashes 2)" in outcome.out
+    ) == is_named
+
+
+def test_the_election_catches_a_vote_order_that_ignores_epochs(zabcheck):
+    assert zabcheck("check", "fle", "--variant", "vote-order=zxid-sid", "--json", "run.json").status == 1
+    assert read_json("run.json")["counterexample"]["property"] == "LeaderUpToDate"
+    assert zabcheck("replay", "run.json", "--json", "replay.json").status == 1
+    assert read_json("replay.json")["servers"]["agree"]
+
+
+@pytest.mark.slow
+def test_termination_of_the_election_is_exercised(zabcheck):
+    assert zabcheck("check", "fle", "--rounds", 1, "--json", "r.json").status == 0
+    details = read_json("r.json")["property_details"]
+    for name in ("ElectionTerminates", "ElectionEndsEventually", "LeaderUpToDate"):
+        assert (details[name]["verdict"], details[name]["vacuous"]) == ("holds", False)
+
+
+def list_own_variants():
+    """List the variants that a preset claims to catch from its own start; the others are checks of `zookeeper`."""
+    return [
+        (name, variant.name)
+        for name in reversed(PRESETS)
+        for variant in shipped(name).variants.values()
+        if variant.caught_by and "start" not in variant.needs
+    ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("preset", "variant"), [*list_own_variants(), ("failover", "ZOOKEEPER-335"), ("fle", "no-trunc")]
+)
+def test_a_preset_catches_a_variant_without_further_options(zabcheck, preset, variant):
+    assert zabcheck("check", preset, "--variant", variant, "--quiet").status == 1
+
+
+@pytest.mark.parametrize("preset", PRESETS)
+def test_other_variants_take_the_bounds_of_the_base_model(preset):
+    for name, variant in shipped(preset).variants.items():
+        if "start" in variant.needs:
+            own, base = (
+                vars(question(shipped(model), variant=name).scope) for model in (preset, "zookeeper")
+            )
+            assert own.items() >= base.items()
