@@ -6,6 +6,8 @@ import os
 import pytest
 from hypothesis import HealthCheck, settings
 
+from zabcheck.implementation.local.layout import PORTS, PORTS_VARIABLE
+
 # Hypothesis measures deadlines and `too_slow` in wall-clock time.
 settings.register_profile(
     "random", derandomize=False, database=None, deadline=None, suppress_health_check=[HealthCheck.too_slow]
@@ -24,8 +26,15 @@ def pytest_configure():
     os.environ.setdefault("PYTHONHASHSEED", "0")
 
 
+def partition_ports(index, count):
+    """Return the port range of one of ``count`` xdist workers, as ``FIRST-LAST``."""
+    size = len(range(*PORTS)) // count
+    first = PORTS[0] + index * size
+    return f"{first}-{first + size - 1}"
+
+
 @pytest.fixture(scope="session", autouse=True)
-def isolated_environment(tmp_path_factory):
+def isolated_environment(tmp_path_factory, pytestconfig):
     """Apply to all tests and their subprocesses. Tests of caching set an empty cache directory of their own."""
     with pytest.MonkeyPatch.context() as patch:
         for name in UNSET:
@@ -36,4 +45,8 @@ def isolated_environment(tmp_path_factory):
         locale.setlocale(locale.LC_CTYPE, "C.UTF-8")
         patch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("shared-cache")))
         patch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
+        if worker := getattr(pytestconfig, "workerinput", None):
+            count = worker["workercount"]
+            index = int(worker["workerid"].removeprefix("gw")) % count  # a restarted worker gets a new number
+            patch.setenv(PORTS_VARIABLE, partition_ports(index, count))
         yield

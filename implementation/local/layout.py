@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import random
+import re
 import socket
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -28,6 +30,12 @@ OWN = frozenset({"clientPort", "dataDir", "dataLogDir", "dynamicConfigFile", "pe
 """Settings that each server has for itself."""
 PORTS = (12_000, 32_000)
 """The range in which ports are chosen where none is given."""
+PORTS_VARIABLE = "ZABCHECK_PORTS"
+"""The environment variable that replaces `PORTS`, as ``FIRST-LAST``.
+
+A chosen port is unbound until its server starts, and while the server is down. Processes that run ensembles
+concurrently therefore need disjoint ranges.
+"""
 
 
 @dataclass(frozen=True)
@@ -253,11 +261,23 @@ def free_ports(count: int, besides: Collection[int] = ()) -> list[int]:
     They are below those that the kernel gives to whoever connects: one of those could be taken while its server is
     down.
     """
-    while True:
-        first = random.randrange(*PORTS, count)
+    allowed = _read_port_range()
+    starts = range(allowed.start, allowed.stop - count + 1, count)
+    for first in random.sample(starts, len(starts)):
         ports = range(first, first + count)
         if not any(port in besides for port in ports) and all(map(_is_free, ports)):
             return list(ports)
+    raise UsageError(f"cannot find {count} consecutive free ports from {allowed[0]} to {allowed[-1]}")
+
+
+def _read_port_range() -> range:
+    text = os.environ.get(PORTS_VARIABLE)
+    if not text:
+        return range(*PORTS)
+    bounds = re.fullmatch(r"([0-9]{1,5})-([0-9]{1,5})", text)
+    if not bounds or not 0 < int(bounds[1]) <= int(bounds[2]) < 2**16:
+        raise UsageError(f"{PORTS_VARIABLE}: expected a range of ports such as 12000-16999, not {text!r}")
+    return range(int(bounds[1]), int(bounds[2]) + 1)
 
 
 def _is_free(port: int) -> bool:

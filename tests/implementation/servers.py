@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -14,17 +13,12 @@ from typing import TYPE_CHECKING, Any
 
 from kazoo.client import KazooClient
 
+from zabcheck.implementation.local.layout import free_ports
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 SOURCES = Path(__file__).parents[2] / "src"
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port: int = probe.getsockname()[1]
-        return port
 
 
 def command(*arguments: str) -> subprocess.Popen[str]:
@@ -42,7 +36,7 @@ class ServerProcess:
 
     def __init__(self, folder: Path, **settings: object) -> None:
         self.folder = folder
-        self.port = free_port()
+        self.port = free_ports(1)[0]
         self.data = folder / "data" / "version-2"
         self.lines: list[str] = []
         self._process: subprocess.Popen[str] | None = None

@@ -4,19 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
+from tests.environment import partition_ports
+from zabcheck.checker import UsageError
 from zabcheck.formats import zoo_cfg
-from zabcheck.implementation.local import layout as module
-from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
+from zabcheck.implementation.local.layout import PORTS_VARIABLE, EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    import pytest
-
 
 def test_no_port_is_given_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first = free_ports(60)[0]
-    monkeypatch.setattr(module, "PORTS", (first, first + 41))  # of three places, one is the clients'
+    monkeypatch.setenv(PORTS_VARIABLE, f"{first}-{first + 59}")  # of three places, one is the clients'
     for attempt in range(20):
         layout = EnsembleLayout(tmp_path / str(attempt), 5, client_port=first + 22)
         layout.write()
@@ -28,3 +29,23 @@ def test_no_port_is_given_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
             port for route in layout.routes() for port in (route.relay.quorum_port, route.relay.election_port)
         ]
         assert len(set(given)) == len(given) == 5 * 5
+
+
+def test_ports_stay_within_the_configured_range(monkeypatch: pytest.MonkeyPatch) -> None:
+    ports = free_ports(5)
+    monkeypatch.setenv(PORTS_VARIABLE, f"{ports[0]}-{ports[-1]}")
+    assert free_ports(5) == ports
+    assert free_ports(3) == ports[:3]
+    with pytest.raises(UsageError, match="cannot find 3 consecutive free ports"):
+        free_ports(3, besides=ports[:1])
+
+
+@pytest.mark.parametrize("text", ["12000", "a-b", "0-10", "13000-12000", "65000-65536"])
+def test_invalid_port_range_is_refused(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(PORTS_VARIABLE, text)
+    with pytest.raises(UsageError, match="ZABCHECK_PORTS: expected a range"):
+        free_ports(1)
+
+
+def test_test_workers_get_disjoint_port_ranges() -> None:
+    assert [partition_ports(index, 3) for index in range(3)] == ["12000-18665", "18666-25331", "25332-31997"]
