@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.persistence.cache import GATE_RESULTS, make_key
 from zabcheck.gate.inputs import are_unchanged
+from zabcheck.gate.process import runs_user_code
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -21,7 +22,7 @@ STORED_KEYS = ("verdict", "properties", "property_aliases", "reason", "incident"
 
 def make_result_key(check: Check, folder: Path) -> str | None:
     """Return the key of a check that runs in ``folder``, or ``None`` if its result must not be cached."""
-    if check.runs_user_code or "--no-cache" in check.command:
+    if runs_user_code(check.command) or "--no-cache" in check.command:
         return None
     return make_key(check.command, folder.resolve(), sys.prefix)
 

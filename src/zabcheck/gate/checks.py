@@ -51,11 +51,6 @@ class Check:
         """The command in a line."""
         return " ".join(self.words)
 
-    @property
-    def runs_user_code(self) -> bool:
-        """Whether the subject is a user's model or kazoo program."""
-        return self.command[0] == "check" and is_path(self.command[1])
-
     def limited(self, part: Part) -> tuple[str, ...]:
         """The options that keep the command within its part of the pool."""
         workers = ("--workers", str(part.workers)) if self.command[0] == "check" else ()

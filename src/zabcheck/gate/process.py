@@ -12,11 +12,20 @@ import sys
 import tempfile
 import threading
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.persistence.cache import find_directory
 from zabcheck.cli.main import main
 from zabcheck.gate.inputs import InputRecorder
 from zabcheck.loading import is_path
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+
+def runs_user_code(command: Sequence[str]) -> bool:
+    """Return whether the subject of ``command`` is a user's model or kazoo program."""
+    return command[0] == "check" and is_path(command[1])
 
 
 def _exit_with_gate(pipe: int) -> None:
@@ -36,7 +45,7 @@ def _run_and_record_inputs(command: list[str], listing: Path) -> int:
 
 def _run(pipe: str, listing: str, *command: str) -> int:
     threading.Thread(target=_exit_with_gate, args=(int(pipe),), daemon=True).start()
-    if command[0] == "check" and is_path(command[1]):
+    if runs_user_code(command):
         sys.path.insert(0, str(Path.cwd()))  # a user's model may import from the gate file's directory
         sys.dont_write_bytecode = True  # bytecode can outlive an edit made within the same second
     return _run_and_record_inputs(list(command), Path(listing)) if listing else main(command)

@@ -33,7 +33,7 @@ class Schedule:
         steps: tuple[str, ...],
         initial: int,
         item: pytest.Item,
-        select: Callable[[str], _Search] | None = None,
+        select: Callable[[str], _Search],
         *,
         search: bool = False,
     ) -> None:
@@ -56,7 +56,7 @@ class Schedule:
         if violation is not None:
             refuse(f"keep {name}", f"after step {reached}, {violation}", self._asked.title)
         self._report_blocked(reached, blocked)
-        if self._select and self._search:
+        if self._search:
             self._select(name).holds()
 
     def violates(self, name: str) -> None:
@@ -68,7 +68,7 @@ class Schedule:
         if violation is not None:
             return
         self._report_blocked(reached, blocked)
-        if self._select and (blocked or self._search):
+        if blocked or self._search:
             self._select(name).violated_by(name)
         else:
             refuse(f"violate {name}", blocked or f"true after all {reached} steps", self._asked.title)
