@@ -5,10 +5,12 @@ from __future__ import annotations
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests import waiting
 from tests.cli.conftest import COUNTER, HEADER
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
@@ -23,32 +25,64 @@ GIB = 1 << 30
 
 ALONE = f"""
 import atexit
-import time
 from pathlib import Path
 
 busy = Path(__file__).with_name("busy")
 busy.touch(exist_ok=False)
 atexit.register(busy.unlink)
-time.sleep(0.5)
 {COUNTER}
 """
 """A model that cannot be asked twice at a time."""
 
 TOGETHER = f"""
 import os
-import time
+import runpy
 from pathlib import Path
 
 here = Path(__file__).parent
 (here / f"{{os.getpid()}}.here").touch()
-end = time.monotonic() + 60
-while len(list(here.glob("*.here"))) < 2:
-    if time.monotonic() > end:
-        raise TimeoutError
-    time.sleep(0.02)
+wait_until = runpy.run_path({waiting.__file__!r})["wait_until"]
+wait_until(lambda: len(list(here.glob("*.here"))) >= 2, "both checks are running")
 {COUNTER}
 """
 """A model that can only be asked twice at a time."""
+
+
+class ObservedPool(Pool):
+    """Records how many checks hold a part at once.
+
+    A part is given back only once the runner is blocked or has started every check. Checks that the pool would
+    admit together therefore overlap, however quickly they finish.
+    """
+
+    def __init__(self, jobs: int, memory: int, checks: int, concurrency: list[int]) -> None:
+        super().__init__(jobs, memory)
+        self.checks = checks
+        self.concurrency = concurrency
+        self.running = 0
+        self.is_blocked = False
+        wait = self._changed.wait
+
+        def record_wait(timeout: float | None = None) -> bool:
+            self.is_blocked = True
+            return wait(timeout)
+
+        self._changed.wait = record_wait
+
+    def take(self, part: Part) -> None:
+        with self._changed:
+            super().take(part)
+            self.running += 1
+            self.concurrency.append(self.running)
+
+    def give_back(self, part: Part) -> None:
+        waiting.wait_until(
+            lambda: self.is_blocked or len(self.concurrency) == self.checks, "the runner is idle"
+        )
+        with self._changed:
+            self.running -= 1
+            self.is_blocked = False
+            super().give_back(part)
 
 
 def check(workers: int = 1, memory: int | None = None, command: str = "check") -> Check:
@@ -121,12 +155,17 @@ def test_no_more_is_taken_than_there_is() -> None:
     ],
 )
 def test_checks_that_need_more_than_half_run_one_after_another(
-    tmp_path: Path, own: str, options: tuple[str, ...]
+    tmp_path: Path, own: str, options: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    concurrency: list[int] = []
+    monkeypatch.setattr(
+        "zabcheck.gate.command.Pool", partial(ObservedPool, checks=3, concurrency=concurrency)
+    )
     (tmp_path / "alone.py").write_text(HEADER + ALONE, encoding="utf-8")
     text = f'[[check]]\nmodel = "alone.py"\nmost = [3, 4, 5]\n{own}\nexpect = "holds"\n'
     status, checks = gate(tmp_path, text, "--jobs", "2", *options)
     assert (status, [c["status"] for c in checks]) == (0, ["passed"] * 3), checks
+    assert concurrency == [1, 1, 1]
 
 
 def test_two_checks_run_at_a_time(tmp_path: Path) -> None:
