@@ -47,10 +47,24 @@ IP = (
     rf"|(?:(?:{HEX}:){{7}}{HEX}|(?<![\w:.])(?:{HEX}:){{1,6}}(?::{HEX}){{1,6}}(?!\w))(?:%\w+)?"
 )
 """An address; of the sixth version as Java writes it, or short, with brackets or without."""
+DOMAIN = (
+    r"(?<![\w.-])(?:\*\.)?(?:[\w-]+\.)+"
+    r"(?i:com|net|org|edu|gov|mil|int|biz|info|app|dev|cloud|local|localdomain|internal|intranet|private|svc|lan|corp"
+    r"|home|arpa|consul|example|test|(?!gz|xz|md|py|sh|so|id)[a-z]{2})(?!\.?[\w-])"
+)
+"""A qualified host name. The last label tells it from a Java class, a system property or a file name."""
+UNQUALIFIED = (
+    r"(?:(?<=name matching )|(?<=Certificate for <)|(?<=Certificate subject for <)|(?<=verify hostname: ))[\w.*-]*\w"
+    r"|(?<![\w.-])[\w.-]+(?=/<unresolved>)"
+)
+"""A host name of any form, where the errors of the JDK and of ``ZKHostnameVerifier`` put one."""
 TEXT = re.compile(
-    rf"(?P<host>(?:[\w.-]+/|(?<![\w.])/)?(?:{IP})(?![\w.]*\.\d)|(?<=UnknownHostException: )[^\s:]+"
+    r"(?P<hostnames>(?<=subject alternative names: \[)[^\]]+|(?<=of the certificate subject: ).+)"
+    rf"|(?P<host>(?:[\w.-]+/|(?<![\w.])/)?(?:{IP})(?![\w.]*\.\d)|(?<=UnknownHostException: )[^\s:]+"
     r"|(?<![\w./-])(?![\w.-]*\.java:)[A-Za-z][\w.-]*(?=:\d{4,5}(?!\d)))"
     r"|(?P<account>[\w.+-]+(?:/[\w.-]+)?@[\w.-]+)"
+    rf"|(?P<hostname>{UNQUALIFIED}|{DOMAIN})"
+    r"|(?P<subject>\b(?:CN|OU|O|L|ST|DC|EMAILADDRESS)=(?:\\.|[^,\"'\])])+)"
     r"|(?P<session>0x(?!8000000000000000|f{16})[0-9a-f]{14,16}(?![0-9a-f]))"
     r"|(?P<path>(?<![\w<.])/[^\s,;:'\"()\[\]<>]+)"
 )
@@ -161,7 +175,9 @@ class Names:
             return str(self.session(Hex(text, 16)))
         if kind == "path":
             return self.node(text)
-        return self.host(text) if kind == "host" else self.of(kind, text)
+        if kind == "hostnames":
+            return ", ".join(map(self.host, text.split(", ")))
+        return self.host(text) if kind in ("host", "hostname") else self.of(kind, text)
 
     def events(self, events: Iterable[Base]) -> Iterator[Base]:
         """Events with names in place of what identifies."""

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.traces import outages
 from zabcheck.explorer.recorded import RecordedQuestions
 from zabcheck.traces.recording import open_recording
 from zabcheck.traces.redaction import Names
@@ -93,3 +94,25 @@ def test_a_gate_does_not_name_the_recording(tmp_path: Path, zabcheck: Callable[.
     assert len(written) > len(files)
     texts = [told.out, told.err, *(f"{path} {path.read_text(encoding='utf-8')}" for path in written)]
     assert [text for text in texts if re.search("prod-alice|prod7", text)] == []
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        "No subject alternative DNS name matching acme-2.example.com found.",
+        "Certificate for <acme-2> doesn't match any of the subject alternative names: [acme-7, *.acme.test]",
+        "Path does not chain with the trust anchor CN=acme-ca, O=acme",
+    ],
+)
+def test_quoted_tls_error_names_no_host(error: str, tmp_path: Path, zabcheck: Callable[..., Any]) -> None:
+    log = outages.ServerLog(1)
+    log.start()
+    why = f"javax.net.ssl.SSLHandshakeException: failed\nCaused by: java.security.cert.CertificateException: {error}"
+    log.cannot_reach(2, 3, why=why, times=8)
+    folder = outages.save({1: log}, tmp_path / "logs")
+    for output in ((), ("--verbose",), ("--json", "-")):
+        plain = zabcheck("validate", folder, *output)
+        redacted = zabcheck("validate", folder, "--redact", *output)
+        assert redacted.status == plain.status
+        assert "acme" in plain.out
+        assert "acme" not in redacted.out + redacted.err
