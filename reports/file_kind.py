@@ -6,6 +6,7 @@ do not rely on version stamps, which releases before 0.2.0 did not write.
 
 from __future__ import annotations
 
+import json
 import re
 from enum import Enum
 from typing import TYPE_CHECKING
@@ -46,9 +47,25 @@ _TEXT_REPORT = re.compile(
 )
 _JSON_START = re.compile(r'(?:\[\s*)?\{\s*"')
 _JSON_LINES = re.compile(r"\}\s*\n\s*\{")
-_JSON_REPORT = re.compile(
+_JSON_REPORT_HINT = re.compile(
     r'"(?:zabcheck_version|verdict|sentence|same_as|multigraph|counterexample)":|"driver":\s*\{\s*"name":\s*"zabcheck"'
 )
+"""Every JSON report has a match in its head, so most other JSON files need not be parsed."""
+_UNVERSIONED_REPORT_KEYS = (
+    {"model", "scope", "verdict", "distinct_states"},  # check, simulate
+    {"model", "scope", "untried", "differences"},  # conform
+    {"model", "property", "verdict", "parted"},  # replay
+    {"model", "theory", "verdict", "misstep"},  # refine
+    {"theory", "mutant", "verdict", "obligations"},  # prove
+    {"recording", "verdict", "tracks", "property_details"},  # validate
+    {"files", "verdict", "disjoint_quorums"},  # quorum
+    {"verdict", "change_by", "losses_complete"},  # quorum, with two configurations
+    {"name", "sentence", "acts", "claims"},  # demo NAME
+    {"name", "sentence", "scope", "transitions"},  # models
+    {"name", "sentence", "source", "needs"},  # properties, variants, bugs
+    {"name", "same_as", "switches"},  # releases
+)
+"""Top-level keys that identify the reports of releases before 0.2.0."""
 _OWN_ITF = re.compile(r'"format":\s*"ITF",\s*"description":|"zabcheck_version":')
 _EVENTS_HEADER = re.compile(r'\{"kind":"recording",.*"made_by":"(zabcheck[^"]*)"')
 _EVENT_WRITERS = {
@@ -83,7 +100,7 @@ def classify(path: Path) -> FileKind:
         return FileKind.CHECKPOINT
     text = head.decode("utf-8-sig", "replace").replace("\r\n", "\n")
     if not _PLACEHOLDER.fullmatch(text):
-        return _classify_text(text)
+        return _classify_text(text, path)
     target = path.resolve()
     if _DATA_NAME.search(path.name) or _DATA_NAME.search(target.name):
         return FileKind.OTHER
@@ -94,14 +111,47 @@ def classify(path: Path) -> FileKind:
     return FileKind.REPORT if target.suffix in _REPORT_SUFFIXES or text.strip() == "[]" else FileKind.OTHER
 
 
-def _classify_text(text: str) -> FileKind:
+def _classify_text(text: str, path: Path) -> FileKind:
     if header := _EVENTS_HEADER.match(text):
         return _EVENT_WRITERS.get(header[1], FileKind.OTHER)
     if _JSON_START.match(text) and not _JSON_LINES.search(text):
         if '"#meta":' in text:
             return FileKind.EXPORTED_TRACE if _OWN_ITF.search(text) else FileKind.OTHER
-        return FileKind.REPORT if _JSON_REPORT.search(text) else FileKind.OTHER
+        return FileKind.REPORT if _JSON_REPORT_HINT.search(text) and _is_json_report(path) else FileKind.OTHER
     # A second definition means that the user added code to the generated file.
     if _TEST_MARK in text and len(_DEFINITION.findall(text.partition(_TEST_MARK)[2])) == 1:
         return FileKind.TEST
     return FileKind.REPORT if _TEXT_REPORT.match(_PROLOGUE.sub("", text, count=1)) else FileKind.OTHER
+
+
+def _is_json_report(path: Path) -> bool:
+    try:
+        document = json.loads(path.read_bytes())
+    except (ValueError, RecursionError):
+        return False
+    if not isinstance(document, list):
+        return _is_report_object(document)
+    return all(map(_is_report_object, document)) or _is_demo_list(document)
+
+
+def _is_report_object(document: object) -> bool:
+    match document:
+        case (
+            {"zabcheck_version": str()}
+            | {"runs": [{"tool": {"driver": {"name": "zabcheck"}}}]}  # SARIF
+            | {"verdict": "mistaken" | "undecided", "reason": str()}  # a command that failed
+            | {"verdict": str(), "cells": [{"cell": _, "expected": _, "status": _}, *_]}  # gate
+            | {"verdict": str(), "results": [{"bounds": _, "why": _, "result": _}, *_]}  # a sweep
+            | {"recordings": [{"verdict": _, "tracks": _}, *_], "coverage": _}  # validate --each
+            | {"multigraph": True, "nodes": [{"level": _, "states": _, "false": _}, *_]}  # graph
+        ):
+            return True
+        case dict():
+            return any(keys <= document.keys() for keys in _UNVERSIONED_REPORT_KEYS)
+    return False
+
+
+def _is_demo_list(entries: list[object]) -> bool:
+    """Recognise an unversioned list of demos. Its keys are too common, so one demo's name is required as well."""
+    demos = [entry for entry in entries if isinstance(entry, dict) and entry.keys() == {"name", "sentence"}]
+    return demos == entries and any(demo["name"] == "orphan-survives" for demo in demos)

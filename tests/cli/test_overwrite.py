@@ -19,7 +19,7 @@ from zabcheck.reports.file_kind import FileKind, classify
 from zabcheck.reports.folder import Folder
 
 LOG = "".join(outages.healthy()[1].lines)
-REPORT = '{"verdict": "holds"}\n'
+REPORT = '{"verdict": "holds", "format_version": 1, "zabcheck_version": "0.2.0"}\n'
 MODEL = f'{HEADER}{COUNTER}\n@model.invariant()\ndef small(s):\n    """Below two."""\n    return s.n < 2\n'
 GATE = '[[validate]]\nrecordings = "{}"\nexpect = "conforms"\n'
 USER_FILES = {
@@ -36,6 +36,12 @@ USER_FILES = {
     "zoo.cfg": outages.ZOO_CFG.encode(),
     "logback.xml": b'<?xml version="1.0"?>\n<configuration/>\n',
     "limits.json": b'{"most": 3}',
+    "review.json": b'{"verdict": "approved", "reason": "looks good"}',
+    "scan.json": b'{"verdict": "clean", "results": [{"file": "a"}], "cells": []}',
+    "corpus.json": b'[{"name": "first", "sentence": "It rains."}]',
+    "notes.json": b'{"note": "keep", "last": ' + REPORT.encode() + b"}",
+    "network.json": b'{"directed": true, "multigraph": true, "graph": {}, "nodes": [{"id": 0}], "edges": []}',
+    "commented.json": b'{"verdict": "holds"} // checked by hand',
     "checks.toml": GATE.format("*").encode(),
     "other_model.py": MODEL.encode(),
     "test_mine.py": b"def test_mine():\n    assert True\n",
@@ -146,6 +152,11 @@ def test_links_are_followed(link, refuses):
 def test_conflicting_outputs_write_nothing(refuses):
     refuses("validate healthy --json new --junit ./new", "name the same file")
     refuses("check mine.py --evidence out --checkpoint out/search", "inside the evidence folder")
+
+
+@pytest.mark.parametrize("command", ["replay x.json --data", "prove --smtlib"])
+def test_folder_inside_the_evidence_folder_is_refused(command, refuses):
+    refuses(f"{command} out/folder --evidence out", "out/folder is inside the evidence folder")
 
 
 @pytest.mark.parametrize("command", ["replay x.json --data", "prove --smtlib", "check mine.py --evidence"])
@@ -259,6 +270,16 @@ def test_outputs_of_earlier_releases_are_recognised(release):
     folder = ROOT / "tests/compatibility/data" / release
     assert classify(folder / "result.json") is FileKind.REPORT
     assert classify(folder / "generated.py") is FileKind.TEST
+
+
+@pytest.mark.parametrize("release", ["74528c5", "a4ecc25"])
+def test_every_json_report_of_earlier_releases_is_recognised(release):
+    shutil.unpack_archive(
+        ROOT / "tests/compatibility/data" / f"{release}-reports.tar.xz", "reports", filter="data"
+    )
+    kinds = {path.name: classify(path) for path in Path("reports").iterdir()}
+    assert len(kinds) >= 18
+    assert kinds == dict.fromkeys(kinds, FileKind.REPORT)
 
 
 def test_error_reports_are_replaced(zabcheck):

@@ -52,7 +52,9 @@ def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
         both_print = Destination(name).is_standard_output and Destination(other_name).is_standard_output
         if both_print or (not _is_stream(name) and _is_same(name, other_name)):
             raise UsageError(f"{option} and {other} name the same file, {other_name}")
-        if other == "--evidence" and _is_inside(name, other_name):
+    evidence = [name for option, name in outputs if option == "--evidence"]
+    for option, name in outputs:
+        if option != "--evidence" and any(_is_inside(name, folder) for folder in evidence):
             raise UsageError(
                 f"{option}: {name} is inside the evidence folder, which every run replaces; choose another path"
             )
