@@ -22,6 +22,7 @@ CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/
 check: .venv/installed  ## the main job: every state of ZAB within SCOPE
 	@.venv/bin/zabcheck check zab $(SCOPE)
 
+SERVER_WORKERS ?= 2
 SPREAD := -n auto --dist worksteal --durations 10
 QUICK := $(SPREAD) -m "not (slow or servers or browser)"
 
@@ -31,8 +32,9 @@ test: .venv-dev/tests  ## every property, command and reader once
 test-all: .venv-dev/installed test-servers  ## everything
 	$(DEV) -m pytest $(SPREAD) -m "not servers" $(ARGS)
 
+# Each file stays in one worker, so that its shared servers start once.
 test-servers: .venv-dev/installed  ## servers of ours and of Apache ZooKeeper, killed and cut off
-	$(DEV) -m pytest --durations 10 -m servers $(ARGS)
+	$(DEV) -m pytest -n $(SERVER_WORKERS) --dist loadfile --durations 10 -m servers $(ARGS)
 
 test-clients: .venv-dev/installed $(CLIENTS)/node_modules $(CLIENTS)/jars  ## clients that others wrote
 	$(DEV) -m pytest --durations 10 -rs tests/real/test_clients.py $(ARGS)

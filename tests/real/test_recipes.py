@@ -24,6 +24,7 @@ pytestmark = [
 ]
 
 HOW = Namespace(clients=4, seconds=5, seed=0, patience=30)
+MOST_RUNS = 6
 
 
 @pytest.fixture(scope="module")
@@ -44,5 +45,9 @@ def test_recipes_conform(ensemble: MixedEnsemble, tmp_path: Path, name: str) -> 
 
 @pytest.mark.parametrize(("name", "property_"), [("lock", "MutualExclusion"), ("queue", "FirstInFirstOut")])
 def test_a_broken_one_is_rejected(ensemble: MixedEnsemble, tmp_path: Path, name: str, property_: str) -> None:
-    play(found := Found(), ensemble, tmp_path / "history", (name, "orders-by-name"), HOW)
-    assert found.reasons[property_]
+    """The bug shows only in some interleavings, and a busy machine completes few rounds in one run."""
+    found = Found()
+    while not found.reasons[property_] and found.runs < MOST_RUNS:
+        ensemble.settle(60)
+        play(found, ensemble, tmp_path / f"history-{found.runs}", (name, "orders-by-name"), HOW)
+    assert found.reasons[property_], str(found)
