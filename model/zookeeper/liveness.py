@@ -87,9 +87,11 @@ def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the sam
 
 @model.recoverable(name="Join", over=server, when=_is_stable_for)
 def join(state: State, server: int) -> bool:
-    """A server that its own configuration does not name cannot start, and is not asked to."""
+    """A server that cannot start is exempt: it is ``--absent``, or its own configuration does not list it."""
     me = state.servers[server]
-    return me.role is not Role.LOOKING and (me.role is not Role.DOWN or server not in me.configuration.sids)
+    if me.role is Role.DOWN:
+        return server in state.scope.missing or server not in me.configuration.sids
+    return me.role is not Role.LOOKING
 
 
 @model.eventually(name="RecoversEventually", when=is_stable, needs=ZAB)

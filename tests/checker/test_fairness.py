@@ -113,9 +113,7 @@ def test_a_counterexample_says_where_the_condition_is_true() -> None:
 def test_a_condition_that_is_never_true() -> None:
     result = agree(walk((True, ROUND), begin=(7,)), Scope(), configurations=())
     assert result.verdict == "holds"
-    assert result.remarks == (
-        "demanded in no state (its condition is never true), so it holds of nothing: arrives",
-    )
+    assert result.remarks == ("vacuous (its condition is never true): arrives",)
 
 
 def test_a_fairness_that_there_is_not() -> None:

@@ -84,7 +84,7 @@ def test_a_forbidden_beginning_is_named() -> None:
 
 def test_a_mapping_that_forgets_everything_is_remarked() -> None:
     result = agree(clock(mapping=lambda s, scope: Hours(scope, {"hour": Hand()})), Scope(3))
-    assert "no step changes what it reads" in result.remarks[0]
+    assert "no step changes the fields that it reads" in result.remarks[0]
 
 
 @pytest.mark.parametrize("result", [None, 3, Hand()])

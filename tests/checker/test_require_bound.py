@@ -119,8 +119,30 @@ def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bo
         }
 
 
+COARSE = {"election": "coarse", "discovery": "coarse", "start": "cold"}
+
+
 @pytest.mark.slow
-def test_the_last_round_is_no_false_alarm_with_three_servers():
-    scope = {"transactions": 0, "rounds": 1, "crashes": 1}
-    result = check(shipped("failover"), scope, Options(properties=("RecoversEventually",), workers=2))
-    assert (result.verdict, result.vacuous) == ("holds", ())
+@pytest.mark.parametrize(
+    "bounds",
+    [
+        {"rounds": 1},
+        {"rounds": 2},
+        {"rounds": 3},
+        {"crashes": 0, "timeouts": 1},
+        {"crashes": 0, "partitions": 1},
+        {"absent": 1, "rounds": 3},
+        {"servers": 2, "resets": 1, "epochs": 2},
+        {"servers": 2, "transactions": 2, "counter": 1},
+        COARSE | {"epochs": 1},
+        COARSE | {"epochs": 3, "crashes": 2},
+        COARSE | {"epochs": 3, "observers": 1},
+    ],
+    ids=str,
+)
+def test_no_bound_causes_a_false_alarm(bounds):
+    liveness = ("Recovery", "Progress", "CatchUp", "ElectionTerminates", "Join", "RecoversEventually")
+    result = check(
+        shipped("failover"), {"transactions": 0, **bounds}, Options(properties=liveness, workers=2)
+    )
+    assert result.verdict == "holds"

@@ -1,4 +1,4 @@
-"""Verdicts say no more than was decided: what was not asked, and what holds of nothing, is named in the first lines.
+"""Verdicts say no more than was decided: what was not asked, and vacuous properties, are named in the first lines.
 
 That both engines remark the same on random protocols is part of every comparison: see `facts`.
 """
@@ -60,31 +60,40 @@ def nobody(scope: Scope) -> tuple[Id, ...]:
 
 
 DECLARED: dict[str, tuple[Callable[[Model[Scope]], Any], str]] = {
-    "when": (lambda m: m.eventually(name="P", when=beyond)(beyond), "demanded in no state"),
-    "when, recovery": (lambda m: m.recoverable(name="P", when=beyond)(beyond), "demanded in no state"),
+    "when": (lambda m: m.eventually(name="P", when=beyond)(beyond), "vacuous (its condition is never true)"),
+    "when, recovery": (
+        lambda m: m.recoverable(name="P", when=beyond)(beyond),
+        "vacuous (its condition is never true)",
+    ),
     "over": (
         lambda m: m.invariant(name="P", over=nobody)(lambda s, i: False),
-        "ranges over nothing in this scope",
+        "vacuous (its domain is empty in this scope)",
     ),
     "over, step": (
         lambda m: m.step_property(name="P", over=nobody)(lambda a, b, i: False),
-        "ranges over nothing in this scope",
+        "vacuous (its domain is empty in this scope)",
     ),
     "over, liveness": (
         lambda m: m.eventually(name="P", over=nobody)(lambda s, i: False),
-        "ranges over nothing in this scope",
+        "vacuous (its domain is empty in this scope)",
     ),
-    "steady": (lambda m: m.invariant(name="P")(lambda s: s.limit == 3), "no step changes what it reads"),
-    "nothing read": (lambda m: m.invariant(name="P")(lambda s: True), "no step changes what it reads"),
+    "steady": (
+        lambda m: m.invariant(name="P")(lambda s: s.limit == 3),
+        "vacuous (no step changes the fields that it reads)",
+    ),
+    "nothing read": (
+        lambda m: m.invariant(name="P")(lambda s: True),
+        "vacuous (no step changes the fields that it reads)",
+    ),
     "steady, step": (
         lambda m: m.step_property(name="P")(lambda a, b: a.limit == b.limit),
-        "no step changes what it reads",
+        "vacuous (no step changes the fields that it reads)",
     ),
     "steady, liveness": (
         lambda m: m.eventually(name="P")(lambda s: s.limit == 3),
-        "no step changes what it reads",
+        "vacuous (no step changes the fields that it reads)",
     ),
-    "unchecked": (lambda m: m.assertion("P", "is never checked"), "checked by no step"),
+    "unchecked": (lambda m: m.assertion("P", "is never checked"), "vacuous (no step evaluates it)"),
     "unreachable": (lambda m: m.assertion("P", "is never reached", unreachable=True), ""),
     "moves": (lambda m: m.invariant(name="P")(lambda s: s.n <= s.limit), ""),
     "moves, for one": (
@@ -97,7 +106,7 @@ DECLARED: dict[str, tuple[Callable[[Model[Scope]], Any], str]] = {
 
 @needs_core
 @pytest.mark.parametrize("case", DECLARED)
-def test_what_holds_of_nothing(case: str) -> None:
+def test_a_vacuous_property_is_named_with_its_reason(case: str) -> None:
     declare, reason = DECLARED[case]
     model = counter()
     declare(model)
@@ -119,7 +128,7 @@ def test_an_assertion_that_only_steps_that_are_not_enabled_check() -> None:
         checked.check(s.n < 100)
         require(s.n > 100)
 
-    assert agree(model, Scope()).remarks == ("checked by no step, so it holds of nothing: P",)
+    assert agree(model, Scope()).remarks == ("vacuous (no step evaluates it): P",)
 
 
 @needs_core
@@ -129,7 +138,8 @@ def test_what_is_remembered_of_an_earlier_run_includes_what_was_checked(
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     results = [check(shipped("zab"), {"servers": 2}, engine="native") for _ in range(2)]
     assert results[1].evaluations == 0
-    assert results[0].remarks == results[1].remarks == ()
+    assert results[0].remarks == results[1].remarks
+    assert [name for name, each in results[1].properties.items() if each.vacuous] == ["P2"]
 
 
 @pytest.mark.parametrize("engine", ENGINES)

@@ -56,6 +56,7 @@ def test_holds(zabcheck: Callable[..., Any]) -> None:
     assert outcome.status == 0
     assert re.sub(r"\d\.\d s", "S", outcome.out) == (
         "holds: two-phase-commit keeps consistent\n"
+        "  bounds: --rms 3\n"
         "  288 states, 11 levels, S\n"
         f"  more:  zabcheck check {TWO_PHASE_COMMIT} --verbose\n"
     )
@@ -171,8 +172,9 @@ def test_what_a_property_needs_is_switched_on(
 ) -> None:
     path = model_file(NEEDY)
     lines = zabcheck("check", path).out.splitlines()
-    assert lines[:2] == [
+    assert lines[:3] == [
         "holds: needy, of which no property was asked",
+        "  bounds: --ghosts 0",
         "  not asked (needs --ghosts 1): haunted",
     ]
     assert "  needs --ghosts 1: haunted, scared\n" in zabcheck("check", path, "--verbose").out

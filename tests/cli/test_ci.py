@@ -63,7 +63,7 @@ def reported(zabcheck: Callable[..., Outcome], tmp_path: Path) -> Callable[..., 
 @pytest.mark.parametrize(
     ("arguments", "status", "verdict"),
     [
-        (("check", "zab", *TINY), 0, "holds"),
+        (("check", "zab", *TINY, "--ghosts", "0"), 0, "holds"),
         (("check", "zab", *TINY, "--max-states", "2"), 3, "incomplete"),
         (("check", "zookeeper", "--bug", "ZOOKEEPER-1419"), 1, "violated"),
         (("simulate", "zab", "--walks", "3", "--seed", "1"), 3, "incomplete"),

@@ -8,7 +8,7 @@ import pytest
 
 from zabcheck import check
 from zabcheck.checker import Model, Options, native_available, option, require
-from zabcheck.model import EXAMPLES, NAMES, shipped
+from zabcheck.model import EXAMPLES, NAMES, PRESETS, shipped
 from zabcheck.model.zookeeper.bugs import MUTANTS
 from zabcheck.model.zookeeper.variants import SWITCH_USERS
 from zabcheck.reports.verdict import claim_of
@@ -45,12 +45,12 @@ def test_each_variant_is_either_caught_or_harmless_or_a_switch() -> None:
     harmless = []
     for name in NAMES:
         for variant in shipped(name).variants.values():
-            is_switch = name == "zookeeper" and variant.name in SWITCH_USERS
+            is_switch = shipped(name).base.name == "zookeeper" and variant.name in SWITCH_USERS
             kinds = [bool(variant.caught_by), bool(variant.harmless), is_switch]
             assert kinds.count(True) == 1, (name, variant.name)
             if variant.harmless:
                 harmless.append((name, variant.name))
-    assert harmless == HARMLESS
+    assert harmless == [(name, variant) for name in ("zookeeper", *PRESETS) for _, variant in HARMLESS]
 
 
 @needs_core
@@ -84,6 +84,8 @@ def test_passing_check_names_the_bounds_that_catch_the_variant() -> None:
     result = check("zab", {"servers": 2, "timeouts": 0, "restarts": 0}, variant="restart-loses-log")
     assert result.verdict == "holds"
     assert result.remarks == (
+        "vacuous (its coverage goal LaterEpochDelivers was not reached; try --timeouts 1): P1s",
+        "vacuous (its coverage goal OrphanDiscarded was not reached; try --servers 3 --timeouts 2 --epochs 3): P2",
         "restart-loses-log is known to show with --restarts 1, but --restarts 0 was asked for",
         "restart-loses-log is known to show with --servers 3 --timeouts 1, but --servers 2 --timeouts 0 was asked for",
     )
