@@ -180,7 +180,7 @@ def test_what_a_property_needs_is_switched_on(
     assert "  needs --ghosts 1: haunted, scared\n" in zabcheck("check", path, "--verbose").out
     outcome = zabcheck("check", path, "--property", "haunted")
     assert outcome.status == 0
-    assert outcome.out.startswith("holds: needy keeps haunted\n")
+    assert outcome.out.startswith("holds: needy keeps haunted (vacuous: haunted)\n")
     assert "\n  --ghosts 1 is set, because property haunted needs it\n" in outcome.out
     assert "ghosts" not in outcome.err
 
