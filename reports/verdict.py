@@ -25,9 +25,6 @@ _FAULTS = {
 }
 """The violation at the end of a counterexample, for kinds of which the property is not just false there."""
 
-KNOWN = "known bug"
-"""The beginning of the remark that names the bug which a counterexample shows."""
-
 
 def brief_of(result: CheckResult, walks: str = "") -> Brief:
     """The short answer; ``walks`` says which random walks it comes from, if not from an exhaustive search."""
@@ -60,7 +57,7 @@ def _show_stories(console: Console, result: CheckResult, run: Trace) -> None:
 
 def known_in(result: CheckResult) -> tuple[str, ...]:
     """The remarks that name the known bug which a counterexample shows."""
-    return tuple(remark for remark in result.remarks if remark.startswith(KNOWN))
+    return tuple(map(str, result.known_bugs))
 
 
 def claim_of(result: CheckResult) -> str:

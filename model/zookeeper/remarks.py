@@ -98,6 +98,7 @@ def _lacking(scope: Scope, needs: Mapping[str, Any]) -> list[str]:
         f"--{name.replace('_', '-')} {needed}"
         for name, needed in vars(shows).items()
         if shows.reconfigurations or name not in OF_CHANGES
+        if name != "rounds" or "fine" in (scope.election, shows.election)
         if isinstance(needed, (int, str))
         and name not in ("release", "reduced", "start")
         and not _covers(name, getattr(scope, name), needed)

@@ -76,7 +76,7 @@ def load(asked: Asked) -> Model[Any]:
         return load_file(Path(word))
     if word not in NAMES:
         file = f"; for a file, type its path: ./{word}" if Path(word).exists() else ""
-        guess = closest(word, NAMES) if not file else ""
+        guess = closest("fle" if word.casefold() == "fastleaderelection" else word, NAMES) if not file else ""
         raise UsageError(
             f"unknown model {word}{guess or file}; known are {', '.join(NAMES)}, or the path of a .py file"
         )

@@ -215,6 +215,10 @@ def test_a_pass_names_the_bugs_that_violate_the_property_in_wider_bounds(zabchec
     ) == is_named
 
 
+def test_the_full_name_of_the_election_leads_to_its_preset(zabcheck):
+    assert "did you mean fle?" in zabcheck("check", "FastLeaderElection").err
+
+
 def test_the_election_catches_a_vote_order_that_ignores_epochs(zabcheck):
     assert zabcheck("check", "fle", "--variant", "vote-order=zxid-sid", "--json", "run.json").status == 1
     assert read_json("run.json")["counterexample"]["property"] == "LeaderUpToDate"
