@@ -136,6 +136,5 @@ def _list_servers(step: Instance) -> set[int]:
 
 
 def _has_started(state: State, leader: int) -> bool:
-    return state.servers[leader].is_leading and (elected if state.scope.phases == "election" else recovered)(
-        state
-    )
+    is_complete = elected if state.scope.phases == "election" else recovered
+    return state.servers[leader].is_leading and is_complete(state)
