@@ -97,8 +97,9 @@ def question(
     variants = tuple(dict.fromkeys((variant,) if isinstance(variant, str) else variant or ()))
     for name in variants:
         require_known(name, model.variants, "variant", f"model {model.name}")
+    aliases = [alias for alias, name in model.glossary.former.items() if name in model.properties]
     for name in options.properties:
-        require_known(name, model.properties, "property", f"model {model.name}")
+        require_known(name, [*model.properties, *aliases], "property", f"model {model.name}")
     if options.witness is not None:
         goals = [p.name for p in model.properties.values() if p.kind is Kind.GOAL]
         require_known(options.witness, goals, "goal", f"model {model.name}")

@@ -58,8 +58,9 @@ def vacuous(problem: Problem, tally: Tally) -> dict[str, str]:
             return "vacuous (no step changes the fields that it reads)"
         return ""
 
+    not_holding = tally.found.keys() | tally.undecided.keys()
     holding = [
-        p for p in selection.checked if p.kind not in (Kind.GOAL, Kind.FINAL) and p.name not in tally.found
+        p for p in selection.checked if p.kind not in (Kind.GOAL, Kind.FINAL) and p.name not in not_holding
     ]
     return {prop.name: reason for prop in holding if (reason := why(prop))}
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
@@ -21,6 +22,7 @@ _ELEMENTS = {"failed": "failure", "undecided": "error", "mistaken": "error", "sk
 
 def junit(suites: Sequence[Suite]) -> bytes:
     """Suites as JUnit XML; the times in it are its only part that differs between runs that found the same."""
+    suites = [replace(suite, cases=tuple(map(_skip_if_vacuous, suite.cases))) for suite in suites]
     cases = [case for suite in suites for case in suite.cases]
     root = ET.Element("testsuites", {"name": "zabcheck", **_numbers(cases)})
     for suite in suites:
@@ -38,6 +40,11 @@ def junit(suites: Sequence[Suite]) -> bytes:
     ET.indent(root)
     made: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
     return made + b"\n"
+
+
+def _skip_if_vacuous(case: Case) -> Case:
+    """JUnit XML has no warnings; a skipped case is visible and does not fail the build."""
+    return replace(case, status="skipped") if case.vacuous else case
 
 
 def _add(element: ET.Element, suite: Suite, case: Case) -> None:

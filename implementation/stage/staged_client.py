@@ -6,7 +6,7 @@ It is connected to the leader that proposes its write, and is answered when that
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, BinaryIO
+from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import number
 from zabcheck.implementation.stage.writes import SESSION, path_of
@@ -24,7 +24,7 @@ class StagedClient:
     """The writes that wait for an answer, and the history of those that got one."""
 
     def __init__(self, folder: Path) -> None:
-        self._file: BinaryIO = (folder / NAME).open("wb")
+        self._path = folder / NAME
         self._asked: dict[tuple[int, int], int] = {}
         """the moment, by leader and zxid"""
         self._moment = 0
@@ -52,13 +52,11 @@ class StagedClient:
             "zxid": hex(number(txn.zxid)),
             "session": hex(SESSION),
         }
-        self._file.write(format_line(line).encode())
-        self._file.flush()
+        with self._path.open(
+            "ab"
+        ) as file:  # created here, because `validate` does not recognise an empty file
+            file.write(format_line(line).encode())
 
     def left(self, server: int) -> None:
         """A server leads no more: what it was asked for is not answered."""
         self._asked = {key: moment for key, moment in self._asked.items() if key[0] != server}
-
-    def close(self) -> None:
-        """Let go of the file."""
-        self._file.close()

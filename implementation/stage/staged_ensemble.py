@@ -165,7 +165,6 @@ class StagedEnsemble(State):
 
     def end(self) -> None:
         """Let go of all files."""
-        self.client.close()
         for process in self.processes.values():
             process.end()
 

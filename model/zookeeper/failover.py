@@ -68,6 +68,8 @@ CAUGHT: dict[str, dict[str, int | str]] = {
         )
     },
 }
+LOST_WRITE = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
+"""The options with which trunc-of-committed loses a write."""
 
 model = make_preset(
     "failover", "a serving ensemble through a crash and a vote-by-vote election", FailoverScope, CAUGHT
@@ -80,7 +82,12 @@ for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyPro
     model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
 for _property in model.base.properties.values():
     if _property.kind in LIVENESS:
-        model.properties[_property.name] = replace(_property, needs={**_property.needs, "liveness": "on"})
+        model.properties[_property.name] = replace(
+            _property,
+            needs={**_property.needs, "liveness": "on"},
+            # The initial states already serve, so only a new epoch exercises recovery.
+            exercised_by=_property.exercised_by and "TwoEpochsEstablished",
+        )
 
 
 @model.pass_remarks
@@ -90,7 +97,7 @@ def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator
     if scope.release == FIXED:
         latest = NUMBERED[-1]
         yield f"release {FIXED} is the model with all known bugs fixed; no released ZooKeeper has all these fixes"
-        yield Suggestion(f"{latest} fails", f"zabcheck check failover --release {latest} --grain fine")
+        yield Suggestion(f"{latest} fails", f"zabcheck check failover --release {latest} {LOST_WRITE}")
 
 
 @model.goal(name="UnannouncedCommitSurvives", needs=ZAB, reached_with=LEADER_CHANGE)

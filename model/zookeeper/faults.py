@@ -46,7 +46,7 @@ def crash(state: State, server: int) -> None:
 
 def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None:
     me, others = state.servers[leader], [other for sid, other in state.servers.items() if sid != leader]
-    if me.phase is not Phase.BROADCAST:
+    if me.phase is not Phase.BROADCAST or not others:
         return
     for txn in sorted(state.ghosts.proposed.value):
         if txn.zxid.epoch != me.epoch:

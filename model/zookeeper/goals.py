@@ -49,7 +49,7 @@ def committed_everywhere(state: State) -> bool:
     return all(any(map(_is_new, delivered(me))) for me in state.servers.values())
 
 
-@model.goal(name="TwoEpochsEstablished", needs=ZAB)
+@model.goal(name="TwoEpochsEstablished", needs=ZAB, reached_with={"crashes": 1, "epochs": 3, "rounds": 2})
 def two_epochs_established(state: State) -> bool:
     """The epoch that the servers begin with, where they have a history, does not count."""
     return state.ghosts.established_epoch >= (3 if state.scope.history else 2)

@@ -61,22 +61,22 @@ def _serves(state: State) -> bool:
     return any(state.serves(sid) for sid in voter(state.scope))
 
 
-@model.recoverable(name="Recovery", when=is_stable, needs=ZAB)
+@model.recoverable(name="Recovery", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
 def recovery(state: State) -> bool:
     return _serves(state)
 
 
-@model.recoverable(name="Progress", when=is_stable, needs=ZAB)
+@model.recoverable(name="Progress", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
 def progress(state: State) -> bool:
     return _serves(state) and all(me.outstanding.first is None for me in state.servers.values())
 
 
-@model.recoverable(name="CatchUp", when=is_stable, needs=ZAB)
+@model.recoverable(name="CatchUp", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
 def catch_up(state: State) -> bool:
     return recovered(state)
 
 
-@model.recoverable(name="ElectionTerminates", when=is_stable)
+@model.recoverable(name="ElectionTerminates", when=is_stable, exercised_by="LeaderElected")
 def election_terminates(state: State) -> bool:
     return elected(state)
 
@@ -85,7 +85,7 @@ def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the sam
     return is_stable(state)
 
 
-@model.recoverable(name="Join", over=server, when=_is_stable_for)
+@model.recoverable(name="Join", over=server, when=_is_stable_for, exercised_by="LeaderElected")
 def join(state: State, server: int) -> bool:
     """A server that cannot start is exempt: it is ``--absent``, or its own configuration does not list it."""
     me = state.servers[server]
@@ -94,6 +94,6 @@ def join(state: State, server: int) -> bool:
     return me.role is not Role.LOOKING
 
 
-@model.eventually(name="RecoversEventually", when=is_stable, needs=ZAB)
+@model.eventually(name="RecoversEventually", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
 def recovers_eventually(state: State) -> bool:
     return _serves(state)

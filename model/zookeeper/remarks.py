@@ -29,11 +29,12 @@ UNLIMITED = ("window", "counter")
 @model.remarks
 def remarks(scope: Scope, violated: Violated[Scope] | None) -> Iterator[str | KnownBug]:
     """The known bug that was found, and the known bugs that are outside the bounds."""
-    if violated:
-        yield from _found(scope, violated)
+    found = {bug.name: bug for bug in _found(scope, violated)} if violated else {}
+    yield from found.values()
     hidden = [
         f"{bug.name} ({' '.join(lacking)})"
         for bug in bugs_of(scope.release)
+        if bug.name not in found
         if not bug.switches.keys() & dict(scope.changed) and (lacking := _lacking(scope, bug.needs))
     ]
     if hidden:
@@ -94,15 +95,18 @@ def _sentence(release: str, shown: list[str], more: int) -> str:
 def _lacking(scope: Scope, needs: Mapping[str, Any]) -> list[str]:
     """The options that ``scope`` lacks for a bug to show; those that ``needs`` does not name are as by default."""
     shows = replace(Scope(), **needs)
-    return [
-        f"--{name.replace('_', '-')} {needed}"
+    lacking = {
+        name: needed
         for name, needed in vars(shows).items()
         if shows.reconfigurations or name not in OF_CHANGES
-        if name != "rounds" or "fine" in (scope.election, shows.election)
         if isinstance(needed, (int, str))
         and name not in ("release", "reduced", "start")
         and not _covers(name, getattr(scope, name), needed)
-    ]
+    }
+    # The coarse election has no rounds, and is far cheaper than a further round.
+    if shows.election == "coarse" and lacking.pop("rounds", None) and scope.election == "fine":
+        lacking["election"] = "coarse"
+    return [f"--{name.replace('_', '-')} {needed}" for name, needed in lacking.items()]
 
 
 def _covers(name: str, value: Any, needed: int | str) -> bool:

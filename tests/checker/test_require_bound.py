@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from tests.checker.agreement import agree, verdicts
 from zabcheck.checker import Cell, Model, Options, check, choose, option, require, require_bound
 from zabcheck.checker.rerun import rerun
+from zabcheck.checker.search import Stop
 from zabcheck.model import shipped
 
 NODES = 6
@@ -114,9 +115,18 @@ def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bo
     for _ in ("computed tables", "cached tables"):
         result = check(shipped("failover"), scope, Options(properties=("Recovery", "RecoversEventually")))
         assert result.verdict == "holds"
-        assert {each.note for each in result.properties.values()} == {
-            "not required of runs that exhaust a bound"
-        }
+        assert "not required of runs that exhaust a bound: Recovery, RecoversEventually" in result.remarks
+        assert result.vacuous == ("Recovery", "RecoversEventually")  # no second election can finish
+
+
+def test_liveness_that_a_limit_leaves_undecided_is_not_called_vacuous():
+    def stop_after_the_search(progress):
+        if progress.phase:
+            raise Stop
+
+    model = make_graph_model(RETRY_LOOP, {2}, explicit=False)
+    result = check(model, options=Options(on_progress=stop_after_the_search))
+    assert (result.verdict, result.remarks) == ("incomplete", ())
 
 
 COARSE = {"election": "coarse", "discovery": "coarse", "start": "cold"}

@@ -49,14 +49,7 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck):
     assert {"--crashes 1", "--release fixed", "--start serving"} <= {
         f"--{option.strip()}" for option in bounds.split("--")
     }
-    assert find_command(outcome.out, "3.9.5 fails") == [
-        "check",
-        "failover",
-        "--release",
-        "3.9.5",
-        "--grain",
-        "fine",
-    ]
+    assert find_command(outcome.out, "3.9.5 fails")[:4] == ["check", "failover", "--release", "3.9.5"]
     result = read_json("result.json")
     assert result["vacuous"] == []
     assert [result["property_details"][name]["coverage_goal"]["reached"] for name in ("P1s", "P2")] == [
@@ -86,7 +79,9 @@ def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guaran
         True,
         len(steps),
     )
-    assert zabcheck("validate", "servers").out.startswith("conforms")
+    validated = zabcheck("validate", "servers").out
+    assert validated.startswith("conforms")
+    assert "not recognised" not in validated
 
 
 @pytest.mark.slow
@@ -130,6 +125,19 @@ def check_mutant_on_servers(zabcheck, query, variant, alias, name):
 @pytest.mark.parametrize(("variant", "alias", "name"), MUTANTS)
 def test_a_counterexample_replays_and_its_recording_is_rejected(zabcheck, variant, alias, name):
     check_mutant_on_servers(zabcheck, ("failover",), variant, alias, name)
+
+
+@pytest.mark.slow
+def test_the_printed_command_shows_the_latest_release_losing_a_write(zabcheck):
+    command = find_command(zabcheck("check", *SMALL).out, "3.9.5 fails")
+    outcome = zabcheck(*command, "--json", "run.json")
+    result = read_json("run.json")
+    assert (outcome.status, result["counterexample"]["property"]) == (1, "P1s")
+    assert [remark.split(":")[0] for remark in result["remarks"] if "trunc-of-committed" in remark] == [
+        "known bug trunc-of-committed"
+    ]
+    assert zabcheck("replay", "run.json", "--data", "servers").status == 1
+    assert zabcheck("validate", "servers").out.startswith("violates")
 
 
 def test_a_counterexample_with_a_coarse_election_replays(zabcheck):
@@ -196,7 +204,7 @@ def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path):
         (cell,) = read_json("gate.json")["cells"]
         assert (cell["status"], cell["vacuous"], cell["bounds"]["epochs"]) == ("passed", ["P2"], 1)
         assert "::warning " in outcome.err
-        assert "vacuous: P2" in (tmp_path / "gate.xml").read_text(encoding="utf-8")
+        assert "vacuous: P2" in ET.parse("gate.xml").find(".//skipped").get("message")  # noqa: S314
 
 
 @pytest.mark.slow
@@ -213,6 +221,19 @@ def test_a_pass_names_the_bugs_that_violate_the_property_in_wider_bounds(zabchec
     assert (
         "violate P1s in wider bounds: trunc-of-committed (--servers 3 --crashes 2)" in outcome.out
     ) == is_named
+
+
+def test_a_wider_bound_is_suggested_with_the_coarse_election(zabcheck):
+    options = ("--release", "3.9.4", "--property", "P1s", "--servers", 2)
+    expected = "trunc-of-committed (--servers 3 --crashes 2 --grain fine --election coarse)"
+    assert expected in zabcheck("check", "failover", *options).out
+
+
+def test_a_mistyped_alias_is_corrected(zabcheck):
+    assert (
+        "did you mean CommittedSurvives?"
+        in zabcheck("check", "failover", "--property", "committedsurvives").err
+    )
 
 
 def test_the_full_name_of_the_election_leads_to_its_preset(zabcheck):
