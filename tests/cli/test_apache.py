@@ -68,8 +68,11 @@ def test_a_write_that_a_client_was_told_of_is_gone(
 
 def test_random_runs_conform(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("conform", "--walks", 20, "--seed", 0, "--json", "-")
-    assert outcome.status == 0, outcome
+    assert outcome.out, outcome.err
     said = json.loads(outcome.out)
+    assert outcome.status == 0, "\n".join(
+        [*said["failed"], *said["unsteady"], *(each["said"] for each in said["differences"])]
+    )
     assert (said["runs"], said["differences"]) == (20, [])
     assert said["steps"] > 1000
     assert sum(times > 0 for times in said["taken"].values()) > 25, said["taken"]
