@@ -12,7 +12,7 @@ import pytest
 from rich.text import Text
 
 from zabcheck.checker.followed import Followed, Moment, Standing
-from zabcheck.checker.result import PropertyResult
+from zabcheck.checker.result import KnownBug, PropertyResult
 from zabcheck.reports.brief import show_brief
 from zabcheck.reports.console import console_for, say
 from zabcheck.reports.terminal import show_result
@@ -65,12 +65,13 @@ def test_violated_in_brief(samples: Any) -> None:
 def test_what_became_of_a_transaction_is_the_story(samples: Any) -> None:
     moments = (Moment(0, "", (Standing("leads epoch 1"),)), Moment(3, "s1 crashes", (Standing(down=True),)))
     trace = dataclasses.replace(samples.trace, followed=Followed("transaction 2.1", ("s1",), moments))
+    bug = KnownBug("ZOOKEEPER-1", "not fixed yet")
     known = dataclasses.replace(
-        samples.violated, counterexample=trace, remarks=("the bounds are narrow", "known bug: ZOOKEEPER-1")
+        samples.violated, counterexample=trace, remarks=("the bounds are narrow", str(bug)), known_bugs=(bug,)
     )
     lines = briefly(known).splitlines()
     assert lines[2:5] == [
-        "  known bug: ZOOKEEPER-1",
+        "  known bug ZOOKEEPER-1: not fixed yet",
         "  s1 has delivered 1.1, which s2 has not, and s2 has delivered 2.1",
         "What became of transaction 2.1",
     ]
