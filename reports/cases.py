@@ -47,6 +47,11 @@ class Case:
     """true for a pass that CI services are to show as a warning"""
 
     @property
+    def table_status(self) -> Status:
+        """The status in JUnit XML and Markdown, which have no warnings: a vacuous pass is skipped."""
+        return "skipped" if self.vacuous else self.status
+
+    @property
     def level(self) -> str:
         """The level in SARIF and in GitHub's annotations; empty for a case that needs no attention."""
         return LEVELS.get(self.status, "warning" if self.vacuous else "")

@@ -61,7 +61,6 @@ def _case(result: CheckResult, name: str, outcome: PropertyResult, command: str)
     elif status == "failed":
         details = paragraphs(prose(result.remarks), command=command)
     vacuous = name in result.vacuous
-    status = "skipped" if vacuous else status
     return Case(name, status, message, details, locations, about=outcome.sentence, vacuous=vacuous)
 
 

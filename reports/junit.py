@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
@@ -22,7 +21,6 @@ _ELEMENTS = {"failed": "failure", "undecided": "error", "mistaken": "error", "sk
 
 def junit(suites: Sequence[Suite]) -> bytes:
     """Suites as JUnit XML; the times in it are its only part that differs between runs that found the same."""
-    suites = [replace(suite, cases=tuple(map(_skip_if_vacuous, suite.cases))) for suite in suites]
     cases = [case for suite in suites for case in suite.cases]
     root = ET.Element("testsuites", {"name": "zabcheck", **_numbers(cases)})
     for suite in suites:
@@ -42,11 +40,6 @@ def junit(suites: Sequence[Suite]) -> bytes:
     return made + b"\n"
 
 
-def _skip_if_vacuous(case: Case) -> Case:
-    """JUnit XML has no warnings; a skipped case is visible and does not fail the build."""
-    return replace(case, status="skipped") if case.vacuous else case
-
-
 def _add(element: ET.Element, suite: Suite, case: Case) -> None:
     at = next(iter(case.locations), Location(suite.asked or suite.name))
     child = ET.SubElement(
@@ -60,10 +53,10 @@ def _add(element: ET.Element, suite: Suite, case: Case) -> None:
             "time": f"{case.seconds:.3f}",
         },
     )
-    if case.status in _ELEMENTS:
-        said = ET.SubElement(child, _ELEMENTS[case.status], message=passage(case.message))
-        if case.status != "skipped":
-            said.set("type", case.status)
+    if case.table_status in _ELEMENTS:
+        said = ET.SubElement(child, _ELEMENTS[case.table_status], message=passage(case.message))
+        if case.table_status != "skipped":
+            said.set("type", case.table_status)
             said.text = passage(case.details)
     if case.picture:  # as GitLab finds it
         ET.SubElement(child, "system-out").text = f"[[ATTACHMENT|{in_checkout(Location(case.picture))}]]"
@@ -76,7 +69,7 @@ def _class(name: str) -> str:
 
 def _numbers(cases: Sequence[Case]) -> dict[str, str]:
     def number(*statuses: str) -> str:
-        return str(sum(case.status in statuses for case in cases))
+        return str(sum(case.table_status in statuses for case in cases))
 
     return {
         "tests": str(len(cases)),

@@ -65,7 +65,7 @@ def _rows(suite: Suite) -> Iterator[tuple[str, list[str], str]]:
     for status, mark in _MARKS.items():
         rows: dict[object, tuple[list[str], str]] = {}
         for number, case in enumerate(suite.cases):
-            if case.status == status:
+            if case.table_status == status:
                 same = case.message if status == "skipped" or not case.message else number
                 rows.setdefault(same, ([], case.message))[0].append(case.name)
         yield from ((mark, *row) for row in rows.values())

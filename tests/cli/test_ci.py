@@ -102,7 +102,7 @@ def test_a_report_on_standard_output_is_alone(
 def test_a_gate(reported: Callable[..., Any], tmp_path: Path) -> None:
     table = '[[check]]\nmodel = "zab"\nservers = 2\ntimeouts = 0\nrestarts = 0\nepochs = 1\n'
     cells = {
-        f'{table}expect = "holds"\n': "passed",
+        f'{table}ghosts = 0\nexpect = "holds"\n': "passed",
         f'{table}expect = "violated by P1s"\n': "failed",
         f'{table}max-states = 2\nexpect = "holds"\n': "undecided",
         '[[check]]\nmodel = "there/is/none.py"\nexpect = "holds"\n': "mistaken",

@@ -39,6 +39,7 @@ if (here / "hold").exists():
 GATE = """
 [[check]]
 model = "zab"
+ghosts = 0
 servers = 2
 timeouts = 0
 transactions = 1
