@@ -104,8 +104,10 @@ def _lacking(scope: Scope, needs: Mapping[str, Any]) -> list[str]:
         and not _covers(name, getattr(scope, name), needed)
     }
     # The coarse election has no rounds, and is far cheaper than a further round.
-    if shows.election == "coarse" and lacking.pop("rounds", None) and scope.election == "fine":
-        lacking["election"] = "coarse"
+    if shows.election == "coarse" and "rounds" in lacking:
+        del lacking["rounds"]
+        if scope.election == "fine":
+            lacking["election"] = "coarse"
     return [f"--{name.replace('_', '-')} {needed}" for name, needed in lacking.items()]
 
 
