@@ -4,6 +4,7 @@ import gzip
 import os
 import shlex
 import shutil
+import tarfile
 from pathlib import Path
 
 import pytest
@@ -274,9 +275,9 @@ def test_outputs_of_earlier_releases_are_recognised(release):
 
 @pytest.mark.parametrize("release", ["74528c5", "a4ecc25"])
 def test_every_json_report_of_earlier_releases_is_recognised(release):
-    shutil.unpack_archive(
-        ROOT / "tests/compatibility/data" / f"{release}-reports.tar.xz", "reports", filter="data"
-    )
+    with tarfile.open(ROOT / "tests/compatibility/data" / f"{release}-reports.tar.xz") as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
+        archive.extractall("reports")  # noqa: S202 - our own files
     kinds = {path.name: classify(path) for path in Path("reports").iterdir()}
     assert len(kinds) >= 18
     assert kinds == dict.fromkeys(kinds, FileKind.REPORT)
