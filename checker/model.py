@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypedDict, TypeVar
 
-from zabcheck.checker.bounds import find_unmet
+from zabcheck.checker.bounds import find_unmet, options
 from zabcheck.checker.errors import ContractError, line_of
 from zabcheck.checker.glossary import NO_ENTRY, Glossary
 from zabcheck.checker.guess import require_known
@@ -593,6 +593,9 @@ class Model(Generic[C]):
                 where=prop.where,
                 remedy="name a predicate that is declared with @model.goal",
             )
+        for option in goal.reached_with if goal else ():
+            known = (f.name for f in options(self.scope))
+            require_known(option, known, "scope option", f"model {self.name}")
         return goal
 
     def without_bugs(self, scope: C) -> C:

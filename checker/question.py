@@ -206,13 +206,6 @@ def _list_property_needs(model: Model[Any], options: Options, variants: tuple[st
 def _list_coverage_needs(model: Model[Any], options: Options) -> Iterator[_Need]:
     for name in options.properties:
         if goal := model.find_coverage_goal(name):
-            for option in goal.reached_with:
-                require_known(
-                    option,
-                    (f.name for f in dataclasses.fields(model.scope)),
-                    "scope option",
-                    f"model {model.name}",
-                )
             yield _Need(
                 {**goal.needs, **goal.reached_with}, f"exercising {name} needs {{}}".format, is_silent=True
             )

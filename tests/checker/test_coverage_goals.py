@@ -5,7 +5,16 @@ from dataclasses import dataclass
 import pytest
 
 from tests.checker.agreement import agree
-from zabcheck.checker import ContractError, Model, Options, check, option, override_default, require
+from zabcheck.checker import (
+    ContractError,
+    Model,
+    Options,
+    UsageError,
+    check,
+    option,
+    override_default,
+    require,
+)
 
 
 @dataclass(frozen=True)
@@ -84,3 +93,12 @@ def test_a_preset_has_its_own_defaults_and_properties():
     preset.invariant(name="small")(lambda state: state.count < 6)
     assert check(preset).counterexample.property == "small"
     assert check(model, {"limit": 6}).verdict == "holds"
+
+
+@pytest.mark.parametrize("properties", [(), ("bounded",)])
+def test_a_mistyped_option_of_a_coverage_goal_is_named(properties):
+    model = make_counter()
+    model.invariant(name="bounded", exercised_by="moves")(lambda state: state.count < 9)
+    model.goal(name="moves", reached_with={"limt": 1})(lambda state: state.count > 0)
+    with pytest.raises(UsageError, match="no scope option limt, did you mean limit"):
+        check(model, {}, Options(properties=properties))
