@@ -7,7 +7,7 @@ PIP := -m pip --disable-pip-version-check -q install
 LOCKED := $(PIP) --no-compile --require-hashes -r
 DEV := .venv-dev/bin/python
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
-CORE_SOURCES := $(wildcard checker/engine/*.[ch]) pyproject.toml setup.py
+CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch]) pyproject.toml setup.py
 
 # Without cached bytecode, each of the tests' subprocesses would compile zabcheck again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -76,7 +76,7 @@ sanitize-address sanitize-thread: sanitize-%: .venv-dev/installed
 	rm -rf build .sanitize/$*
 	CC=gcc ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g -O1 -fno-omit-frame-pointer $(FLAGS)" \
 		$(DEV) $(PIP) --no-build-isolation --no-deps --target .sanitize/$* .
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/test_native.py tests/checker/test_blocks.py tests/checker/test_lenses.py tests/checker/test_liveness.py tests/checker/test_fairness.py
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py
 
 bench: .venv/installed
 	for script in benchmarks/[!_]*.py; do .venv/bin/python $$script || exit 1; done

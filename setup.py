@@ -13,15 +13,16 @@ from pathlib import Path
 
 from setuptools import Extension, setup
 
-engine = Path("checker/engine")
+csrc = Path("checker/csrc")
 extra_flags = shlex.split(os.environ.get("ZABCHECK_CFLAGS", ""))
 
 core = Extension(
     "zabcheck.checker._core",
-    sources=sorted(str(path) for path in engine.glob("*.c")),
+    sources=sorted(str(path) for path in csrc.rglob("*.c")),
+    include_dirs=[str(csrc)],
     define_macros=[("Py_LIMITED_API", "0x030b0000")],
     py_limited_api=True,
-    depends=sorted(str(path) for path in engine.glob("*.h")),
+    depends=sorted(str(path) for path in csrc.rglob("*.h")),
     extra_compile_args=["-O3", "-std=c11", "-fvisibility=hidden", "-pthread", *extra_flags],
     extra_link_args=["-pthread", *extra_flags],
     optional=os.environ.get("ZABCHECK_CORE") != "required",

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from server import ALL_MAY, DATA, PIPELINED, Client, Measured, Ours, processor_time, running
 
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 
 if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble

@@ -16,8 +16,8 @@ import time
 from random import Random
 from typing import Any
 
-from zabcheck.checker.explorer import Explorer
-from zabcheck.explorer.questions import Questions
+from zabcheck.checker.stepping.explorer import Explorer
+from zabcheck.explorer.model_endpoints import Questions
 from zabcheck.explorer.server import LOOPBACK, PageServer
 from zabcheck.model import models
 

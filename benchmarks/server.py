@@ -31,7 +31,7 @@ from struct import Struct
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
@@ -54,7 +54,7 @@ TURN = 5.0
 RECOVERY = 60.0
 """Seconds after which an ensemble is not waited for any more."""
 UNRECORDED = """
-from zabcheck.implementation.evidence.recording import Recorder
+from zabcheck.implementation.tracing.trace_file import Recorder
 Recorder.event = lambda *_, **__: None
 import sys
 from zabcheck.cli.main import main

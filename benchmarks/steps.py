@@ -19,8 +19,8 @@ from zabcheck.checker import Limits, Model
 from zabcheck.model.zab import Scope as ZabScope
 from zabcheck.model.zab import model as zab
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.traces.steps import hide, record_walk
-from zabcheck.traces.stepwise import validate_steps
+from zabcheck.traces.step_matching.recorder import hide, record_walk
+from zabcheck.traces.step_matching.validate import validate_steps
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -20,17 +20,17 @@ from struct import Struct
 from typing import TYPE_CHECKING
 from zlib import adler32
 
-from zabcheck.formats.source import walk
-from zabcheck.formats.transaction_log import Records
-from zabcheck.traces import disk
-from zabcheck.traces.recording import open_recording
+from zabcheck.formats.disk.transaction_log import Records
+from zabcheck.formats.streams.source import walk
+from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.readers import data_dir
+from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
-from zabcheck.traces.validator import Validator
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from zabcheck.formats.source import Source
+    from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Event
 
 SERVERS = (1, 2, 3)
@@ -65,7 +65,7 @@ def sources(folder: Path) -> dict[int, list[Source]]:
 def tracks(folder: Path, *, detail: bool = False) -> Iterator[Iterable[Event]]:
     """The events of each server."""
     for sid, files in sources(folder).items():
-        yield disk.read(files, Track(f"s{sid}/disk", sid), detail=detail)
+        yield data_dir.read(files, Track(f"s{sid}/disk", sid), detail=detail)
 
 
 def drain(items: Iterable[object]) -> None:

@@ -14,21 +14,10 @@ from importlib import import_module
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from zabcheck.checker.bounds import option, override_default
-    from zabcheck.checker.errors import CheckerError, CheckpointError, ContractError, UsageError
-    from zabcheck.checker.followed import Standing
-    from zabcheck.checker.glossary import Entry, Glossary
-    from zabcheck.checker.growing import DictOf
-    from zabcheck.checker.model import Model
-    from zabcheck.checker.result import CheckResult, KnownBug, Suggestion
-    from zabcheck.checker.run import check, native_available, simulate
-    from zabcheck.checker.script import Act, Claim, Do, Let, Script, play
-    from zabcheck.checker.search import Limits, Options
-    from zabcheck.checker.simulation import Simulation
-    from zabcheck.checker.stateful import state_machine
-    from zabcheck.checker.task import Answer, Process, Task
-    from zabcheck.checker.values import Id
-    from zabcheck.checker.vocabulary import (
+    from zabcheck.checker.counterexample.lifecycle import Standing
+    from zabcheck.checker.dsl.dict_of import DictOf
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.dsl.primitives import (
         Assertion,
         Cell,
         Channel,
@@ -43,6 +32,17 @@ if TYPE_CHECKING:
         require,
         require_bound,
     )
+    from zabcheck.checker.dsl.process import Answer, Process, Task
+    from zabcheck.checker.dsl.property_catalog import Entry, Glossary
+    from zabcheck.checker.dsl.scope import option, override_default
+    from zabcheck.checker.dsl.values import Id
+    from zabcheck.checker.errors import CheckerError, CheckpointError, ContractError, UsageError
+    from zabcheck.checker.exploration.problem import Limits, Options
+    from zabcheck.checker.exploration.simulation import Simulation
+    from zabcheck.checker.result import CheckResult, KnownBug, Suggestion
+    from zabcheck.checker.run import check, native_available, simulate
+    from zabcheck.checker.stepping.hypothesis_machine import state_machine
+    from zabcheck.checker.stepping.scenario import Act, Claim, Do, Let, Script, play
 
 __all__ = [
     "Act",
@@ -93,20 +93,20 @@ __all__ = [
 
 _HOMES = (
     "errors",
-    "bounds",
-    "values",
-    "glossary",
-    "vocabulary",
-    "growing",
-    "followed",
-    "task",
-    "search",
+    "dsl.scope",
+    "dsl.values",
+    "dsl.property_catalog",
+    "dsl.primitives",
+    "dsl.dict_of",
+    "counterexample.lifecycle",
+    "dsl.process",
+    "exploration.problem",
     "result",
-    "model",
-    "simulation",
-    "script",
+    "dsl.model",
+    "exploration.simulation",
+    "stepping.scenario",
     "run",
-    "stateful",
+    "stepping.hypothesis_machine",
 )
 """The modules that define these names, the quickest to import first."""
 

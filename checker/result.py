@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
-from zabcheck.checker.bounds import title
+from zabcheck.checker.dsl.scope import title
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from zabcheck.checker.followed import Followed
+    from zabcheck.checker.counterexample.lifecycle import Followed
 
 Verdict = Literal["holds", "violated", "incomplete"]
 """``holds``: in the whole bounded space. ``incomplete``: a limit was reached first; never a success."""

@@ -6,22 +6,22 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.conclusion import conclude
 from zabcheck.checker.errors import OtherQueryError, UsageError
-from zabcheck.checker.interpreted import InterpretedSearch
-from zabcheck.checker.question import question
-from zabcheck.checker.search import Problem
-from zabcheck.checker.simulation import Walks
-from zabcheck.checker.vacuity import select_prominent
+from zabcheck.checker.exploration.bfs import InterpretedSearch
+from zabcheck.checker.exploration.problem import Problem
+from zabcheck.checker.exploration.query import question
+from zabcheck.checker.exploration.simulation import Walks
+from zabcheck.checker.exploration.vacuity import select_prominent
+from zabcheck.checker.exploration.verdicts import conclude
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from zabcheck.checker.model import Model
-    from zabcheck.checker.question import Question
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.exploration.problem import Options, Tally
+    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult
-    from zabcheck.checker.search import Options, Tally
-    from zabcheck.checker.simulation import Simulation
 
 NO_CORE = (
     "the native core was not built, so the interpreted engine is used; it is about a hundred times slower"
@@ -131,8 +131,8 @@ def _run_query(asked: Question, engine: str | None, simulation: Simulation | Non
 def search(problem: Problem, engine: str | None = None, simulation: Simulation | None = None) -> Tally:
     """The numbers of a search, or of random walks, through a problem that was put together already."""
     if engine != "interpreted" and native_available():
-        from zabcheck.checker.native import NativeSearch, PlainIsCheaper  # noqa: PLC0415 - needs the compiled core
-        from zabcheck.checker.native_walks import NativeWalks  # noqa: PLC0415
+        from zabcheck.checker.native_engine.bfs import NativeSearch, PlainIsCheaper  # noqa: PLC0415 - needs the compiled core
+        from zabcheck.checker.native_engine.simulation import NativeWalks  # noqa: PLC0415
 
         if simulation:
             return NativeWalks(problem, simulation).run()

@@ -1,6 +1,6 @@
 """The part of ``zoo.cfg`` about one server: folders, clock and clients (``QuorumPeerConfig``).
 
-`zabcheck.formats.zoo_cfg` reads the rest of the ensemble. Unlike ZooKeeper, which listens everywhere if no address is
+`formats.config.zoo_cfg` reads the rest of the ensemble. Unlike ZooKeeper, which listens everywhere if no address is
 given, a server of ours listens to this machine alone.
 """
 
@@ -11,17 +11,17 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import epoch_files
-from zabcheck.formats.java_properties import load
-from zabcheck.formats.server_line import ANY_HOST
-from zabcheck.formats.settings import PURGE_INTERVAL, check_settings, purge_interval
-from zabcheck.formats.zoo_cfg import ensemble_in
+from zabcheck.formats.config.java_properties import load
+from zabcheck.formats.config.server_line import ANY_HOST
+from zabcheck.formats.config.settings import PURGE_INTERVAL, check_settings, purge_interval
+from zabcheck.formats.config.zoo_cfg import ensemble_in
+from zabcheck.formats.disk import epoch_files
 from zabcheck.implementation.clients.client_port import LARGEST_FRAME, ClientSettings
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
-    from zabcheck.formats.ensemble import Ensemble, QuorumServer
-    from zabcheck.formats.java_properties import JavaProperty
+    from zabcheck.formats.config.ensemble import Ensemble, QuorumServer
+    from zabcheck.formats.config.java_properties import JavaProperty
 
 FOLDER = "version-2"
 """The folder in ``dataDir`` and ``dataLogDir`` for files of this version of the format."""

@@ -5,21 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import epoch_files
-from zabcheck.formats.ensemble_text import text_of
+from zabcheck.formats.config.config_string import text_of
+from zabcheck.formats.disk import epoch_files
 from zabcheck.implementation.configuration import SNAPSHOT_SIZE_FACTOR
 from zabcheck.implementation.errors import ServerError
 from zabcheck.model.zookeeper import model
-from zabcheck.model.zookeeper.versions import FIXED
-from zabcheck.traces.members import LARGE, members
+from zabcheck.model.zookeeper.catalog.versions import FIXED
+from zabcheck.traces.membership.members import LARGE, members
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from zabcheck.formats.ensemble import Address
+    from zabcheck.formats.config.ensemble import Address
     from zabcheck.implementation.configuration import Configuration
-    from zabcheck.traces.members import Members
+    from zabcheck.traces.membership.members import Members
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from zabcheck.formats.ensemble_text import proposed_in
+from zabcheck.formats.config.config_string import proposed_in
 from zabcheck.formats.transactions import RECONFIG
 
 if TYPE_CHECKING:

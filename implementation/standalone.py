@@ -18,7 +18,7 @@ from zabcheck.implementation.disk.disk_thread import DiskThread, SyncRequestProc
 from zabcheck.implementation.disk.storage import Storage
 from zabcheck.implementation.errors import ServerError
 from zabcheck.model.transaction import Txn
-from zabcheck.model.zookeeper.versions import FIXED
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -60,7 +60,7 @@ NAMES = (*OF_ZOOKEEPER, *EXAMPLES)
 
 def shipped(name: str) -> Model[Any]:
     """The model of this name; nothing of the others is loaded."""
-    packages = {"recipes.": RECIPES, "examples.": EXAMPLES, "zookeeper.": PRESETS}
+    packages = {"recipes.": RECIPES, "examples.": EXAMPLES, "zookeeper.presets.": PRESETS}
     package = next((package for package, names in packages.items() if name in names), "")
     place = package + name.replace("-", "_")
     made: Model[Any] = import_module(f"{__name__}.{place}").model

@@ -12,7 +12,7 @@ import pytest
 if TYPE_CHECKING:
     from types import ModuleType
 
-pytest_plugins = ["tests.browser", "tests.environment"]
+pytest_plugins = ["tests.browser", "tests.environment", "tests.golden"]
 
 
 def pytest_configure() -> None:
@@ -41,7 +41,7 @@ def pytest_runtest_call() -> None:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--sample", action="store_true", help="of each slow test, run the first case only")
-    parser.addoption("--rewrite", action="store_true", help="let the docs show what their commands print now")
+    parser.addoption("--rewrite", action="store_true", help="update golden files and the outputs in the docs")
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

@@ -47,7 +47,7 @@ def isolated_environment(tmp_path_factory, pytestconfig):
         patch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("shared-cache")))
         patch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
         # Otherwise a loaded machine adds progress lines to the stderr that tests compare.
-        patch.setattr("zabcheck.reports.progress.INTERVAL", math.inf)
+        patch.setattr("zabcheck.reports.tty.progress.INTERVAL", math.inf)
         if worker := getattr(pytestconfig, "workerinput", None):
             count = worker["workercount"]
             index = int(worker["workerid"].removeprefix("gw")) % count  # a restarted worker gets a new number

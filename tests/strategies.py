@@ -16,12 +16,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from hypothesis import strategies as st
 
 from zabcheck.checker import Assertion, Channel, Id, Model, SetOf, because, choose, option, require
-from zabcheck.checker.vocabulary import Cell
+from zabcheck.checker.dsl.primitives import Cell
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.checker.model import Fair
+    from zabcheck.checker.dsl.model import Fair
 
 IDS = tuple(Id(name) for name in ("p", "q", "r"))
 

@@ -11,12 +11,22 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[1]
-VOCABULARY = {f"zabcheck.checker{name}" for name in ("", ".model", ".values", ".vocabulary")} | {
-    f"zabcheck.checker.proof.{name}" for name in ("formula", "theory", "finite")
+VOCABULARY = {f"zabcheck.checker{name}" for name in ("", ".dsl.model", ".dsl.values", ".dsl.primitives")} | {
+    f"zabcheck.checker.proof.{name}" for name in ("formula", "theory", "finite_model")
 }
 
 DOOR = {
-    f"zabcheck.{name}" for name in ("api", "loading", "turning_point", "words", "numbers", "quorum_change")
+    f"zabcheck.{name}"
+    for name in (
+        "api",
+        "model_loader",
+        "root_cause",
+        "option_parsing",
+        "argument_types",
+        "_import_hook",
+        "_old_names",
+        "quorum_change",
+    )
 }
 
 ALLOWED = {
@@ -53,21 +63,21 @@ ALLOWED = {
     },
     "reports": {
         "zabcheck.reports",
-        "zabcheck.checker.bounds",
+        "zabcheck.checker.dsl.scope",
         "zabcheck.checker.errors",
-        "zabcheck.checker.followed",
-        "zabcheck.checker.guess",
+        "zabcheck.checker.counterexample.lifecycle",
+        "zabcheck.checker.suggestions",
         "zabcheck.checker.result",
-        "zabcheck.implementation.stage.reenacted",
+        "zabcheck.conformance.result",
         "zabcheck.checker.proof.result",
-        "zabcheck.formats.ensemble",
+        "zabcheck.formats.config.ensemble",
         "zabcheck.traces.event",
-        "zabcheck.traces.finding",
-        "zabcheck.traces.incident",
-        "zabcheck.traces.outcome",
+        "zabcheck.traces.results.finding",
+        "zabcheck.traces.results.incident",
+        "zabcheck.traces.results.outcome",
         "msgspec",
         "zabcheck.model.quorums",
-        "zabcheck.model.sentences",
+        "zabcheck.model.formatting",
         "rich",
         "jinja2",
         "networkx",
@@ -79,14 +89,15 @@ ALLOWED = {
         "zabcheck.model",
         "zabcheck.traces",
         "zabcheck.formats",
-        "zabcheck.reports.quorum_change",
-        "zabcheck.reports.quorums",
+        "zabcheck.reports.commands.quorum_change",
+        "zabcheck.reports.commands.quorum",
         "zabcheck.cli.main",
         "zabcheck.testing.kazoo.model",
     },
     "src/zabcheck/cli": {
         *DOOR,
         "zabcheck.cli",
+        "zabcheck.conformance",
         "zabcheck.explorer",
         "zabcheck.model",
         "zabcheck.checker",
@@ -105,6 +116,7 @@ ALLOWED = {
         "zabcheck.checker",
         "zabcheck.model.properties",
         "zabcheck.cli",
+        "zabcheck.conformance",
         "zabcheck.model",
         "zabcheck.reports",
         "platformdirs",
@@ -202,23 +214,23 @@ def test_rooms_of_the_server() -> None:
     ("folder", "module", "allowed"),
     [
         ("model", "zabcheck.checker", True),
-        ("model", "zabcheck.checker.vocabulary", True),
-        ("model", "zabcheck.checker.search", False),
+        ("model", "zabcheck.checker.dsl.primitives", True),
+        ("model", "zabcheck.checker.exploration.problem", False),
         ("model", "zabcheck.checker.proof.formula", True),
-        ("model", "zabcheck.checker.proof.solving", False),
+        ("model", "zabcheck.checker.proof.solver", False),
         ("model", "zabcheck.model.zab.state", True),
         ("model", "rich", False),
         ("checker", "zabcheck.model", False),
         ("checker", "zabcheck.reports.json", False),
-        ("checker", "zabcheck.checker.search", True),
+        ("checker", "zabcheck.checker.exploration.problem", True),
         ("reports", "zabcheck.checker.result", True),
-        ("reports", "zabcheck.formats.ensemble", True),
-        ("reports", "zabcheck.formats.zoo_cfg", False),
+        ("reports", "zabcheck.formats.config.ensemble", True),
+        ("reports", "zabcheck.formats.config.zoo_cfg", False),
         ("reports", "zabcheck.checker", False),
-        ("reports", "zabcheck.checker.model", False),
+        ("reports", "zabcheck.checker.dsl.model", False),
         ("reports", "rich.text", True),
         ("traces", "zabcheck.reports", False),
-        ("src/zabcheck/cli", "zabcheck.checker.search", True),
+        ("src/zabcheck/cli", "zabcheck.checker.exploration.problem", True),
     ],
 )
 def test_the_rules_can_fail(folder: str, module: str, allowed: bool) -> None:  # noqa: FBT001 - a column of the table

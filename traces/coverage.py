@@ -6,15 +6,15 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.zookeeper import model
-from zabcheck.model.zookeeper.messages import Role
-from zabcheck.model.zookeeper.server import Phase
+from zabcheck.model.zookeeper.state.messages import Role
+from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces import event as e
-from zabcheck.traces.outcome import Covered
+from zabcheck.traces.results.outcome import Covered
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.traces.ledger import Handlers
+    from zabcheck.traces.rules.base import Handlers
 
 
 SHOWN: dict[type[e.Base], tuple[str, ...]] = {

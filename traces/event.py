@@ -548,7 +548,8 @@ class SessionState(Base):
 class Step(Base):
     """A step of the model, written by a simulation or by an implementation that runs the model's functions.
 
-    It is on the track of who takes it (`zabcheck.traces.steps`). A number that is left out is a step that was not
+    It is on the track of who takes it (`zabcheck.traces.step_matching.recorder`). A number that is left out is a
+    step that was not
     observed; so is a step without a transition, which says that there was one at the end of a track.
     """
 

@@ -6,23 +6,23 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.guess import require_known
-from zabcheck.checker.search import Limits, Stop, current_memory
+from zabcheck.checker.exploration.problem import Limits, Stop, current_memory
+from zabcheck.checker.suggestions import require_known
 from zabcheck.formats import zxids
 from zabcheck.model import NAMES, shipped
 from zabcheck.model.transaction import NONE
-from zabcheck.traces.minimise import minimised
-from zabcheck.traces.refinement import refined
-from zabcheck.traces.story import with_events, with_story
-from zabcheck.traces.validator import Validator, combined
+from zabcheck.traces.diagnosis.root_cause import with_events, with_story
+from zabcheck.traces.diagnosis.shrink import minimised
+from zabcheck.traces.rule_engine import Validator, combined
+from zabcheck.traces.step_matching.adapter import refined
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.traces.event import Base
-    from zabcheck.traces.outcome import Outcome
-    from zabcheck.traces.recording import Whole
-    from zabcheck.traces.succession import Succession
+    from zabcheck.traces.ingest.recording import Whole
+    from zabcheck.traces.membership.config_history import Succession
+    from zabcheck.traces.results.outcome import Outcome
 
 STATES = 1_000_000
 """States that the search for a run of the model may visit, if no limit is given."""

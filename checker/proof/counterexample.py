@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Any
 
 import z3
 
-from zabcheck.checker.proof.compiling import witness
-from zabcheck.checker.proof.finite import Domain, Structure, TheoryStep
+from zabcheck.checker.proof.finite_model import Domain, Structure, TheoryStep
 from zabcheck.checker.proof.formula import Quantified
+from zabcheck.checker.proof.formula_compiler import witness
 from zabcheck.checker.proof.obligations import INITIAL
 from zabcheck.checker.proof.result import Refutation
-from zabcheck.checker.proof.solving import Budget, Language, Solved, solve
+from zabcheck.checker.proof.solver import Budget, Language, Solved, solve
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

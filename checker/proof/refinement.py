@@ -13,26 +13,26 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from zabcheck.checker.bounds import options
+from zabcheck.checker.counterexample.builder import replay, told
+from zabcheck.checker.counterexample.lifecycle import followed
+from zabcheck.checker.dsl.scope import options
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.evaluate import PlainTree, ReadOnly, Taken
-from zabcheck.checker.followed import followed
-from zabcheck.checker.proof.finite import taken
+from zabcheck.checker.evaluation.evaluator import PlainTree, ReadOnly, Taken
+from zabcheck.checker.evaluation.memoized import Remembering
+from zabcheck.checker.exploration.problem import Stop, current_memory
+from zabcheck.checker.proof.finite_model import taken
 from zabcheck.checker.proof.result import Misstep, RefinementResult
-from zabcheck.checker.remembered import Remembering
 from zabcheck.checker.result import Progress
-from zabcheck.checker.search import Stop, current_memory
-from zabcheck.checker.trace import replay, told
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from zabcheck.checker.evaluate import State
-    from zabcheck.checker.model import Instance
-    from zabcheck.checker.proof.finite import Structure, TheoryStep
+    from zabcheck.checker.dsl.model import Instance
+    from zabcheck.checker.evaluation.evaluator import State
+    from zabcheck.checker.evaluation.read_tracking import Ids
+    from zabcheck.checker.exploration.problem import Problem
+    from zabcheck.checker.proof.finite_model import Structure, TheoryStep
     from zabcheck.checker.proof.theory import Named, Theory
-    from zabcheck.checker.search import Problem
-    from zabcheck.checker.tracking import Ids
 
 CLAIM = "Refinement"
 

@@ -11,7 +11,7 @@ from zabcheck.format_versions import EXPORT
 
 if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
-    from zabcheck.checker.proof.solving import Language
+    from zabcheck.checker.proof.solver import Language
 
 
 def script(language: Language, obligation: Obligation) -> str:

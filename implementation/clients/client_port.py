@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
 from zabcheck.implementation.clients.connection import ClientConnection, Waiting
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.clients.sessions import password, session_ids
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.replication import Request

@@ -15,16 +15,16 @@ from typing import TYPE_CHECKING
 from zabcheck.formats import jute
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import Cursor
+from zabcheck.implementation.clients.acl import allow, authenticate
 from zabcheck.implementation.clients.four_letter_words import WORDS, answer
-from zabcheck.implementation.clients.operations import WRITES, Event, Op, Permission
-from zabcheck.implementation.clients.permissions import allow, authenticate
+from zabcheck.implementation.clients.opcodes import WRITES, Event, Op, Permission
 from zabcheck.implementation.clients.reads import ClientReads
 from zabcheck.implementation.errors import Code, RefusedError
 
 if TYPE_CHECKING:
     from zabcheck.formats.jute import Acl
+    from zabcheck.implementation.clients.acl import Identities
     from zabcheck.implementation.clients.client_port import ClientPort
-    from zabcheck.implementation.clients.permissions import Identities
     from zabcheck.implementation.clients.results import Result
 
 _HEADER = Struct(">ii")

@@ -6,8 +6,9 @@ import time
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import jute, snapshot
-from zabcheck.formats.ensemble_text import text_of
+from zabcheck.formats import jute
+from zabcheck.formats.config.config_string import text_of
+from zabcheck.formats.disk import snapshot
 from zabcheck.formats.transactions import (
     Body,
     CheckVersion,
@@ -21,20 +22,20 @@ from zabcheck.formats.transactions import (
     SetData,
     decode_body,
 )
-from zabcheck.implementation.clients.operations import CONTAINER_OWNER, REQUESTS, TTL_OWNER, Op
+from zabcheck.implementation.clients.opcodes import CONTAINER_OWNER, REQUESTS, TTL_OWNER, Op
 from zabcheck.implementation.clients.prepare import Preparation
 from zabcheck.implementation.clients.results import Result
 from zabcheck.implementation.clients.sessions import SessionTracker
 from zabcheck.implementation.clients.tree import DataTree
 from zabcheck.implementation.errors import Code, RefusedError
 from zabcheck.implementation.replication import Request
-from zabcheck.model.zookeeper.answers import answers
-from zabcheck.model.zookeeper.versions import FIXED
+from zabcheck.model.zookeeper.catalog.client_behavior import answers
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.formats.ensemble import Ensemble
+    from zabcheck.formats.config.ensemble import Ensemble
     from zabcheck.formats.jute import Cursor
     from zabcheck.implementation.replication import Entry
 

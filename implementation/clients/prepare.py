@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.ensemble_text import CONFIG
+from zabcheck.formats.config.config_string import CONFIG
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import Cursor
 from zabcheck.formats.transactions import (
@@ -25,14 +25,14 @@ from zabcheck.formats.transactions import (
     SetData,
     encode_body,
 )
-from zabcheck.implementation.clients.operations import CONTAINER_OWNER, Mode, Op, Permission
+from zabcheck.implementation.clients.acl import check, settled
+from zabcheck.implementation.clients.opcodes import CONTAINER_OWNER, Mode, Op, Permission
 from zabcheck.implementation.clients.paths import (
     check_path,
     parent_for_create,
     parent_for_delete,
     parent_of,
 )
-from zabcheck.implementation.clients.permissions import check, settled
 from zabcheck.implementation.clients.requests import (
     PARTS_OF_MULTI,
     Creation,
@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.jute import Acl
     from zabcheck.implementation.clients.sessions import SessionTracker
     from zabcheck.implementation.clients.tree import DataTree
-    from zabcheck.model.zookeeper.answers import Answers
+    from zabcheck.model.zookeeper.catalog.client_behavior import Answers
 
 
 class ChangeRecord(NamedTuple):

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
 from zabcheck.formats.jute import Cursor
-from zabcheck.implementation.clients.operations import Event, Op, Permission
+from zabcheck.implementation.clients.acl import Identities, allow, check, without_secrets
+from zabcheck.implementation.clients.opcodes import Event, Op, Permission
 from zabcheck.implementation.clients.paths import read_path
-from zabcheck.implementation.clients.permissions import Identities, allow, check, without_secrets
 from zabcheck.implementation.clients.requests import PARTS_OF_MULTI_READ, Part, Reading, read_multi
 from zabcheck.implementation.clients.watches import Watcher, WatchMode
 from zabcheck.implementation.errors import Code, RefusedError
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from zabcheck.implementation.clients.tree import DataTree, Znode
-    from zabcheck.model.zookeeper.answers import Answers
+    from zabcheck.model.zookeeper.catalog.client_behavior import Answers
 
 _ADDED = {0: WatchMode.PERSISTENT, 1: WatchMode.RECURSIVE}
 """``ZooDefs.AddWatchModes``"""

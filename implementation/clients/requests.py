@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import CheckVersion, SetAcl, SetData
-from zabcheck.implementation.clients.operations import CREATIONS, Mode, Op
+from zabcheck.implementation.clients.opcodes import CREATIONS, Mode, Op
 from zabcheck.implementation.clients.paths import read_path
 from zabcheck.implementation.errors import Code, RefusedError
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.operations import CREATED_WITH_STAT, Op
+from zabcheck.implementation.clients.opcodes import CREATED_WITH_STAT, Op
 from zabcheck.implementation.clients.reads import END_OF_RESULTS, failed_part, result_header
 
 

@@ -10,12 +10,13 @@ from dataclasses import dataclass, field
 from struct import Struct
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import jute, snapshot
-from zabcheck.formats.ensemble_text import CONFIG
-from zabcheck.formats.snapshot import Stat, StoredNode
-from zabcheck.implementation.clients.operations import CONTAINER_OWNER, TTL_OWNER, Event
+from zabcheck.formats import jute
+from zabcheck.formats.config.config_string import CONFIG
+from zabcheck.formats.disk import snapshot
+from zabcheck.formats.disk.snapshot import Stat, StoredNode
+from zabcheck.implementation.clients.acl import OPEN, READABLE
+from zabcheck.implementation.clients.opcodes import CONTAINER_OWNER, TTL_OWNER, Event
 from zabcheck.implementation.clients.paths import parent_of
-from zabcheck.implementation.clients.permissions import OPEN, READABLE
 from zabcheck.implementation.clients.quotas import Quotas
 from zabcheck.implementation.clients.watches import Watches
 from zabcheck.implementation.errors import Code, RefusedError

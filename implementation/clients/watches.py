@@ -8,7 +8,7 @@ from __future__ import annotations
 from enum import IntFlag
 from typing import TYPE_CHECKING, Protocol
 
-from zabcheck.implementation.clients.operations import Event
+from zabcheck.implementation.clients.opcodes import Event
 from zabcheck.implementation.clients.paths import parent_of
 
 if TYPE_CHECKING:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zabcheck.formats.incremental import DecodeError
+from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.transactions import HEADER
 from zabcheck.formats.zxids import number, zxid
 from zabcheck.implementation.replication import Entry

@@ -1,6 +1,6 @@
 """The transaction log of a server: it is written, cut, and read again after a start (``FileTxnLog``).
 
-The format is read by `zabcheck.formats.transaction_log` and by ZooKeeper's own tools. A record is durable when
+The format is read by `zabcheck.formats.disk.transaction_log` and by ZooKeeper's own tools. A record is durable when
 `TransactionLog.commit` has returned, and not before. A log file is never continued after a restart: what is appended
 then goes to a file of its own, so a torn record stays the last of its file.
 """
@@ -10,8 +10,8 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import transaction_log
-from zabcheck.formats.source import of_file
+from zabcheck.formats.disk import transaction_log
+from zabcheck.formats.streams.source import of_file
 from zabcheck.formats.transactions import HEADER
 from zabcheck.formats.zxids import files_in, number
 from zabcheck.implementation.disk.directory import sync_directory

@@ -12,10 +12,10 @@ from itertools import chain
 from typing import TYPE_CHECKING
 from zlib import adler32
 
+from zabcheck.formats.disk.snapshot import BEGINNING, check_header, read_ending, seal
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import Cursor
-from zabcheck.formats.snapshot import BEGINNING, check_header, read_ending, seal
-from zabcheck.formats.source import of_file
+from zabcheck.formats.streams.source import of_file
 from zabcheck.formats.zxids import files_in
 from zabcheck.implementation.disk.directory import sync_directory
 

@@ -9,16 +9,16 @@ import os
 from collections import deque
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import epoch_files
+from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import number, zxid
 from zabcheck.implementation.disk import snapshot_files
 from zabcheck.implementation.disk.directory import claim, replace_file, sync_directory
 from zabcheck.implementation.disk.log_files import TransactionLog
-from zabcheck.implementation.disk.missed_records import around
+from zabcheck.implementation.disk.txn_log_sync import around
 from zabcheck.implementation.errors import ServerError
 from zabcheck.model.transaction import Txn
-from zabcheck.model.zookeeper.log import Log, Stored
+from zabcheck.model.zookeeper.state.log import Log, Stored
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

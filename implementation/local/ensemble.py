@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
-from zabcheck.formats import epoch_files
+from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.layout import HOST

@@ -11,19 +11,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
-from zabcheck.formats import epoch_files, server_line, zoo_cfg
-from zabcheck.formats.ensemble import Address, QuorumServer
-from zabcheck.formats.java_properties import parse
+from zabcheck.formats.config import server_line, zoo_cfg
+from zabcheck.formats.config.ensemble import Address, QuorumServer
+from zabcheck.formats.config.java_properties import parse
+from zabcheck.formats.disk import epoch_files
 from zabcheck.implementation.configuration import Settings, configuration_of
 from zabcheck.implementation.disk.directory import replace_file
 from zabcheck.implementation.errors import ServerError
-from zabcheck.implementation.local.switchboard import Route
-from zabcheck.model.zookeeper.versions import FIXED
+from zabcheck.implementation.local.proxy import Route
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from zabcheck.formats.ensemble import Ensemble
+    from zabcheck.formats.config.ensemble import Ensemble
 
 HOST = "127.0.0.1"
 OWN = frozenset({"clientPort", "dataDir", "dataLogDir", "dynamicConfigFile", "peerType"})

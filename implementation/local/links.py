@@ -8,13 +8,13 @@ import threading
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.errors import ServerError
-from zabcheck.implementation.local.switchboard import Switchboard
+from zabcheck.implementation.local.proxy import Switchboard
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from pathlib import Path
 
-    from zabcheck.implementation.local.switchboard import Route
+    from zabcheck.implementation.local.proxy import Route
 
 
 class Links:

@@ -1,6 +1,6 @@
 """A server in an election: the votes that it hears, and its wait for them (``FastLeaderElection``).
 
-`zabcheck.model.zookeeper.election` decides what a vote leads to.
+`zabcheck.model.zookeeper.protocol.election` decides what a vote leads to.
 """
 
 from __future__ import annotations
@@ -10,19 +10,19 @@ import time
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.wire import notifications
-from zabcheck.model.zookeeper import election
-from zabcheck.model.zookeeper.messages import Role
+from zabcheck.model.zookeeper.protocol import election
+from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.traces import event as kinds
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.formats.election_messages import VoteMessage
-    from zabcheck.implementation.evidence.diary import Diary
+    from zabcheck.formats.wire.election_messages import VoteMessage
     from zabcheck.implementation.quorum.outbox import PeerOutbox
-    from zabcheck.implementation.quorum.patience import Patience
+    from zabcheck.implementation.quorum.timeouts import Patience
+    from zabcheck.implementation.tracing.tracer import Diary
     from zabcheck.implementation.wire.election_channel import ElectionChannel
-    from zabcheck.model.zookeeper.server import Server
+    from zabcheck.model.zookeeper.state.server import Server
 
 
 class ElectionCandidate:

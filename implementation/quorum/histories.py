@@ -16,7 +16,7 @@ from zabcheck.formats.zxids import number
 from zabcheck.implementation.disk.disk_thread import DiskThread
 from zabcheck.implementation.wire.quorum_messages import ReceivedTree
 from zabcheck.model.transaction import NONE, Txn, Zxid
-from zabcheck.model.zookeeper.log import CommittedLog, History, Log, Stored
+from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Stored
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

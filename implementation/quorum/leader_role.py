@@ -1,6 +1,6 @@
 """The role of a leader in a running server: clients' requests, and its port and side of the connection for learners.
 
-`zabcheck.model.zookeeper.leader` decides on agreement; this is the rest of ``Leader``, ``LearnerHandler`` and
+`zabcheck.model.zookeeper.protocol.leader` decides on agreement; this is the rest of ``Leader``, ``LearnerHandler`` and
 ``LeaderZooKeeperServer``.
 """
 
@@ -12,9 +12,9 @@ from collections import deque
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.incremental import DecodeError
+from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.zxids import number
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.replication import Request
 from zabcheck.implementation.wire.quorum_connection import QuorumConnection
 from zabcheck.implementation.wire.quorum_messages import (
@@ -26,21 +26,21 @@ from zabcheck.implementation.wire.quorum_messages import (
     from_learner,
     with_configuration,
 )
-from zabcheck.model.zookeeper import leader, threads
-from zabcheck.model.zookeeper.commitment import has_committed
-from zabcheck.model.zookeeper.server import Handler, Phase, Stage
+from zabcheck.model.zookeeper.protocol import leader, threads
+from zabcheck.model.zookeeper.protocol.commit import has_committed
+from zabcheck.model.zookeeper.state.server import Handler, Phase, Stage
 from zabcheck.traces import event as kinds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from zabcheck.formats.ensemble import Address
-    from zabcheck.implementation.evidence.diary import Diary
+    from zabcheck.formats.config.ensemble import Address
     from zabcheck.implementation.quorum.outbox import PeerOutbox
     from zabcheck.implementation.replication import StateMachine
+    from zabcheck.implementation.tracing.tracer import Diary
     from zabcheck.implementation.wire.quorum_messages import Wire
     from zabcheck.model.transaction import Txn, Zxid
-    from zabcheck.model.zookeeper.server import Server
+    from zabcheck.model.zookeeper.state.server import Server
 
 HEARD = (Stage.NEWLEADER, Stage.WAITING, Stage.ACTIVE)
 """Stages in which a handler has a thread that sends, so that heartbeats can be sent."""

@@ -1,6 +1,6 @@
 """The role of a follower or observer in a running server: the way to its leader, its clients' requests and sessions.
 
-`zabcheck.model.zookeeper.learner` decides on agreement; this is the rest of ``Learner``, ``Follower``, ``Observer``
+`model.zookeeper.protocol.learner` decides on agreement; this is the rest of ``Learner``, ``Follower``, ``Observer``
 and ``LearnerZooKeeperServer``.
 """
 
@@ -13,24 +13,24 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.incremental import DecodeError
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.wire.quorum_connection import QuorumConnection
 from zabcheck.implementation.wire.quorum_messages import Ping, Revalidate, Revalidated, Synced, from_leader
-from zabcheck.model.zookeeper import learner, threads
-from zabcheck.model.zookeeper.server import Phase
+from zabcheck.model.zookeeper.protocol import learner, threads
+from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces import event as kinds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from zabcheck.formats.ensemble import Address
-    from zabcheck.implementation.evidence.diary import Diary
+    from zabcheck.formats.config.ensemble import Address
     from zabcheck.implementation.quorum.outbox import PeerOutbox
     from zabcheck.implementation.replication import Request, StateMachine
+    from zabcheck.implementation.tracing.tracer import Diary
     from zabcheck.implementation.wire.quorum_messages import Wire
     from zabcheck.model.transaction import Txn
-    from zabcheck.model.zookeeper.server import Server
+    from zabcheck.model.zookeeper.state.server import Server
 
 TRIES = 5
 PAUSE = 0.2

@@ -1,26 +1,26 @@
-"""The messages of a server, kept back until what they promise is on disk (`zabcheck.model.zookeeper.server.Outbox`)."""
+"""The messages of a server, kept back until what they promise is on disk (`model.zookeeper.state.server.Outbox`)."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.quorum_packets import signed
-from zabcheck.implementation.disk.missed_records import Stretch
+from zabcheck.formats.wire.quorum_packets import signed
+from zabcheck.implementation.disk.txn_log_sync import Stretch
 from zabcheck.implementation.wire import notifications, quorum_messages
-from zabcheck.model.zookeeper import messages
-from zabcheck.model.zookeeper.events import TxnCommitted
+from zabcheck.model.zookeeper.state import messages
+from zabcheck.model.zookeeper.state.events import TxnCommitted
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.implementation.evidence.diary import Diary
     from zabcheck.implementation.peer_configuration import PeerConfiguration
     from zabcheck.implementation.replication import StateMachine
+    from zabcheck.implementation.tracing.tracer import Diary
     from zabcheck.implementation.wire.election_channel import ElectionChannel
     from zabcheck.implementation.wire.quorum_connection import QuorumConnection
     from zabcheck.implementation.wire.quorum_messages import Wire
-    from zabcheck.model.zookeeper.events import Event
-    from zabcheck.model.zookeeper.server import Server
+    from zabcheck.model.zookeeper.state.events import Event
+    from zabcheck.model.zookeeper.state.server import Server
 
 
 class PeerOutbox:

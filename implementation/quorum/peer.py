@@ -17,25 +17,25 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.zxids import number
 from zabcheck.implementation.disk.disk_thread import SyncRequestProcessor
 from zabcheck.implementation.errors import ServerError
+from zabcheck.implementation.quorum.assertions import Checks, ViolationError
 from zabcheck.implementation.quorum.candidate import ElectionCandidate
-from zabcheck.implementation.quorum.checks import Checks, ViolationError
+from zabcheck.implementation.quorum.dynamic_config import StoredMembership
 from zabcheck.implementation.quorum.leader_role import LeaderRole
 from zabcheck.implementation.quorum.learner_role import LearnerRole
 from zabcheck.implementation.quorum.outbox import PeerOutbox
-from zabcheck.implementation.quorum.patience import Patience
+from zabcheck.implementation.quorum.persistent_state import StoredServer
 from zabcheck.implementation.quorum.roles import Roles
 from zabcheck.implementation.quorum.server_threads import AT_ONCE, ServerThreads
-from zabcheck.implementation.quorum.stored_membership import StoredMembership
-from zabcheck.implementation.quorum.stored_server import StoredServer
+from zabcheck.implementation.quorum.timeouts import Patience
 from zabcheck.implementation.wire.election_channel import ElectionChannel
-from zabcheck.model.zookeeper import threads
-from zabcheck.model.zookeeper.messages import Role
+from zabcheck.model.zookeeper.protocol import threads
+from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.traces import event as kinds
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.formats.ensemble import Ensemble
+    from zabcheck.formats.config.ensemble import Ensemble
     from zabcheck.implementation.peer_configuration import PeerConfiguration
     from zabcheck.implementation.replication import Request, StateMachine
     from zabcheck.implementation.wire.quorum_connection import QuorumConnection

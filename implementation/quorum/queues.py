@@ -6,8 +6,8 @@ from collections import OrderedDict, deque
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker import require
-from zabcheck.model.zookeeper.log import Queue
-from zabcheck.model.zookeeper.proposals import Outstanding, Proposals
+from zabcheck.model.zookeeper.state.log import Queue
+from zabcheck.model.zookeeper.state.proposals import Outstanding, Proposals
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Zxid

@@ -1,6 +1,6 @@
 """A client's ``reconfig`` at the leader: from joiners and leavers, or a whole list, to the configuration to propose.
 
-`zabcheck.model.zookeeper.reconfiguration` decides whether it may be proposed now; this is the rest of that case of
+`model.zookeeper.protocol.reconfiguration` decides whether it may be proposed now; this is the rest of that case of
 ``PrepRequestProcessor.pRequest2Txn``.
 """
 
@@ -9,20 +9,21 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import ensemble_text, java
-from zabcheck.formats.incremental import DecodeError
-from zabcheck.formats.server_line import ANY_HOST
+from zabcheck.formats import java_compat
+from zabcheck.formats.config import config_string
+from zabcheck.formats.config.server_line import ANY_HOST
+from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.zxids import zxid
 from zabcheck.implementation.errors import Code, RefusedError
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import successor
-from zabcheck.model.zookeeper.reconfiguration import refusal
+from zabcheck.model.zookeeper.protocol.reconfiguration import refusal
 
 if TYPE_CHECKING:
-    from zabcheck.formats.ensemble import QuorumServer
+    from zabcheck.formats.config.ensemble import QuorumServer
     from zabcheck.formats.jute import Cursor
     from zabcheck.model.configuration import Configuration
-    from zabcheck.model.zookeeper.server import Server
+    from zabcheck.model.zookeeper.state.server import Server
 
 ANY_VERSION = -1
 
@@ -33,7 +34,7 @@ def proposal(me: Server, fewest_voters: int, request: Cursor) -> str:
     version = request.long()
     try:
         new = (
-            ensemble_text.decoded("\n".join(whole))
+            config_string.decoded("\n".join(whole))
             if whole
             else _incremental(me.configuration, joining, leaving)
         )
@@ -43,7 +44,7 @@ def proposal(me: Server, fewest_voters: int, request: Cursor) -> str:
         raise RefusedError(Code.BAD_ARGUMENTS)
     if why := refusal(me, new, None if version == ANY_VERSION else zxid(version % 2**64)):
         raise RefusedError(Code[why.name])
-    return ensemble_text.encoded(replace(new, version=successor(me.last_proposed, me.epoch)))
+    return config_string.encoded(replace(new, version=successor(me.last_proposed, me.epoch)))
 
 
 def _parts(listed: bytes | None) -> list[str]:
@@ -52,15 +53,15 @@ def _parts(listed: bytes | None) -> list[str]:
 
 def _incremental(old: Configuration, joining: list[str], leaving: list[str]) -> Configuration:
     """The configuration without some servers, and with the lines of others; a later line replaces an earlier one."""
-    gone = set(map(java.integer, leaving))
+    gone = set(map(java_compat.integer, leaving))
     joiners = {
-        java.integer(key.rpartition(".")[2]): rest
+        java_compat.integer(key.rpartition(".")[2]): rest
         for key, _, rest in (line.partition("=") for line in joining)
     }
     if not isinstance(old.quorums, Majority) or None in gone or None in joiners:
         raise DecodeError("servers join and leave by their numbers, and only where a majority decides")
     lines = [line for sid, _, line in old.lines if sid not in gone]
-    ensemble = ensemble_text.ensemble_of(
+    ensemble = config_string.ensemble_of(
         "\n".join([*lines, *(f"server.{sid}={rest}" for sid, rest in joiners.items())])
     )
     servers = (*ensemble.voters, *ensemble.observers)
@@ -69,7 +70,7 @@ def _incremental(old: Configuration, joining: list[str], leaving: list[str]) -> 
             _ports(joiner) & _ports(other) for other in servers if other is not joiner
         ):
             raise DecodeError("a server that joins has three ports, which no other has")
-    return ensemble_text.configuration_of(ensemble)
+    return config_string.configuration_of(ensemble)
 
 
 def _ports(server: QuorumServer) -> set[tuple[str, int]]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import number
-from zabcheck.model.zookeeper.server import Phase
+from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from zabcheck.implementation.quorum.leader_role import LeaderRole
     from zabcheck.implementation.quorum.learner_role import LearnerRole
     from zabcheck.implementation.replication import StateMachine
-    from zabcheck.model.zookeeper.server import Server
+    from zabcheck.model.zookeeper.state.server import Server
 
 
 class Roles:

@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.vocabulary import NotEnabled
-from zabcheck.formats.incremental import DecodeError
-from zabcheck.implementation.quorum.checks import ViolationError
+from zabcheck.checker.dsl.primitives import NotEnabled
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.implementation.quorum.assertions import ViolationError
 from zabcheck.implementation.wire import quorum_messages
-from zabcheck.model.zookeeper import election, leader, learner, threads
-from zabcheck.model.zookeeper.messages import Role
-from zabcheck.model.zookeeper.server import Phase, Stage
-from zabcheck.model.zookeeper.steps import receive
-from zabcheck.model.zookeeper.switches import Switches, Sync
+from zabcheck.model.zookeeper.catalog.switches import Switches, Sync
+from zabcheck.model.zookeeper.protocol import election, leader, learner, threads
+from zabcheck.model.zookeeper.state.messages import Role
+from zabcheck.model.zookeeper.state.server import Phase, Stage
+from zabcheck.model.zookeeper.transitions.replication import receive
 from zabcheck.traces import event as kinds
 
 if TYPE_CHECKING:
-    from zabcheck.formats.quorum_packets import Packet
+    from zabcheck.formats.wire.quorum_packets import Packet
     from zabcheck.implementation.quorum.outbox import PeerOutbox
+    from zabcheck.implementation.quorum.persistent_state import StoredServer
     from zabcheck.implementation.quorum.roles import Roles
-    from zabcheck.implementation.quorum.stored_server import StoredServer
     from zabcheck.implementation.wire.quorum_connection import QuorumConnection
 
 AT_ONCE = 100

@@ -13,9 +13,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.election_messages import ElectionDecoder, Hello, VoteMessage, encode_hello
-from zabcheck.formats.ensemble import Address
-from zabcheck.formats.incremental import DecodeError
+from zabcheck.formats.config.ensemble import Address
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.formats.wire.election_messages import ElectionDecoder, Hello, VoteMessage, encode_hello
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -1,15 +1,15 @@
-"""Notifications of the model, as the messages that carry them (`zabcheck.formats.election_messages`)."""
+"""Notifications of the model, as the messages that carry them (`zabcheck.formats.wire.election_messages`)."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 
-from zabcheck.formats import ensemble_text
-from zabcheck.formats.election_messages import VoteMessage, encode_vote
-from zabcheck.formats.incremental import DecodeError
+from zabcheck.formats.config import config_string
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.formats.wire.election_messages import VoteMessage, encode_vote
 from zabcheck.formats.zxids import number, zxid
-from zabcheck.model.zookeeper.election import NOBODY
-from zabcheck.model.zookeeper.messages import Notification, Role, Vote
+from zabcheck.model.zookeeper.protocol.election import NOBODY
+from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 
 UNSET = 2**63
 """The numbers in the vote of an observer, which may not vote: the smallest ``long`` of Java."""
@@ -21,7 +21,7 @@ def encoded(notification: Notification, config: str) -> bytes:
     """A notification with its length in front."""
     vote, role = notification.vote, notification.role
     if notification.configuration:
-        config = ensemble_text.encoded(notification.configuration)
+        config = config_string.encoded(notification.configuration)
     if vote == NOBODY:
         return encode_vote(VoteMessage(role.value, -UNSET, UNSET, notification.round, -UNSET, config))
     last = number(vote.zxid)
@@ -34,7 +34,7 @@ def decoded(vote: VoteMessage, *, with_configuration: bool = False) -> Notificat
         return None
     configuration = None
     with suppress(DecodeError):
-        configuration = ensemble_text.decoded(vote.config) if with_configuration else None
+        configuration = config_string.decoded(vote.config) if with_configuration else None
     cast = NOBODY if vote.leader < 0 else Vote(vote.leader, zxid(vote.zxid), vote.epoch)
     round_ = -1 if vote.round >= UNSET else vote.round  # a designated leader has none
     return Notification(cast, round_, Role(vote.state), configuration=configuration)

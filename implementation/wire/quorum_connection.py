@@ -13,8 +13,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
-from zabcheck.formats.incremental import DecodeError
-from zabcheck.formats.quorum_packets import Packet, QuorumDecoder
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.formats.wire.quorum_packets import Packet, QuorumDecoder
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -1,4 +1,4 @@
-"""Messages between a leader and a learner, as the packets that carry them (`zabcheck.formats.quorum_packets`).
+"""Messages between a leader and a learner, as the packets that carry them (`zabcheck.formats.wire.quorum_packets`).
 
 Most are packets of the model. The rest is not about agreement: heartbeats, requests that a learner hands on, sessions
 that move, the end of a ``sync``.
@@ -10,15 +10,15 @@ import struct
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import ensemble_text
-from zabcheck.formats.incremental import DecodeError
-from zabcheck.formats.quorum_packets import Packet, encode
+from zabcheck.formats.config import config_string
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.formats.wire.quorum_packets import Packet, encode
 from zabcheck.formats.zxids import number, zxid
 from zabcheck.implementation.disk import entries
 from zabcheck.implementation.replication import Request
 from zabcheck.model.transaction import NONE, Txn, Zxid
-from zabcheck.model.zookeeper import messages
-from zabcheck.model.zookeeper.log import Log, Stored
+from zabcheck.model.zookeeper.state import messages
+from zabcheck.model.zookeeper.state.log import Log, Stored
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -93,7 +93,7 @@ Wire = messages.Packet | Ping | Revalidate | Revalidated | Synced | Joined | Req
 def encoded(what: Wire, *, sid: int = 0, observer: bool = False, config: str = "") -> bytes:
     """A packet of the model or of ours as bytes; ``sid`` and ``config`` are those of the sender.
 
-    SNAP is only its head: the database follows (`zabcheck.formats.quorum_packets.signed`).
+    SNAP is only its head: the database follows (`zabcheck.formats.wire.quorum_packets.signed`).
     """
     return encode(_packet(what, sid=sid, observer=observer, config=config))
 
@@ -128,7 +128,7 @@ def _packet(what: Wire, *, sid: int, observer: bool, config: str) -> Packet:
         case messages.Snap(tree):
             return Packet("SNAP", number(tree.zxid))
         case messages.NewLeader(epoch):
-            text = ensemble_text.encoded(what.configuration) if what.configuration else config
+            text = config_string.encoded(what.configuration) if what.configuration else config
             return Packet("NEWLEADER", epoch << 32, text.encode())
         case messages.UpToDate():
             return Packet("UPTODATE", NO_ZXID)
@@ -223,7 +223,7 @@ def with_configuration(what: Wire, packet: Packet) -> Wire:
     """A message with the part of its packet that only a server reads whose ensemble can change."""
     data = packet.data or b""
     if isinstance(what, messages.NewLeader) and data:
-        return replace(what, configuration=ensemble_text.decoded(data.decode(errors="replace")))
+        return replace(what, configuration=config_string.decoded(data.decode(errors="replace")))
     if isinstance(what, Joined):
         version = _LEARNER.unpack_from(data)[2] if len(data) >= _LEARNER.size else 0
         return replace(what, info=replace(what.info, version=zxid(version), observes=what.observer))

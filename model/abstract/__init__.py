@@ -12,9 +12,9 @@
 
 from dataclasses import replace
 
+from zabcheck.model.abstract.guard_messages import MISTAKES
 from zabcheck.model.abstract.instance import ensemble, individuals
 from zabcheck.model.abstract.invariant import INVARIANT
-from zabcheck.model.abstract.mistakes import MISTAKES
 from zabcheck.model.abstract.mutants import EVERYTHING, MUTANTS, start_of
 from zabcheck.model.abstract.protocol import PROTOCOL
 from zabcheck.model.abstract.safety import SAFETY

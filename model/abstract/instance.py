@@ -7,7 +7,7 @@ from itertools import combinations
 from string import ascii_uppercase
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.proof.finite import Domain, Structure, initial
+from zabcheck.checker.proof.finite_model import Domain, Structure, initial
 
 if TYPE_CHECKING:
     from zabcheck.checker.proof.theory import Theory

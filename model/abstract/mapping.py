@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.abstract.instance import latest
-from zabcheck.model.sentences import named, together
+from zabcheck.model.formatting import named, together
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator
 
-    from zabcheck.checker.proof.finite import Structure
+    from zabcheck.checker.proof.finite_model import Structure
 
 Step = tuple[object, ...]
 NOTHING = "0.1"

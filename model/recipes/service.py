@@ -31,6 +31,8 @@ from zabcheck.checker import (
     require,
 )
 from zabcheck.model.properties import OF_MODELS, PROPERTIES
+from zabcheck.model.recipes.lifecycle import standing
+from zabcheck.model.recipes.narration import does, result, waits, writes
 from zabcheck.model.recipes.replica import Replica, Server
 from zabcheck.model.recipes.requests import (
     ERRORS,
@@ -50,8 +52,6 @@ from zabcheck.model.recipes.requests import (
     Use,
     fault_of,
 )
-from zabcheck.model.recipes.standing import standing
-from zabcheck.model.recipes.telling import does, result, waits, writes
 from zabcheck.model.recipes.tree import Change, Leader, Tree
 
 if TYPE_CHECKING:

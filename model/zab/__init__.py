@@ -30,11 +30,15 @@ What differs from the specification changes no state and no step:
 
 # In the order in which people see what these register:
 # isort: off
-from zabcheck.model.zab import election, discovery, synchronization, broadcast, faults  # noqa: F401
-from zabcheck.model.zab import guarantees, order, logs, published, goals, final, variants, course  # noqa: F401
+from zabcheck.model.zab.transitions import election, discovery  # noqa: F401
+from zabcheck.model.zab.transitions import synchronization, broadcast, faults  # noqa: F401
+from zabcheck.model.zab.properties import durability, ordering  # noqa: F401
+from zabcheck.model.zab.properties import log_consistency, tla_spec  # noqa: F401
+from zabcheck.model.zab.properties import reachability, deadlock  # noqa: F401
+from zabcheck.model.zab import variants, lifecycle  # noqa: F401
 # isort: on
 
-from zabcheck.model.zab.rules import Rules
+from zabcheck.model.zab.decisions import Rules
 from zabcheck.model.zab.scope import Scope, model
 from zabcheck.model.zab.state import State, initial
 

@@ -7,7 +7,7 @@ from itertools import combinations, permutations
 
 from zabcheck.checker import Id, Model, option
 from zabcheck.model.properties import OF_MODELS
-from zabcheck.model.zab.rules import Rules
+from zabcheck.model.zab.decisions import Rules
 
 PROTOCOL = Rules()
 

@@ -4,7 +4,7 @@ Each overrides a decision of `Rules`, and names the properties that catch it; th
 a small scope. A property that no variant violates would be worth nothing.
 """
 
-# ruff: noqa: ARG002, D102 - the class says what its method does differently; that may look at less
+# ruff: noqa: ARG002 - the class says what its method does differently; that may look at less
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.transaction import Txn, Zxid
+from zabcheck.model.zab.decisions import Rules
 from zabcheck.model.zab.history import LogEntry
-from zabcheck.model.zab.rules import Rules
 from zabcheck.model.zab.scope import Scope, model
 
 if TYPE_CHECKING:

@@ -32,9 +32,13 @@ Names are those of the Java code, which the comments cite.
 
 # In the order in which people see what these register:
 # isort: off
-from zabcheck.model.zookeeper import steps, candidates, faults, changes  # noqa: F401
-from zabcheck.model.zookeeper import guarantees, order, local, goals, liveness, membership  # noqa: F401
-from zabcheck.model.zookeeper import starts, variants, remarks, course  # noqa: F401
+from zabcheck.model.zookeeper.transitions import replication, election  # noqa: F401
+from zabcheck.model.zookeeper.transitions import faults, reconfiguration  # noqa: F401
+from zabcheck.model.zookeeper.properties import durability, ordering  # noqa: F401
+from zabcheck.model.zookeeper.properties import per_server, reachability, liveness  # noqa: F401
+from zabcheck.model.zookeeper.properties import reconfiguration as reconfiguration_properties  # noqa: F401
+from zabcheck.model.zookeeper import starts, variants  # noqa: F401
+from zabcheck.model.zookeeper import bug_attribution, lifecycle  # noqa: F401
 # isort: on
 
 from zabcheck.model.zookeeper.ensemble import State, initial

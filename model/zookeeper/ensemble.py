@@ -7,12 +7,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
+from zabcheck.model.formatting import zxids
 from zabcheck.model.quorums import Majority
-from zabcheck.model.sentences import zxids
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.checks import initial_history_integrity, leadership
-from zabcheck.model.zookeeper.election import look, without_futile
-from zabcheck.model.zookeeper.events import (
+from zabcheck.model.zookeeper.assertions import initial_history_integrity, leadership
+from zabcheck.model.zookeeper.catalog.versions import FIXED, is_among
+from zabcheck.model.zookeeper.protocol.election import look, without_futile
+from zabcheck.model.zookeeper.protocol.learner import continue_sync
+from zabcheck.model.zookeeper.protocol.threads import apply_next, write_next
+from zabcheck.model.zookeeper.scope import Scope, voter
+from zabcheck.model.zookeeper.state.events import (
     ConfigurationActivated,
     EpochEstablished,
     EpochLed,
@@ -20,14 +24,10 @@ from zabcheck.model.zookeeper.events import (
     TxnCommitted,
     TxnProposed,
 )
-from zabcheck.model.zookeeper.files import Files
-from zabcheck.model.zookeeper.learner import continue_sync
-from zabcheck.model.zookeeper.log import CommittedLog, History, Log, Stored, log_of
-from zabcheck.model.zookeeper.messages import ENDED, Link, Mailbox, Notification, Packet, Role
-from zabcheck.model.zookeeper.scope import Scope, voter
-from zabcheck.model.zookeeper.server import Handler, Membership, Phase, Server
-from zabcheck.model.zookeeper.threads import apply_next, write_next
-from zabcheck.model.zookeeper.versions import FIXED, is_among
+from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Stored, log_of
+from zabcheck.model.zookeeper.state.messages import ENDED, Link, Mailbox, Notification, Packet, Role
+from zabcheck.model.zookeeper.state.server import Handler, Membership, Phase, Server
+from zabcheck.model.zookeeper.state.storage import Files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

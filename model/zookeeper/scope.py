@@ -12,14 +12,14 @@ from zabcheck.model.configuration import KINDS, Change, Configuration
 from zabcheck.model.properties import OF_MODELS
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import NONE, Zxid
-from zabcheck.model.zookeeper.releases import DEFAULT, RELEASES
-from zabcheck.model.zookeeper.versions import FIXED, RELEASED, known
+from zabcheck.model.zookeeper.catalog.releases import DEFAULT, RELEASES
+from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASED, known
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator, Mapping
 
     from zabcheck.model.quorums import QuorumVerifier
-    from zabcheck.model.zookeeper.switches import Switches
+    from zabcheck.model.zookeeper.catalog.switches import Switches
 
 
 class AtLeastHalf(Majority):

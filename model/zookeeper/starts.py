@@ -10,17 +10,17 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
-from zabcheck.checker.vocabulary import try_step
-from zabcheck.model.zookeeper import election
+from zabcheck.checker.dsl.primitives import try_step
 from zabcheck.model.zookeeper.ensemble import Disk, boot, first_history, make_cold_disks
-from zabcheck.model.zookeeper.liveness import elected, recovered
-from zabcheck.model.zookeeper.log import log_of
+from zabcheck.model.zookeeper.properties.liveness import elected, recovered
+from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.scope import Scope, model
+from zabcheck.model.zookeeper.state.log import log_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from zabcheck.checker.model import Instance
+    from zabcheck.checker.dsl.model import Instance
     from zabcheck.model.zookeeper.ensemble import State
 
 NOT_AT_STARTUP = frozenset({"leader_process_request", "leader_lose_quorum", "learner_find_no_leader"})

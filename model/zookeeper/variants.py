@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.zookeeper.bugs import BUGS, MUTANTS, Bug, HarmlessMutant
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Bug, HarmlessMutant
+from zabcheck.model.zookeeper.catalog.switches import SETTINGS
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import model
-from zabcheck.model.zookeeper.switches import SETTINGS
-from zabcheck.model.zookeeper.versions import FIXED
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -1,6 +1,6 @@
 """The content of a sequence diagram, of a run or of a recording, for all that draw it.
 
-All texts are legible (`zabcheck.reports.legible`) but not escaped. Rows are counted from 1; row 0 is what was there
+All texts are legible (`reports.text.sanitize`) but not escaped. Rows are counted from 1; row 0 is what was there
 before the first of them.
 """
 
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal
 from zabcheck.checker.result import Change
 
 if TYPE_CHECKING:
-    from zabcheck.checker.followed import Followed
+    from zabcheck.checker.counterexample.lifecycle import Followed
 
 Kind = Literal["step", "fault", "environment", "event", "context"]
 """``environment``: something that happens to several. ``event``: of a recording, and part of what shows the finding;

@@ -1,4 +1,4 @@
-// Expressions over the state, in a part of Python's grammar: `reports/watched.py` has the same for the terminal.
+// Expressions over the state, in a part of Python's grammar: `reports/tty/watch_expressions.py` has the same for the terminal.
 // Every value is the text that the run has of it. `expression` throws what is wrong with the text.
 const WORD = "[\\p{L}\\p{N}_]", NO_FIELD = "no field is called so", UNREADABLE = "this cannot be read from here on: ";
 const EMPTY = ["False", "None", "0", "", "⟨⟩", "{}", "[]", "()"];

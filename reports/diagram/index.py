@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 from markupsafe import Markup
 
 from zabcheck.reports.diagram.page import SHEET, TEMPLATES, policy_hash
-from zabcheck.reports.legible import bounded, passage
-from zabcheck.reports.quantities import count
+from zabcheck.reports.text.humanize import count
+from zabcheck.reports.text.sanitize import bounded, passage
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.reports.cases import Case
+    from zabcheck.reports.ci_formats.suite import Case
 
 STYLE = (
     SHEET

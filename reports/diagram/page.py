@@ -21,14 +21,14 @@ from markupsafe import Markup
 
 from zabcheck import __version__
 from zabcheck.format_versions import EXPORT
-from zabcheck.reports.diagram import course
+from zabcheck.reports.diagram import lifecycle_svg
 from zabcheck.reports.diagram.svg import STYLE, drawn, heads
-from zabcheck.reports.differences import difference
-from zabcheck.reports.legible import bounded, named
+from zabcheck.reports.text.sanitize import bounded, named
+from zabcheck.reports.text.value_diff import difference
 
 if TYPE_CHECKING:
+    from zabcheck.reports.diagram.charts import Chart
     from zabcheck.reports.diagram.data import Changed, Diagram
-    from zabcheck.reports.statistics import Chart
 
 _FILES = resources.files("zabcheck.reports.diagram")
 _LEGEND_OF_EVENTS = (
@@ -85,7 +85,7 @@ SCRIPTS = ("folding.js", "expression.js", "watching.js", "page.js")
 def document(page: Page) -> bytes:
     """The HTML file."""
     diagram, script = page.diagram, "".join(map(_read, SCRIPTS))
-    style = SHEET + STYLE + course.STYLE
+    style = SHEET + STYLE + lifecycle_svg.STYLE
     return (
         TEMPLATES.get_template("page.html")
         .render(
@@ -125,7 +125,10 @@ def _courses(diagram: Diagram | None) -> tuple[Markup, ...]:
     if diagram is None or diagram.followed is None:
         return ()
     followed = diagram.followed
-    return tuple(Markup(course.drawn(followed, narrow=narrow, style=False)) for narrow in (False, True))  # noqa: S704
+    return tuple(
+        Markup(lifecycle_svg.drawn(followed, narrow=narrow, style=False))  # noqa: S704
+        for narrow in (False, True)
+    )
 
 
 def _read(name: str) -> str:

@@ -11,7 +11,7 @@ from importlib import resources
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.diagram.xml import element, inside, svg, text
-from zabcheck.reports.differences import shorten
+from zabcheck.reports.text.value_diff import shorten
 
 if TYPE_CHECKING:
     from zabcheck.reports.diagram.data import Arrow, Diagram, Row

@@ -5,6 +5,7 @@ The public names are loaded when they are first used, so that importing the pack
 
 from __future__ import annotations
 
+import sys
 import time
 
 IMPORTED_AT_NS = time.time_ns()
@@ -12,9 +13,12 @@ IMPORTED_AT_NS = time.time_ns()
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from importlib.machinery import ModuleSpec
+
     from zabcheck.api import check, validate
     from zabcheck.checker import CheckerError, CheckResult, ContractError, Limits, Options, UsageError
-    from zabcheck.traces.outcome import Outcome
+    from zabcheck.traces.results.outcome import Outcome
 else:
 
     def __getattr__(name: str) -> object:
@@ -23,9 +27,22 @@ else:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
         from importlib import import_module  # noqa: PLC0415 - only where something is used
 
-        homes = {"check": "api", "validate": "api", "Outcome": "traces.outcome"}
+        homes = {"check": "api", "validate": "api", "Outcome": "traces.results.outcome"}
         return getattr(import_module(f"zabcheck.{homes.get(name, 'checker')}"), name)
 
+
+class _OldNameFinder:
+    """Delegates imports of zabcheck's public modules to `_import_hook`, which it loads on first use."""
+
+    def find_spec(self, name: str, path: Sequence[str] | None, _target: object = None) -> ModuleSpec | None:
+        if not name.startswith("zabcheck.") or name.startswith("zabcheck._"):
+            return None
+        from zabcheck._import_hook import find_compatible_spec  # noqa: PLC0415 - keeps the package's import cheap
+
+        return find_compatible_spec(name, path)
+
+
+sys.meta_path.insert(0, _OldNameFinder())
 
 __version__ = "0.2.0"
 __all__ = [

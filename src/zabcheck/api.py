@@ -10,22 +10,22 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.bounds import typed
+from zabcheck.checker.dsl.model import LIVENESS, Kind
+from zabcheck.checker.dsl.scope import typed
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.model import LIVENESS, Kind
-from zabcheck.checker.question import question as plain_question
+from zabcheck.checker.exploration.query import question as plain_question
 from zabcheck.checker.run import answer as plain_answer
-from zabcheck.loading import Asked, load
+from zabcheck.model_loader import Asked, load
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-    from zabcheck.checker.model import Model, Variant
-    from zabcheck.checker.question import Question
+    from zabcheck.checker.dsl.model import Model, Variant
+    from zabcheck.checker.exploration.problem import Limits, Options
+    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult
-    from zabcheck.checker.search import Limits, Options
-    from zabcheck.checker.simulation import Simulation
-    from zabcheck.traces.outcome import Outcome
+    from zabcheck.traces.results.outcome import Outcome
 
 ENSEMBLE = {"servers", "observers", "quorum_system", "observer_numbers"}
 """The fields of a scope that a ``zoo.cfg`` decides; a model that has them takes one."""
@@ -66,7 +66,7 @@ def answer(asked: Question, engine: str | None = None, simulation: Simulation | 
     what it is known for, and by all others only if that one holds. Likewise, a variant that only goals catch is first
     checked against those goals, because an unreached goal fails a check only if the goal is selected.
     """
-    from zabcheck.turning_point import explained  # noqa: PLC0415 - needs the engines
+    from zabcheck.root_cause import explained  # noqa: PLC0415 - needs the engines
 
     result = None
     if simulation is None and (telling := _telling(asked)):
@@ -147,8 +147,8 @@ def validate(
     Raises:
         UsageError: a file that cannot be read, an unknown release, or nothing that can be validated.
     """
-    from zabcheck.traces.recording import open_recording  # noqa: PLC0415 - a check needs none of it
-    from zabcheck.traces.redaction import Names  # noqa: PLC0415 - as above
+    from zabcheck.traces.ingest.recording import open_recording  # noqa: PLC0415 - a check needs none of it
+    from zabcheck.traces.ingest.redaction import Names  # noqa: PLC0415 - as above
     from zabcheck.traces.validate import judge  # noqa: PLC0415 - as above
 
     names = [paths] if isinstance(paths, (str, Path)) else paths
@@ -168,8 +168,8 @@ def question(
     """The question that `check` answers, for a caller that needs its parts; arguments and errors are the same."""
     if not (isinstance(scope, Mapping) and scope.get("quorum") and takes_ensemble(model)):
         return plain_question(model, scope, options, variant)
-    from zabcheck.formats.zoo_cfg import read  # noqa: PLC0415 - as above
-    from zabcheck.reports.quorums import rule  # noqa: PLC0415 - only where a file is named
+    from zabcheck.formats.config.zoo_cfg import read  # noqa: PLC0415 - as above
+    from zabcheck.reports.commands.quorum import rule  # noqa: PLC0415 - only where a file is named
 
     given = dict(scope)
     file = str(given.pop("quorum"))

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.quorum_systems import analyse
-from zabcheck.reports.quorum_change import QuorumChange
+from zabcheck.checker.proof.quorum_intersection import analyse
+from zabcheck.reports.commands.quorum_change import QuorumChange
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from zabcheck.formats.ensemble import Ensemble
+    from zabcheck.formats.config.ensemble import Ensemble
 
 
 def analyse_change(old: Ensemble, new: Ensemble, by: str, seconds: float | None = None) -> QuorumChange:

@@ -8,8 +8,8 @@ from itertools import permutations
 from typing import Any
 
 from zabcheck.checker import Id, Limits, Model, Options
-from zabcheck.checker.interpreted import InterpretedSearch
-from zabcheck.checker.search import Problem
+from zabcheck.checker.exploration.bfs import InterpretedSearch
+from zabcheck.checker.exploration.problem import Problem
 
 State = frozenset[tuple[Any, Any]]
 """A state as a set of (path of the field, value)."""
@@ -36,7 +36,7 @@ def orbits(states: list[State], ids: tuple[Id, ...]) -> set[frozenset[State]]:
 
 
 def renamed(value: Any, names: dict[Id, Id]) -> Any:
-    """``value`` with other names, written without a look at `zabcheck.checker.values.permute`."""
+    """``value`` with other names, written without a look at `zabcheck.checker.dsl.values.permute`."""
     if isinstance(value, Id):
         return names.get(value, value)
     if isinstance(value, (tuple, frozenset)):

@@ -10,14 +10,14 @@ from itertools import chain, combinations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Model, Options
-from zabcheck.checker.interpreted import InterpretedSearch
-from zabcheck.checker.model import Kind
-from zabcheck.checker.search import Problem
+from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.exploration.bfs import InterpretedSearch
+from zabcheck.checker.exploration.problem import Problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
-    from zabcheck.checker.selection import Demand
+    from zabcheck.checker.evaluation.selection import Demand
 
 
 class Runs:

@@ -15,9 +15,10 @@ from hypothesis import HealthCheck, given, settings
 
 from tests.checker.agreement import STORES, TWO_PHASE_COMMIT, bounded, facts, first_goal, native
 from tests.strategies import Program, Scope, build, programs
-from zabcheck.checker import Limits, Model, blocks
+from zabcheck.checker import Limits, Model
 from zabcheck.checker.errors import CheckpointError
-from zabcheck.checker.ranks import World, launched, together
+from zabcheck.checker.native_engine import block_selection
+from zabcheck.checker.native_engine.mpi import World, launched, together
 from zabcheck.model import NAMES, shipped
 
 if TYPE_CHECKING:
@@ -59,7 +60,7 @@ def runs() -> None:
     assert same(zookeeper, None, variant="ZOOKEEPER-4685", properties=("AckConsistent",)).counterexample
     assert same(zookeeper, None, variant="ZOOKEEPER-3769", properties=("Join",)).counterexample
     assert same(model, model.scope(5), symmetry=True, witness=first_goal(model)).witness
-    with patch.object(blocks, "AFTER", 2_000):
+    with patch.object(block_selection, "AFTER", 2_000):
         assert same(model, model.scope(7), workers=2, witness=first_goal(model)).witness
 
 
@@ -88,8 +89,8 @@ def loss(file: str) -> None:
             os.kill(int(Path(f"{file}.pid").read_text()), signal.SIGKILL)
 
     with (
-        patch.multiple("zabcheck.checker.native", CHECKPOINT_EVERY=0, PAUSE=1e9, REPORT_EVERY=0),
-        patch("zabcheck.checker.search.REPORT_EVERY", 0),
+        patch.multiple("zabcheck.checker.native_engine.bfs", CHECKPOINT_EVERY=0, PAUSE=1e9, REPORT_EVERY=0),
+        patch("zabcheck.checker.exploration.problem.REPORT_EVERY", 0),
     ):
         native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(6), checkpoint=Path(file), on_progress=listen)
 

@@ -8,7 +8,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import Channel, Model, SetOf, because, choose, option, require
-from zabcheck.checker.vocabulary import Cell
+from zabcheck.checker.dsl.primitives import Cell
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 ROOT = Path(__file__).parents[2]
-TWO_PHASE_COMMIT = str(ROOT / "tests/models/two_phase_commit.py")
+TWO_PHASE_COMMIT = str(ROOT / "tests/model/two_phase_commit.py")
 
 
 @dataclass(frozen=True)

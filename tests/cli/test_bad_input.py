@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     import subprocess
     from collections.abc import Callable
 
-TWO_PHASE_COMMIT = "tests/models/two_phase_commit.py"
+TWO_PHASE_COMMIT = "tests/model/two_phase_commit.py"
 
 
 @pytest.mark.parametrize(

@@ -35,7 +35,7 @@ def script(tmp_path_factory: pytest.TempPathFactory) -> Path:
     [
         ("valid", {"validate"}),
         ("check zoo", {"zookeeper"}),
-        ("check tests/models/two", {"tests/models/two_phase_commit.py"}),
+        ("check tests/model/two", {"tests/model/two_phase_commit.py"}),
         ("check zookeeper --release 3.7.", {"3.7.0", "3.7.1", "3.7.2"}),
         ("check zookeeper --bug ZOOKEEPER-464", {"ZOOKEEPER-4643", "ZOOKEEPER-4646"}),
         ("check zab --variant leader-k", {"leader-keeps-its-history"}),

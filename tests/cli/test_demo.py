@@ -11,7 +11,7 @@ import pytest
 
 from zabcheck.checker import Claim, native_available
 from zabcheck.cli.demo import BUGS, RECORDINGS
-from zabcheck.model.zookeeper.examples import EXAMPLES
+from zabcheck.model.zookeeper.scenarios import EXAMPLES
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -12,7 +12,7 @@ import pytest
 
 from tests.cli.conftest import COUNTER
 from tests.reports.consumers import without_times
-from zabcheck.checker.persistence.cache import GATE_RESULTS
+from zabcheck.checker.native_engine.persistence.cache import GATE_RESULTS
 
 if TYPE_CHECKING:
     import subprocess

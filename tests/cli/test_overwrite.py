@@ -13,11 +13,11 @@ from tests.cli.conftest import COUNTER, HEADER, ROOT
 from tests.traces import outages
 from zabcheck.cli import completion
 from zabcheck.cli.commands import COMMANDS, switches
+from zabcheck.cli.ensemble.run import check_paths
 from zabcheck.cli.paths import FILE_OUTPUTS, FOLDER_OUTPUTS, INPUT_OPTIONS, CommandPaths
-from zabcheck.cli.run import check_paths
 from zabcheck.implementation.local.layout import EnsembleLayout
 from zabcheck.reports.file_kind import FileKind, classify
-from zabcheck.reports.folder import Folder
+from zabcheck.reports.files.atomic_directory import Folder
 
 LOG = "".join(outages.healthy()[1].lines)
 REPORT = '{"verdict": "holds", "format_version": 1, "zabcheck_version": "0.2.0"}\n'

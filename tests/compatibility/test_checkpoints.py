@@ -13,7 +13,7 @@ import pytest
 import zabcheck
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from zabcheck.checker import CheckpointError, Limits, Options, check
-from zabcheck.loading import load
+from zabcheck.model_loader import load
 
 pytestmark = needs_core
 

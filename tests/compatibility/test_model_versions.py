@@ -13,8 +13,8 @@ import pytest
 
 from tests.checker.agreement import fired, native, needs_core, verdicts
 from zabcheck.checker import Limits, Options
-from zabcheck.checker.model import LIVENESS
-from zabcheck.checker.search import Problem
+from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.checker.exploration.problem import Problem
 from zabcheck.model import NAMES, RECIPES, shipped
 
 RECORD = Path(__file__).with_name("model_versions.json")
@@ -77,5 +77,5 @@ def test_the_default_search_matches_the_recorded_version(request, name):
 
 def test_a_changed_rule_changes_the_digest(monkeypatch):
     before = hash_random_walks(shipped("zab"), {"servers": 2})
-    monkeypatch.setattr("zabcheck.model.zab.rules.Rules.new_epoch", lambda _, epochs: max(epochs) + 2)
+    monkeypatch.setattr("zabcheck.model.zab.decisions.Rules.new_epoch", lambda _, epochs: max(epochs) + 2)
     assert hash_random_walks(shipped("zab"), {"servers": 2}) != before

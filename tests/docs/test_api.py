@@ -37,7 +37,7 @@ def test_a_caller_is_typed(tmp_path: Path) -> None:
     environment = {**os.environ, "MYPYPATH": str(ROOT / "src")}
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout
-    assert "-> zabcheck.traces.outcome.Outcome" in done.stdout
+    assert "-> zabcheck.traces.results.outcome.Outcome" in done.stdout
 
 
 def test_every_public_name_is_described() -> None:

@@ -70,7 +70,7 @@ def project(tmp_path, monkeypatch):
     """The current directory, with every example and the inputs that the examples name."""
     folder = tmp_path / "project"
     write_files(folder, EXAMPLES)
-    shutil.copy(ROOT / "tests/models/two_phase_commit.py", folder)
+    shutil.copy(ROOT / "tests/model/two_phase_commit.py", folder)
     for name, target in (("discarded-write.zip", "recordings"), ("lost-write.zip", "incidents")):
         (folder / target).mkdir()
         shutil.copy(ROOT / "src/zabcheck/recordings" / name, folder / target)

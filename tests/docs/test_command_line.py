@@ -7,8 +7,10 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.cli import check, demo, explore, prove, quorum, refine, replay, run, simulate
+from zabcheck.cli import demo
+from zabcheck.cli.checking import check, explore, prove, quorum, refine, replay, simulate
 from zabcheck.cli.commands import COMMANDS
+from zabcheck.cli.ensemble import run
 from zabcheck.cli.main import main
 from zabcheck.format_versions import RESULT
 from zabcheck.gate import command as gate
@@ -147,7 +149,7 @@ def steady(text: str) -> str:
 
 
 def test_json_keys(capsys: pytest.CaptureFixture[str]) -> None:
-    main(["check", "tests/models/two_phase_commit.py", "--variant", "hasty", "--json", "-", "--no-cache"])
+    main(["check", "tests/model/two_phase_commit.py", "--variant", "hasty", "--json", "-", "--no-cache"])
     result = read_command_keys(capsys)
     table = section("JSON")
     cells = re.findall(r"^\| ((?:`\w+`(?:, )?)+) \|", table, re.MULTILINE)

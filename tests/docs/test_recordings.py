@@ -12,8 +12,8 @@ import pytest
 
 from tests.docs.test_command_line import read_command_keys
 from tests.traces.story import legal
-from zabcheck.cli import trace, validate
 from zabcheck.cli.main import main
+from zabcheck.cli.validation import trace, validate
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Event, Recording
 

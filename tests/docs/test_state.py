@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from zabcheck.checker.shape import Shape
-from zabcheck.checker.tracking import Numbering, TrackingTree
+from zabcheck.checker.evaluation.read_tracking import Numbering, TrackingTree
+from zabcheck.checker.evaluation.state_schema import Shape
 
 PAGE = (Path(__file__).parents[2] / "docs/state.md").read_text(encoding="utf-8")
 

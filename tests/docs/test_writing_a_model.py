@@ -60,7 +60,7 @@ def chapter() -> Iterator[Any]:
 
 
 def test_the_model_is_the_tested_file() -> None:
-    assert PYTHON[0] == (ROOT / "tests/models/two_phase_commit.py").read_text(encoding="utf-8")
+    assert PYTHON[0] == (ROOT / "tests/model/two_phase_commit.py").read_text(encoding="utf-8")
 
 
 @pytest.mark.parametrize("engine", ["interpreted", "native"])

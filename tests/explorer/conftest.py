@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.models import two_phase_commit
-from zabcheck.checker.explorer import Explorer
-from zabcheck.explorer.questions import Questions
+from tests.model import two_phase_commit
+from zabcheck.checker.stepping.explorer import Explorer
+from zabcheck.explorer.model_endpoints import Questions
 from zabcheck.explorer.server import PageServer
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Page as Tab
 
     from zabcheck.checker import Model
-    from zabcheck.explorer.answers import Answers
+    from zabcheck.explorer.endpoints import Answers
 
 BAD = ("prepare(rm1)", "choose_to_abort(rm2)", "hear_prepared(rm1)", "decide_commit()", "hear_commit(rm1)")
 

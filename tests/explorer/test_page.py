@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.explorer.conftest import BAD, position, served, serving
-from tests.models import two_phase_commit
+from tests.model import two_phase_commit
 from zabcheck.checker import Model, because, require
-from zabcheck.checker.explorer import Explorer
-from zabcheck.checker.followed import Followed, Moment, Standing
-from zabcheck.explorer.questions import Questions
+from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
+from zabcheck.checker.stepping.explorer import Explorer
+from zabcheck.explorer.model_endpoints import Questions
 from zabcheck.model import models
-from zabcheck.reports.explorer.story import story_document
-from zabcheck.reports.legible import legible
+from zabcheck.reports.explorer.summary import story_document
+from zabcheck.reports.text.sanitize import legible
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page as Tab

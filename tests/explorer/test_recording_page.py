@@ -10,10 +10,10 @@ from msgspec.structs import replace
 
 from tests.explorer.conftest import ask, position, served
 from tests.traces.story import legal
-from zabcheck.explorer.recorded import RecordedQuestions
+from zabcheck.explorer.recording_endpoints import RecordedQuestions
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Notified, Recording
-from zabcheck.traces.recording import open_recording
+from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.validate import judge
 
 if TYPE_CHECKING:

@@ -27,7 +27,7 @@ MODEL = "a 'b' ünd.py"
 def _here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     (tmp_path / "ci").mkdir()
-    shutil.copy(ROOT / "tests/models/two_phase_commit.py", tmp_path / "ci" / MODEL)
+    shutil.copy(ROOT / "tests/model/two_phase_commit.py", tmp_path / "ci" / MODEL)
     monkeypatch.chdir(tmp_path)
 
 

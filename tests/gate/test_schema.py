@@ -14,8 +14,8 @@ from jsonschema import Draft7Validator
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
-from zabcheck.gate.checks import checks
-from zabcheck.gate.file import EXAMPLE, read
+from zabcheck.gate.config import EXAMPLE, read
+from zabcheck.gate.matrix import checks
 from zabcheck.gate.options import options
 from zabcheck.gate.schema import schema
 from zabcheck.model import models
@@ -23,7 +23,7 @@ from zabcheck.model import models
 ROOT = Path(__file__).parents[2]
 WRITTEN = ROOT / "docs" / "gate.schema.json"
 VALIDATOR = Draft7Validator(schema())
-MODEL = str(ROOT / "tests/models/two_phase_commit.py")
+MODEL = str(ROOT / "tests/model/two_phase_commit.py")
 RECORDING = str(ROOT / "tests/data/recordings/zxid-rollover.tar.gz")
 
 

@@ -19,8 +19,8 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
 from tests.implementation.campaign import PATIENCE, Campaign, main
-from zabcheck.formats import dynamic_files
-from zabcheck.formats.ensemble_text import CONFIG, decoded, encoded
+from zabcheck.formats.config import dynamic_files
+from zabcheck.formats.config.config_string import CONFIG, decoded, encoded
 from zabcheck.model.configuration import Change, Configuration
 from zabcheck.model.transaction import NONE
 

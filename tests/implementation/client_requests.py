@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.operations import Mode, Op
-from zabcheck.implementation.clients.permissions import OPEN
+from zabcheck.implementation.clients.acl import OPEN
+from zabcheck.implementation.clients.opcodes import Mode, Op
 from zabcheck.implementation.replication import Request
 
 if TYPE_CHECKING:

@@ -8,17 +8,17 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tests.implementation.tiny import Tiny, write
-from zabcheck.formats.ensemble import Address
+from zabcheck.formats.config.ensemble import Address
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.quorum.peer import QuorumPeer
-from zabcheck.traces.members import members
+from zabcheck.traces.membership.members import members
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from zabcheck.traces.members import Members
+    from zabcheck.traces.membership.members import Members
 
 TICK = 0.1
 

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from tests.implementation.client_requests import create, multi, set_acl, set_data, versioned
 from zabcheck.formats import jute
 from zabcheck.formats.jute import Acl, Cursor
-from zabcheck.implementation.clients.operations import CREATED_WITH_STAT, Mode, Op, Permission
-from zabcheck.implementation.clients.permissions import OPEN, authenticate
+from zabcheck.implementation.clients.acl import OPEN, authenticate
+from zabcheck.implementation.clients.opcodes import CREATED_WITH_STAT, Mode, Op, Permission
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence

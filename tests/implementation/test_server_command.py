@@ -13,9 +13,9 @@ from tests.implementation.raw_client import RawClient
 from tests.implementation.servers import ServerProcess, command
 from zabcheck import implementation
 from zabcheck.cli.main import main
-from zabcheck.formats import settings, zoo_cfg
+from zabcheck.formats.config import settings, zoo_cfg
 from zabcheck.implementation.configuration import read_configuration
-from zabcheck.implementation.unsupported import FOLLOWED
+from zabcheck.implementation.unsupported_settings import FOLLOWED
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])

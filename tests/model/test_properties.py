@@ -8,11 +8,11 @@ import pytest
 
 from tests.traces.story import legal
 from zabcheck.checker import Options, check
-from zabcheck.checker.model import Kind
-from zabcheck.checker.walk import Walk
+from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.stepping.stepper import Walk
 from zabcheck.model import models
 from zabcheck.model.properties import CATALOGUE, OF_MODELS, OF_RECORDINGS, PROPERTIES
-from zabcheck.traces.refinement import RUN
+from zabcheck.traces.step_matching.adapter import RUN
 
 OF_ALL_MODELS: list[Any] = [prop for model in models().values() for prop in model.properties.values()]
 RECORDED: list[Any] = [RUN, *(judged.property for judged in legal().outcome().properties)]

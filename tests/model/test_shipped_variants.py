@@ -9,9 +9,9 @@ import pytest
 from zabcheck import check
 from zabcheck.checker import Model, Options, native_available, option, require
 from zabcheck.model import EXAMPLES, NAMES, PRESETS, shipped
-from zabcheck.model.zookeeper.bugs import MUTANTS
+from zabcheck.model.zookeeper.catalog.bugs import MUTANTS
 from zabcheck.model.zookeeper.variants import SWITCH_USERS
-from zabcheck.reports.verdict import claim_of
+from zabcheck.reports.commands.check_summary import claim_of
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 

@@ -23,9 +23,9 @@ from kazoo.client import KazooClient
 from tests.real.ensemble import JARS, PATIENCE, Ensemble
 from tests.traces.layouts import entries, relaid
 from zabcheck import validate
-from zabcheck.cli.status import Status
-from zabcheck.cli.validate import status_of
-from zabcheck.reports.incident import answer
+from zabcheck.cli.exit_status import Status
+from zabcheck.cli.validation.validate import status_of
+from zabcheck.reports.text.incident import answer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -21,11 +21,11 @@ from typing import TYPE_CHECKING
 
 from tests.real.mixed import MixedEnsemble
 from zabcheck import api
-from zabcheck.cli.faults import trouble
-from zabcheck.cli.orders import obey
-from zabcheck.cli.recipe import recipe as recipe_of
+from zabcheck.cli.ensemble.fault_injection import trouble
+from zabcheck.cli.ensemble.shell_commands import obey
+from zabcheck.cli.ensemble.workload import recipe as recipe_of
+from zabcheck.conformance.recipes.workload import Company
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
-from zabcheck.implementation.recipes.company import Company
 from zabcheck.model import RECIPES, shipped
 
 if TYPE_CHECKING:

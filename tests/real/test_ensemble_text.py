@@ -10,8 +10,8 @@ import pytest
 
 from tests.real.ensemble import JARS, is_installed
 from zabcheck.checker import UsageError
-from zabcheck.formats.ensemble_text import text_of
-from zabcheck.formats.zoo_cfg import read
+from zabcheck.formats.config.config_string import text_of
+from zabcheck.formats.config.zoo_cfg import read
 from zabcheck.implementation.configuration import read_configuration
 
 pytestmark = [

@@ -17,8 +17,8 @@ from tests.implementation.raw_client import RawClient
 from tests.real.ensemble import PATIENCE, Ensemble, installed
 from zabcheck.formats import jute
 from zabcheck.formats.jute import Acl
-from zabcheck.implementation.clients.operations import Op
-from zabcheck.implementation.clients.permissions import OPEN, READABLE, authenticate
+from zabcheck.implementation.clients.acl import OPEN, READABLE, authenticate
+from zabcheck.implementation.clients.opcodes import Op
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from zabcheck.checker.result import Change, CheckResult, Coverage, PropertyResult, Step, Trace
-from zabcheck.traces.outcome import Covered, Outcome, Shown
+from zabcheck.traces.results.outcome import Covered, Outcome, Shown
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from zabcheck.traces.event import Base
-    from zabcheck.traces.finding import Finding
+    from zabcheck.traces.results.finding import Finding
 
 TRACE = Trace(
     property="Agreement",

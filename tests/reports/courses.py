@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zabcheck.checker.followed import Followed, Moment, Standing
+from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
 
 LOOKING = Standing("looks for a leader")
 DOWN = Standing("is down", down=True)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.models.two_phase_commit import Scope, model
+from tests.model.two_phase_commit import Scope, model
 from zabcheck import __version__
 from zabcheck.checker import Options, check
 from zabcheck.reports.regression_test import literal, regression_test

@@ -34,7 +34,7 @@ def test_the_plugin_costs_nothing_until_it_is_used(pytester: pytest.Pytester) ->
 
 
 def test_models_in_tests(pytester: pytest.Pytester) -> None:
-    shutil.copy(ROOT / "tests/models/two_phase_commit.py", pytester.path)
+    shutil.copy(ROOT / "tests/model/two_phase_commit.py", pytester.path)
     pytester.makepyfile(
         """
         def test_it_holds(check):
@@ -66,7 +66,7 @@ def test_models_in_tests(pytester: pytest.Pytester) -> None:
 @pytest.mark.parametrize("order", [("check", "zabcheck"), ("zabcheck", "check")])
 def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypatch, order):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    shutil.copy(ROOT / "tests/models/two_phase_commit.py", pytester.path)
+    shutil.copy(ROOT / "tests/model/two_phase_commit.py", pytester.path)
     pytester.makepyfile(
         # pytest-check registers both its plugin and its fixture as "check".
         check="""
@@ -145,7 +145,7 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester) -
 )
 def test_a_written_test_passes(pytester: pytest.Pytester, arguments: list[str], said: str) -> None:
     folder = pytester.mkdir("models")
-    shutil.copy(ROOT / "tests/models/two_phase_commit.py", folder)
+    shutil.copy(ROOT / "tests/model/two_phase_commit.py", folder)
     target = pytester.path / "test_written.py"
     command = [
         sys.executable,

@@ -10,7 +10,7 @@ from typing import Any
 
 import dpkt
 
-from zabcheck.formats.quorum_packets import TYPES
+from zabcheck.formats.wire.quorum_packets import TYPES
 from zabcheck.traces.event import Hex, Sent
 
 NUMBERS = {name: number for number, name in TYPES.items()}

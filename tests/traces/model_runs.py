@@ -7,22 +7,23 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.walk import Walk
+from zabcheck.checker.stepping.stepper import Walk
 from zabcheck.formats.zxids import number
-from zabcheck.model.zookeeper import messages, model
-from zabcheck.model.zookeeper.server import Phase
+from zabcheck.model.zookeeper import model
+from zabcheck.model.zookeeper.state import messages
+from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces.event import Closed, Hex, Sent
-from zabcheck.traces.members import members
-from zabcheck.traces.validator import Validator
+from zabcheck.traces.membership.members import members
+from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.checker.evaluate import State
-    from zabcheck.model.zookeeper.messages import End, Packet
+    from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.model.zookeeper.scope import Scope
+    from zabcheck.model.zookeeper.state.messages import End, Packet
     from zabcheck.traces.event import Base
-    from zabcheck.traces.outcome import Outcome
+    from zabcheck.traces.results.outcome import Outcome
 
     Queues = dict[tuple[int, int], tuple[Packet | End, ...]]
 

@@ -23,13 +23,13 @@ from tests.traces import (
     wire_mutations,
 )
 from tests.traces.mutation import MUTATIONS, Mutation
-from zabcheck.traces.recording import open_recording
-from zabcheck.traces.validator import Validator, combined
+from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.rule_engine import Validator, combined
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.traces.outcome import Outcome, Verdict
+    from zabcheck.traces.results.outcome import Outcome, Verdict
 
 RECORDINGS = Path(__file__).parents[1] / "data" / "recordings"
 MODULES = (

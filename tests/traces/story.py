@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces import event as e
+from zabcheck.traces.diagnosis.shrink import minimised
 from zabcheck.traces.event import Hex
-from zabcheck.traces.members import members
-from zabcheck.traces.minimise import minimised
-from zabcheck.traces.validator import Validator
+from zabcheck.traces.membership.members import members
+from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.traces.outcome import Outcome
+    from zabcheck.traces.results.outcome import Outcome
 
 ONE = 1 << 32
 TWO = 2 << 32

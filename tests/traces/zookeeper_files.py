@@ -9,14 +9,14 @@ from zlib import adler32
 
 from hypothesis import strategies as st
 
-from zabcheck.formats.source import of_bytes
+from zabcheck.formats.streams.source import of_bytes
 from zabcheck.traces.event import Base, Record
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from zabcheck.formats.source import Source
+    from zabcheck.formats.streams.source import Source
 
 SESSION = 0x1000_0000_0000_0001
 ACL = pack(">ii5si6s", 31, 5, b"world", 6, b"anyone")

@@ -11,18 +11,18 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import RECONFIG
 from zabcheck.formats.zxids import zxid
-from zabcheck.traces.configurations import succession_of
 from zabcheck.traces.event import Activated, Configured, ElectionRestarted, Notified, Record, Sent
-from zabcheck.traces.ledger import Rule
+from zabcheck.traces.membership.config_events import succession_of
+from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.connections import ACTIVATIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from zabcheck.traces.event import Base
-    from zabcheck.traces.finding import Finding
-    from zabcheck.traces.ledger import Handlers, Ledger
-    from zabcheck.traces.succession import Succession
+    from zabcheck.traces.membership.config_history import Succession
+    from zabcheck.traces.results.finding import Finding
+    from zabcheck.traces.rules.base import Handlers, Ledger
 
 
 class Membership(Rule):

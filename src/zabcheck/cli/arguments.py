@@ -10,22 +10,22 @@ import shlex
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.api import takes_ensemble
-from zabcheck.checker.bounds import flag, options
+from zabcheck.argument_types import LARGEST, whole
+from zabcheck.checker.dsl.scope import flag, options
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.guess import closest
+from zabcheck.checker.suggestions import closest
+from zabcheck.cli.exit_status import EndNow
 from zabcheck.cli.output import printing
-from zabcheck.cli.status import EndNow
-from zabcheck.loading import is_path, load, spelled
 from zabcheck.model import NAMES
-from zabcheck.numbers import LARGEST, whole
-from zabcheck.words import REPORTING
+from zabcheck.model_loader import is_path, load, spelled
+from zabcheck.option_parsing import REPORTING
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from _typeshed import SupportsWrite
 
-    from zabcheck.checker.model import Model
+    from zabcheck.checker.dsl.model import Model
 
 SCOPE = "scope "
 """Prefix that keeps the names of scope options apart from ours in the parsed arguments."""

@@ -8,14 +8,14 @@ from importlib import import_module
 
 from zabcheck import __version__
 from zabcheck.checker.errors import CheckerError, UsageError
+from zabcheck.cli.exit_status import EndNow, Status, complain
 from zabcheck.cli.output import forgive_encoding, printing
-from zabcheck.cli.status import EndNow, Status, complain
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from zabcheck.cli.reports import Expected
+    from zabcheck.cli.report_cleanup import Expected
 
 COMMANDS = {
     "check": "explore a model exhaustively and decide its properties",
@@ -42,13 +42,33 @@ COMMANDS = {
 }
 
 ELSEWHERE = {
+    **{
+        name: (f"zabcheck.cli.checking.{name}", "run")
+        for name in (
+            "check",
+            "simulate",
+            "replay",
+            "conform",
+            "graph",
+            "explore",
+            "quorum",
+            "prove",
+            "refine",
+        )
+    },
+    **{name: (f"zabcheck.cli.validation.{name}", "run") for name in ("validate", "trace")},
+    **{name: (f"zabcheck.cli.ensemble.{name}", "run") for name in ("server", "run")},
     "gate": ("zabcheck.gate.command", "run"),
-    **{name: ("zabcheck.cli.lists", name) for name in ("models", "properties", "variants")},
+    **{name: ("zabcheck.cli.listings", name) for name in ("models", "properties", "variants")},
     **{name: ("zabcheck.cli.releases", name) for name in ("bugs", "releases")},
 }
 """The module and function of a command that is not ``run`` in a module of its name."""
 
-IMPLICIT_PATHS = {"gate": "zabcheck.gate.paths", "demo": "zabcheck.cli.demo", "run": "zabcheck.cli.run"}
+IMPLICIT_PATHS = {
+    "gate": "zabcheck.gate.paths",
+    "demo": "zabcheck.cli.demo",
+    "run": "zabcheck.cli.ensemble.run",
+}
 """Commands that use files not named on the command line, and the module whose ``check_paths`` protects those."""
 
 HELP = f"""usage: zabcheck COMMAND ...
@@ -79,11 +99,11 @@ def run(arguments: Sequence[str]) -> int:
     if arguments and arguments[0] in INTRODUCTION:
         return _introduce(INTRODUCTION[arguments[0]])
     if any(name.endswith("_RANK") for name in os.environ):  # only then is the checker imported for this
-        from zabcheck.checker import ranks
+        from zabcheck.checker.native_engine import mpi
 
         try:
-            if ranks.launched() is not None and list(arguments[:1]) == ["check"]:
-                return ranks.together(lambda: _run(arguments))
+            if mpi.launched() is not None and list(arguments[:1]) == ["check"]:
+                return mpi.together(lambda: _run(arguments))
         except UsageError as error:
             complain(str(error))
             return Status.BAD_INPUT
@@ -91,7 +111,7 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def _run(arguments: Sequence[str]) -> int:
-    from zabcheck.cli.reports import Expected
+    from zabcheck.cli.report_cleanup import Expected
 
     expected = Expected(arguments, switches(*arguments[:1]))
     try:
@@ -116,7 +136,7 @@ def _run(arguments: Sequence[str]) -> int:
         status = Status.BAD_INPUT
         message = f"internal error: {type(error).__name__}: {error} (ZABCHECK_DEBUG=1 shows where)"
     if "--redact" in arguments:
-        from zabcheck.traces.redaction import redacted_message
+        from zabcheck.traces.ingest.redaction import redacted_message
 
         message = redacted_message(message, arguments[1:])
     complain(message)
@@ -158,7 +178,7 @@ def _dispatch(arguments: Sequence[str]) -> int:
         return Status.BAD_INPUT
     name, *rest = arguments
     if name not in COMMANDS:
-        from zabcheck.checker.guess import closest
+        from zabcheck.checker.suggestions import closest
 
         what = "option" if name.startswith("-") else "command"
         raise UsageError(f"unknown {what} {name}{closest(name, COMMANDS)}; zabcheck --help lists them")

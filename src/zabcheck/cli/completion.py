@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 
 import shtab
 
-from zabcheck.checker.bounds import flag, options
-from zabcheck.checker.model import Kind
+from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.scope import flag, options
 from zabcheck.cli.arguments import Parser, add
 from zabcheck.cli.commands import COMMANDS, place
-from zabcheck.cli.delivery import add_json
+from zabcheck.cli.exit_status import Status
 from zabcheck.cli.output import printing
-from zabcheck.cli.status import Status
+from zabcheck.cli.report_writer import add_json
 from zabcheck.model import NAMES, RECIPES, models
 
 if TYPE_CHECKING:
@@ -124,9 +124,9 @@ def _names() -> dict[str, dict[str, Iterable[str]]]:
     """The names that can be typed for an option or argument, of one command or (``""``) of all."""
     from zabcheck.cli import demo
     from zabcheck.model.abstract import MUTANTS
-    from zabcheck.model.zookeeper.bugs import BUGS
-    from zabcheck.model.zookeeper.examples import EXAMPLES
-    from zabcheck.model.zookeeper.releases import RELEASES
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS
+    from zabcheck.model.zookeeper.catalog.releases import RELEASES
+    from zabcheck.model.zookeeper.scenarios import EXAMPLES
 
     known: dict[str, Any] = models()
     properties = {name for model in known.values() for name in model.properties}

@@ -12,14 +12,14 @@ from zipfile import ZipFile
 from rich.text import Text
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.guess import require_known
+from zabcheck.checker.suggestions import require_known
 from zabcheck.cli.arguments import Parser, add
-from zabcheck.cli.delivery import Delivery, add_detail, add_json, add_pictures
-from zabcheck.cli.lists import names_of, show_table
+from zabcheck.cli.exit_status import Status
+from zabcheck.cli.listings import names_of, show_table
 from zabcheck.cli.output import printing
-from zabcheck.cli.status import Status
-from zabcheck.reports.brief import Brief, show_next
-from zabcheck.reports.console import console_for, say
+from zabcheck.cli.report_writer import Delivery, add_detail, add_json, add_pictures
+from zabcheck.reports.tty.console import console_for, say
+from zabcheck.reports.tty.summary import Brief, show_next
 
 if TYPE_CHECKING:
     import argparse
@@ -121,7 +121,7 @@ def parser() -> Parser:
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    from zabcheck.model.zookeeper.examples import EXAMPLES
+    from zabcheck.model.zookeeper.scenarios import EXAMPLES
 
     parsed = parser().read(arguments)
     by_command = RECORDINGS | BUGS
@@ -133,7 +133,7 @@ def run(arguments: Sequence[str]) -> int:
 
 def _list(delivery: Delivery) -> Status:
     """List everything, in groups."""
-    from zabcheck.model.zookeeper.examples import EXAMPLES
+    from zabcheck.model.zookeeper.scenarios import EXAMPLES
 
     if delivery.is_drawn:
         raise UsageError("which example? zabcheck demo lists them")
@@ -158,7 +158,8 @@ def _list(delivery: Delivery) -> Status:
 
 def _show(shown: Shown, parsed: argparse.Namespace) -> int:
     """Run the command that shows it, between what one sees and what to type next."""
-    from zabcheck.cli import check, validate
+    from zabcheck.cli.checking import check
+    from zabcheck.cli.validation import validate
 
     name, *words = shown.command.split()
     tells = not parsed.quiet and parsed.json not in ("-", "/dev/stdout")
@@ -212,10 +213,10 @@ def _play(parsed: argparse.Namespace) -> Status:
     """Play a worked example."""
     from zabcheck.checker import play
     from zabcheck.model.zookeeper import model
-    from zabcheck.model.zookeeper.examples import EXAMPLES
+    from zabcheck.model.zookeeper.scenarios import EXAMPLES
+    from zabcheck.reports.html import page_of_performance
     from zabcheck.reports.json import performance_document
-    from zabcheck.reports.pages import page_of_performance
-    from zabcheck.reports.trace import show_performance
+    from zabcheck.reports.tty.trace import show_performance
 
     delivery = Delivery(parsed)
     performance = play(model, EXAMPLES[parsed.name])

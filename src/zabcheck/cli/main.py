@@ -24,7 +24,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             _end_quietly()
         return status
     except KeyboardInterrupt:
-        from zabcheck.cli.status import Status, complain
+        from zabcheck.cli.exit_status import Status, complain
 
         complain("interrupted")
         if arguments is None:

@@ -6,23 +6,23 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from zabcheck import api
+from zabcheck.argument_types import memory, seconds, whole
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.guess import require_known
+from zabcheck.checker.suggestions import require_known
 from zabcheck.cli.arguments import add, given_scope
-from zabcheck.cli.status import tell
-from zabcheck.loading import load
+from zabcheck.cli.exit_status import tell
 from zabcheck.model import NAMES
-from zabcheck.numbers import memory, seconds, whole
-from zabcheck.words import options_in
+from zabcheck.model_loader import load
+from zabcheck.option_parsing import options_in
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterator
 
-    from zabcheck.checker.model import Model
-    from zabcheck.checker.question import Question
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.exploration.query import Question
     from zabcheck.cli.arguments import Parser
-    from zabcheck.traces.redaction import Names
+    from zabcheck.traces.ingest.redaction import Names
 
 
 @contextmanager
@@ -110,7 +110,7 @@ def redaction(parsed: argparse.Namespace) -> Names | None:
     """The names for what identifies people and machines, if it is not to be written; the words typed have them too."""
     if not parsed.redact:
         return None
-    from zabcheck.traces.redaction import Names
+    from zabcheck.traces.ingest.redaction import Names
 
     names = Names()
     names.learn(parsed.paths)
@@ -128,7 +128,7 @@ def add_behaviour(parser: Parser, where: str = "") -> None:
 def behaviour(parsed: argparse.Namespace) -> tuple[str, tuple[str, ...]]:
     """The release and the bugs that were asked for; a `UsageError` where there is no such."""
     from zabcheck.model.zookeeper import model
-    from zabcheck.model.zookeeper.versions import known
+    from zabcheck.model.zookeeper.catalog.versions import known
 
     release, remark = known(parsed.release)
     if remark and not parsed.quiet:

@@ -16,8 +16,8 @@ if TYPE_CHECKING:
     from pathlib import Path
     from typing import BinaryIO, TextIO
 
-    from zabcheck.reports.destination import Destination
-    from zabcheck.reports.folder import Folder
+    from zabcheck.reports.files.atomic_directory import Folder
+    from zabcheck.reports.files.atomic_file import Destination
 
 
 _PLAIN = str.maketrans(
@@ -77,7 +77,7 @@ def destination(name: str | None, option: str) -> Destination | None:
     """The file that ``option`` names, after making sure that it can be written."""
     if name is None:
         return None
-    from zabcheck.reports.destination import Destination
+    from zabcheck.reports.files.atomic_file import Destination
 
     where = Destination(name)
     try:

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.output import require_empty
 from zabcheck.cli.paths import FILE_OUTPUTS
-from zabcheck.reports.destination import STANDARD_STREAMS, Destination
 from zabcheck.reports.file_kind import FileKind, classify
-from zabcheck.reports.folder import Folder
+from zabcheck.reports.files.atomic_directory import Folder
+from zabcheck.reports.files.atomic_file import STANDARD_STREAMS, Destination
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

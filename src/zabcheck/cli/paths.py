@@ -9,8 +9,8 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from zabcheck.loading import file_of
 from zabcheck.model import NAMES
+from zabcheck.model_loader import file_of
 from zabcheck.reports.file_kind import FileKind
 
 if TYPE_CHECKING:

@@ -6,22 +6,22 @@ import dataclasses
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.guess import closest
+from zabcheck.checker.suggestions import closest
 from zabcheck.cli.arguments import Parser, add
-from zabcheck.cli.delivery import Delivery, add_json
-from zabcheck.cli.lists import names_of
-from zabcheck.cli.status import Status, tell
+from zabcheck.cli.exit_status import Status, tell
+from zabcheck.cli.listings import names_of
+from zabcheck.cli.report_writer import Delivery, add_json
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from zabcheck.model.zookeeper.bugs import Bug
+    from zabcheck.model.zookeeper.catalog.bugs import Bug
 
 
 def bugs(arguments: Sequence[str]) -> int:
     """Run ``zabcheck bugs``."""
-    from zabcheck.model.zookeeper.bugs import BUGS, MUTANTS, OUTSIDE, named
-    from zabcheck.reports.releases import show_bug, show_bugs
+    from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, OUTSIDE, named
+    from zabcheck.reports.commands.releases import show_bug, show_bugs
 
     parser = Parser("bugs", "List the known bugs of ZooKeeper, the worst first; or explain one.")
     add(parser, "BUG", "the name of a bug, such as ZOOKEEPER-4643 or 4643 (default all)", nargs="?")
@@ -53,9 +53,9 @@ def bugs(arguments: Sequence[str]) -> int:
 
 def releases(arguments: Sequence[str]) -> int:
     """Run ``zabcheck releases``."""
-    from zabcheck.model.zookeeper.releases import bugs_of, described
-    from zabcheck.model.zookeeper.versions import known
-    from zabcheck.reports.releases import answer, show_release, show_releases
+    from zabcheck.model.zookeeper.catalog.releases import bugs_of, described
+    from zabcheck.model.zookeeper.catalog.versions import known
+    from zabcheck.reports.commands.releases import answer, show_release, show_releases
 
     about = (
         "Say what a release of ZooKeeper is affected by, how that shows, and what fixes it; or compare all."
@@ -83,14 +83,14 @@ def releases(arguments: Sequence[str]) -> int:
 
 def worst_first(found: Sequence[Bug]) -> list[Bug]:
     """Bugs by what they can do; of those that do the same, the ones that an upgrade fixes first."""
-    from zabcheck.model.zookeeper.bugs import HARMS
+    from zabcheck.model.zookeeper.catalog.bugs import HARMS
 
     return sorted(found, key=lambda bug: (HARMS.index(bug.harm), bug.is_open))
 
 
 def document(bug: Bug, release: str = "0") -> dict[str, Any]:
     """A bug as plain data, with the command that shows it, and what fixes it for who has a ``release``."""
-    from zabcheck.model.zookeeper.bugs import OF_DATA
+    from zabcheck.model.zookeeper.catalog.bugs import OF_DATA
 
     row = {
         field.name: getattr(bug, field.name) for field in dataclasses.fields(bug) if field.name != "switches"

@@ -14,7 +14,7 @@ from zabcheck.checker.errors import CheckerError
 from zabcheck.reports.explorer import page_files
 
 if TYPE_CHECKING:
-    from zabcheck.explorer.answers import Answers
+    from zabcheck.explorer.endpoints import Answers
 
 LOOPBACK = "127.0.0.1"
 _LONGEST = 8 * 2**20

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import java
+from zabcheck.formats import java_compat
 from zabcheck.model.transaction import Zxid
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ def zxid_in(name: str, prefix: str) -> int | None:
     As ``Util.getZxidFromName`` has it, also that a zxid with the highest bit set is none.
     """
     first, *rest = name.split(".")
-    found = java.integer(rest[0], base=16) if first == prefix and rest else None
+    found = java_compat.integer(rest[0], base=16) if first == prefix and rest else None
     return None if found is None or found < 0 else found
 
 

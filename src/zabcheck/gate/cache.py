@@ -6,15 +6,15 @@ import json
 import sys
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.persistence.cache import GATE_RESULTS, make_key
+from zabcheck.checker.native_engine.persistence.cache import GATE_RESULTS, make_key
 from zabcheck.gate.inputs import are_unchanged
 from zabcheck.gate.process import runs_user_code
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from zabcheck.gate.checks import Check
     from zabcheck.gate.inputs import Input
+    from zabcheck.gate.matrix import Check
 
 STORED_KEYS = (
     "vacuous",

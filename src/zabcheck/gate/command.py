@@ -8,23 +8,23 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from zabcheck.argument_types import memory, whole
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.search import MOST_WORKERS, processors
+from zabcheck.checker.exploration.problem import MOST_WORKERS, processors
 from zabcheck.cli.arguments import Parser, add, again
-from zabcheck.cli.delivery import Delivery, add_ci, add_detail, add_json
-from zabcheck.cli.interruption import Interruption
+from zabcheck.cli.exit_status import STATUSES, Status, tell
 from zabcheck.cli.output import printing, require_folder, write, write_folder
-from zabcheck.cli.status import STATUSES, Status, tell
-from zabcheck.gate.checks import checks
-from zabcheck.gate.file import EXAMPLE, read
-from zabcheck.gate.pool import Pool, usual_memory
+from zabcheck.cli.report_writer import Delivery, add_ci, add_detail, add_json
+from zabcheck.cli.signals import Interruption
+from zabcheck.gate.config import EXAMPLE, read
+from zabcheck.gate.matrix import checks
 from zabcheck.gate.report import INDEX, Report
+from zabcheck.gate.resources import Pool, usual_memory
 from zabcheck.gate.runner import Runner
 from zabcheck.gate.schema import schema
-from zabcheck.numbers import memory, whole
-from zabcheck.reports.destination import Destination
-from zabcheck.reports.folder import Folder
-from zabcheck.reports.gate import Board, brief_of_gate, document, show_gate, verdict
+from zabcheck.reports.commands.gate import Board, brief_of_gate, document, show_gate, verdict
+from zabcheck.reports.files.atomic_directory import Folder
+from zabcheck.reports.files.atomic_file import Destination
 from zabcheck.reports.json import encode_verbatim
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.model.properties import OF_MODELS
 
 if TYPE_CHECKING:
-    from zabcheck.reports.cases import Status
+    from zabcheck.reports.ci_formats.suite import Status
 
 FORMS = {
     "check": {

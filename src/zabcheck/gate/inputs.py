@@ -8,8 +8,8 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.class_names import is_shipped_module
-from zabcheck.checker.persistence.cache import hash_file
+from zabcheck.checker.dsl.class_names import is_shipped_module
+from zabcheck.checker.native_engine.persistence.cache import hash_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -7,14 +7,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.cli import check, validate
-from zabcheck.numbers import LARGEST, MEMORY, memory, seconds, whole
-from zabcheck.words import REPORTING
+from zabcheck.argument_types import LARGEST, MEMORY, memory, seconds, whole
+from zabcheck.cli.checking import check
+from zabcheck.cli.validation import validate
+from zabcheck.option_parsing import REPORTING
 
 if TYPE_CHECKING:
     import argparse
 
-    from zabcheck.checker.model import Model
+    from zabcheck.checker.dsl.model import Model
 
 PARSERS = {"check": check.parser, "validate": validate.parser}
 SUBJECTS = {"check": "model", "validate": "recordings"}

@@ -13,10 +13,10 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.cli.overwrite import require_safe_outputs
 from zabcheck.cli.paths import INPUT_OPTIONS
 from zabcheck.gate.command import EVIDENCE, FILE
-from zabcheck.gate.file import read
-from zabcheck.loading import file_of
+from zabcheck.gate.config import read
 from zabcheck.model import NAMES
-from zabcheck.words import several
+from zabcheck.model_loader import file_of
+from zabcheck.option_parsing import several
 
 if TYPE_CHECKING:
     from zabcheck.cli.paths import CommandPaths

@@ -14,10 +14,10 @@ import threading
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.persistence.cache import find_directory
+from zabcheck.checker.native_engine.persistence.cache import find_directory
 from zabcheck.cli.main import main
 from zabcheck.gate.inputs import InputRecorder
-from zabcheck.loading import is_path
+from zabcheck.model_loader import is_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

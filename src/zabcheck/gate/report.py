@@ -7,17 +7,17 @@ from pathlib import Path
 from shlex import join, quote
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.bounds import typed
-from zabcheck.reports.cases import AGAIN, Case, Suite, paragraphs
+from zabcheck.checker.dsl.scope import typed
+from zabcheck.reports.artifacts import HERE, PICTURE, README
+from zabcheck.reports.ci_formats.source_location import Location
+from zabcheck.reports.ci_formats.suite import AGAIN, Case, Suite, paragraphs
 from zabcheck.reports.diagram.index import index
-from zabcheck.reports.evidence import HERE, PICTURE, README
-from zabcheck.reports.places import Location
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from zabcheck.gate.checks import Check
-    from zabcheck.reports.gate import Answer
+    from zabcheck.gate.matrix import Check
+    from zabcheck.reports.commands.gate import Answer
 
 INDEX = "index.html"
 """The page that shows all that failed."""

@@ -15,15 +15,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.cli.status import Status
+from zabcheck.cli.exit_status import Status
 from zabcheck.gate import cache
-from zabcheck.reports.gate import Answer
+from zabcheck.reports.commands.gate import Answer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from zabcheck.gate.checks import Check
-    from zabcheck.gate.pool import Part, Pool
+    from zabcheck.gate.matrix import Check
+    from zabcheck.gate.resources import Part, Pool
 
 DECIDED = (Status.HOLDS, Status.VIOLATED)
 """Exit statuses of a command that has found out what it was asked."""

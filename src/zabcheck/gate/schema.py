@@ -15,7 +15,7 @@ from zabcheck.model import NAMES, OF_ZOOKEEPER, models
 if TYPE_CHECKING:
     import argparse
 
-    from zabcheck.checker.model import Model
+    from zabcheck.checker.dsl.model import Model
 
 Schema = dict[str, Any]
 

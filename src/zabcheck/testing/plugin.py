@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 if TYPE_CHECKING:
-    from zabcheck.testing.checking import Check
-    from zabcheck.testing.recordings import Recording
+    from zabcheck.testing.check_fixture import Check
+    from zabcheck.testing.recording_fixture import Recording
 
 MARK = "recordings"
 
@@ -26,7 +26,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Make a test of each recording that a test asks for."""
     mark = metafunc.definition.get_closest_marker(MARK)
     if mark is not None and "recording" in metafunc.fixturenames:
-        from zabcheck.testing.recordings import matching  # noqa: PLC0415 - only where it is used
+        from zabcheck.testing.recording_fixture import matching  # noqa: PLC0415 - only where it is used
 
         folder = metafunc.definition.path.parent
         found = matching(folder, mark.args)
@@ -49,7 +49,7 @@ def check(request: pytest.FixtureRequest) -> object:
 
 
 def _create_check(request: pytest.FixtureRequest) -> Check:
-    from zabcheck.testing.checking import Check  # noqa: PLC0415 - only where it is used
+    from zabcheck.testing.check_fixture import Check  # noqa: PLC0415 - only where it is used
 
     return Check(request.path.parent, request.node)
 
@@ -57,7 +57,7 @@ def _create_check(request: pytest.FixtureRequest) -> Check:
 @pytest.fixture
 def recording(request: pytest.FixtureRequest) -> Recording:
     """One of the recordings that ``@pytest.mark.recordings`` names: ``recording.conforms()``."""
-    from zabcheck.testing.recordings import Recording  # noqa: PLC0415 - only where it is used
+    from zabcheck.testing.recording_fixture import Recording  # noqa: PLC0415 - only where it is used
 
     mark = request.node.get_closest_marker(MARK)
     if mark is None:

@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.walk import Impossible, Judgement, Walk
-from zabcheck.testing.verdicts import one_line_for_mistakes, refuse
+from zabcheck.checker.stepping.stepper import Impossible, Judgement, Walk
+from zabcheck.testing.failures import one_line_for_mistakes, refuse
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     import pytest
 
-    from zabcheck.checker.question import Question
+    from zabcheck.checker.exploration.query import Question
 
 
 class _Search(Protocol):

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from zabcheck.checker.proof.compiling import witness
-from zabcheck.checker.proof.finite import Structure
+from zabcheck.checker.proof.finite_model import Structure
 from zabcheck.checker.proof.formula import (
     And,
     Apply,
@@ -25,6 +24,7 @@ from zabcheck.checker.proof.formula import (
     Term,
     Variable,
 )
+from zabcheck.checker.proof.formula_compiler import witness
 from zabcheck.model.abstract import THEORY, ensemble
 
 if TYPE_CHECKING:

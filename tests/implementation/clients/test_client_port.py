@@ -16,7 +16,7 @@ from zabcheck.formats.jute import Cursor
 from zabcheck.implementation.clients.client_port import ClientPort, ClientSettings
 from zabcheck.implementation.clients.connection import Waiting
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.operations import Event, Mode, Op
+from zabcheck.implementation.clients.opcodes import Event, Mode, Op
 from zabcheck.implementation.clients.results import Result
 from zabcheck.implementation.clients.sessions import password, session_ids
 from zabcheck.implementation.errors import Code

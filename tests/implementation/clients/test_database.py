@@ -20,9 +20,9 @@ from tests.implementation.client_requests import (
 from tests.implementation.pipelines import pipeline
 from zabcheck.formats.jute import Acl
 from zabcheck.formats.transactions import Create, Multi, decode_body
+from zabcheck.implementation.clients.acl import READABLE, authenticate
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.operations import WRITES, Mode, Op
-from zabcheck.implementation.clients.permissions import READABLE, authenticate
+from zabcheck.implementation.clients.opcodes import WRITES, Mode, Op
 from zabcheck.implementation.clients.sessions import SessionTracker
 from zabcheck.implementation.errors import Code
 

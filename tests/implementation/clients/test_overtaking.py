@@ -13,7 +13,7 @@ from tests.implementation.raw_client import RawClient
 from zabcheck.formats import jute
 from zabcheck.implementation.clients.client_port import ClientPort, ClientSettings
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

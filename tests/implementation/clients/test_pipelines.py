@@ -12,10 +12,10 @@ import pytest
 from tests.implementation.client_requests import create
 from tests.implementation.pipelines import Session, connected, differences, frame
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
-from zabcheck.implementation.member import EnsembleMember
+from zabcheck.implementation.quorum_server import EnsembleMember
 from zabcheck.implementation.standalone import Standalone
 
 if TYPE_CHECKING:

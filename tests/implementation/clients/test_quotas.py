@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from zabcheck.formats.jute import Cursor
-from zabcheck.implementation.clients.permissions import OPEN
+from zabcheck.implementation.clients.acl import OPEN
 from zabcheck.implementation.clients.tree import DataTree
 
 NODES = ["/a", "/a/b", "/a/b/c", "/a/d", "/ab", "/e", "/e/f"]

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 
 from tests.implementation.client_requests import create, multi, opening, request, set_acl, set_data, versioned
 from zabcheck.formats.jute import Cursor
+from zabcheck.implementation.clients.acl import OPEN, READABLE
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.operations import Op
-from zabcheck.implementation.clients.permissions import OPEN, READABLE
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.clients.sessions import SessionTracker
 
 if TYPE_CHECKING:

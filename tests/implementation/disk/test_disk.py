@@ -11,11 +11,11 @@ import pytest
 from tests.implementation.client_requests import create, opening, request, set_data
 from tests.implementation.group import ensemble
 from zabcheck.checker import UsageError
-from zabcheck.formats.snapshot import Nodes
-from zabcheck.formats.source import walk
+from zabcheck.formats.disk.snapshot import Nodes
+from zabcheck.formats.streams.source import walk
 from zabcheck.formats.zxids import number, zxid
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.clients.sessions import SessionTracker
 from zabcheck.implementation.disk import entries
 from zabcheck.implementation.disk.directory import claim
@@ -25,8 +25,8 @@ from zabcheck.implementation.disk.storage import Storage
 from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.replication import Entry
 from zabcheck.model.transaction import Txn
-from zabcheck.traces.disk import read_log, read_snapshot
 from zabcheck.traces.event import Record, Snapshot, Torn
+from zabcheck.traces.readers.data_dir import read_log, read_snapshot
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:

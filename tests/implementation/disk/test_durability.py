@@ -12,11 +12,11 @@ from kazoo.retry import KazooRetry
 
 from tests.implementation.servers import ServerProcess
 from tests.waiting import wait_until
-from zabcheck.formats.source import walk
+from zabcheck.formats.streams.source import walk
 from zabcheck.formats.zxids import number
 from zabcheck.implementation.disk.log_files import TransactionLog
-from zabcheck.traces.disk import read
 from zabcheck.traces.event import Snapshot
+from zabcheck.traces.readers.data_dir import read
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:

@@ -11,15 +11,15 @@ import pytest
 from tests.implementation.group import Group, ensemble
 from tests.implementation.quorum.test_peers import conforms
 from tests.implementation.tiny import Tiny
-from zabcheck.formats import epoch_files
-from zabcheck.formats.election_messages import encode_hello
-from zabcheck.formats.quorum_packets import Packet, encode
+from zabcheck.formats.disk import epoch_files
+from zabcheck.formats.wire.election_messages import encode_hello
+from zabcheck.formats.wire.quorum_packets import Packet, encode
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.quorum.peer import QuorumPeer
 from zabcheck.implementation.wire.quorum_messages import encoded
 from zabcheck.model.transaction import Zxid
-from zabcheck.model.zookeeper import messages
+from zabcheck.model.zookeeper.state import messages
 
 if TYPE_CHECKING:
     from pathlib import Path

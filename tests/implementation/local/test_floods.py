@@ -14,11 +14,11 @@ import pytest
 from tests.implementation.client_requests import create, set_data
 from tests.implementation.raw_client import RawClient
 from zabcheck.formats import jute
-from zabcheck.formats.election_messages import encode_hello
-from zabcheck.formats.zoo_cfg import read
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.formats.config.zoo_cfg import read
+from zabcheck.formats.wire.election_messages import encode_hello
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.wire.quorum_messages import encoded
-from zabcheck.model.zookeeper import messages
+from zabcheck.model.zookeeper.state import messages
 
 if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble

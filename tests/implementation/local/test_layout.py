@@ -8,7 +8,7 @@ import pytest
 
 from tests.environment import partition_ports
 from zabcheck.checker import UsageError
-from zabcheck.formats import zoo_cfg
+from zabcheck.formats.config import zoo_cfg
 from zabcheck.implementation.local.layout import PORTS_VARIABLE, EnsembleLayout, free_ports
 
 if TYPE_CHECKING:

@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.implementation.quorum.test_peers import conforms
-from zabcheck.formats.election_messages import encode_hello
-from zabcheck.formats.ensemble import Address
+from zabcheck.formats.config.ensemble import Address
+from zabcheck.formats.wire.election_messages import encode_hello
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.layout import HOST, EnsembleLayout, free_ports
 from zabcheck.implementation.local.links import Links
-from zabcheck.implementation.local.switchboard import Route
+from zabcheck.implementation.local.proxy import Route
 from zabcheck.implementation.wire.quorum_messages import encoded
-from zabcheck.model.zookeeper.messages import FollowerInfo
+from zabcheck.model.zookeeper.state.messages import FollowerInfo
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

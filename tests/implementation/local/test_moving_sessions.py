@@ -12,7 +12,7 @@ from tests.implementation.raw_client import RawClient
 from tests.waiting import wait_until_logged
 from zabcheck.formats import jute
 from zabcheck.formats.jute import Cursor
-from zabcheck.implementation.clients.operations import Mode, Op
+from zabcheck.implementation.clients.opcodes import Mode, Op
 from zabcheck.implementation.errors import Code
 
 if TYPE_CHECKING:

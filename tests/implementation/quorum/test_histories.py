@@ -10,8 +10,8 @@ import pytest
 
 from tests.implementation.group import ensemble
 from tests.implementation.tiny import Tiny, body
-from zabcheck.formats.ensemble import Address
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.formats.config.ensemble import Address
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.snapshot_files import snapshots
 from zabcheck.implementation.disk.storage import Storage, epochs_in

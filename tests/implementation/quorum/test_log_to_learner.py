@@ -16,18 +16,18 @@ from tests.implementation.quorum.test_histories import disk_of
 from tests.implementation.quorum.test_peers import conforms, received
 from tests.implementation.tiny import Tiny, body
 from zabcheck.checker import UsageError
-from zabcheck.formats.quorum_packets import QuorumDecoder
+from zabcheck.formats.wire.quorum_packets import QuorumDecoder
 from zabcheck.formats.zxids import number
-from zabcheck.implementation.clients.operations import Op
-from zabcheck.implementation.disk.missed_records import Stretch
+from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.implementation.disk.txn_log_sync import Stretch
 from zabcheck.implementation.replication import Entry
 from zabcheck.implementation.wire.quorum_messages import encoded, from_leader, proposed
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.files import Files
-from zabcheck.model.zookeeper.log import History, Log, Stored, log_of
-from zabcheck.model.zookeeper.messages import Commit, Packet, Proposal, Trunc
-from zabcheck.model.zookeeper.releases import RELEASES
-from zabcheck.model.zookeeper.synchronization import Plan, from_log
+from zabcheck.model.zookeeper.catalog.releases import RELEASES
+from zabcheck.model.zookeeper.protocol.synchronization import Plan, from_log
+from zabcheck.model.zookeeper.state.log import History, Log, Stored, log_of
+from zabcheck.model.zookeeper.state.messages import Commit, Packet, Proposal, Trunc
+from zabcheck.model.zookeeper.state.storage import Files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -12,17 +12,17 @@ import pytest
 
 from tests.implementation.group import Group, ensemble
 from tests.implementation.quorum.test_peers import validated
-from zabcheck.model.zookeeper import commitment, election, leader, learner, threads
-from zabcheck.model.zookeeper.messages import Ack, Diff, Proposal
-from zabcheck.model.zookeeper.server import Phase
-from zabcheck.model.zookeeper.steps import HANDLERS
-from zabcheck.model.zookeeper.synchronization import Plan
+from zabcheck.model.zookeeper.protocol import commit, election, leader, learner, threads
+from zabcheck.model.zookeeper.protocol.synchronization import Plan
+from zabcheck.model.zookeeper.state.messages import Ack, Diff, Proposal
+from zabcheck.model.zookeeper.state.server import Phase
+from zabcheck.model.zookeeper.transitions.replication import HANDLERS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from zabcheck.model.zookeeper.server import Outbox, Server
+    from zabcheck.model.zookeeper.state.server import Outbox, Server
 
 pytestmark = pytest.mark.servers
 
@@ -56,7 +56,7 @@ def _skip_zxid(me: Server, value: Any, out: Outbox) -> None:
 def _commit_at_once(me: Server, sid: int, zxid: Any, out: Outbox) -> None:
     """Commit what nobody but oneself has."""
     if (found := me.outstanding.find(zxid)) is not None:
-        commitment.commit(me, found, out)
+        commit.commit(me, found, out)
 
 
 def _establish_alone(me: Server, out: Outbox) -> None:

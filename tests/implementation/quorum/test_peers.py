@@ -9,17 +9,17 @@ import pytest
 
 from tests.implementation.group import Group, ensemble
 from zabcheck.api import validate
-from zabcheck.formats.quorum_packets import QuorumDecoder
+from zabcheck.formats.wire.quorum_packets import QuorumDecoder
 from zabcheck.implementation.wire.quorum_messages import encoded
 from zabcheck.model.transaction import Zxid
-from zabcheck.model.zookeeper.messages import Ack, AckEpoch, FollowerInfo
+from zabcheck.model.zookeeper.state.messages import Ack, AckEpoch, FollowerInfo
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import SyncReceived
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from zabcheck.traces.outcome import Outcome
+    from zabcheck.traces.results.outcome import Outcome
 
 pytestmark = pytest.mark.servers
 

@@ -14,7 +14,7 @@ from zabcheck.model.zookeeper import model
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from zabcheck.traces.members import Members
+    from zabcheck.traces.membership.members import Members
 
 pytestmark = pytest.mark.servers
 

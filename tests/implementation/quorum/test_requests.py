@@ -13,9 +13,9 @@ import pytest
 
 from tests.implementation.group import ensemble
 from tests.implementation.tiny import Tiny, write
-from zabcheck.formats.incremental import DecodeError
+from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.operations import Op
+from zabcheck.implementation.clients.opcodes import Op
 from zabcheck.implementation.disk import disk_thread
 from zabcheck.implementation.disk.disk_thread import SyncRequestProcessor
 from zabcheck.implementation.quorum.leader_role import LeaderRole
@@ -24,11 +24,11 @@ from zabcheck.implementation.quorum.roles import Roles
 from zabcheck.implementation.replication import Entry, Request
 from zabcheck.implementation.wire.quorum_messages import Ping, Revalidated, Synced
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.commitment import process_ack
 from zabcheck.model.zookeeper.ensemble import new_server
-from zabcheck.model.zookeeper.events import TxnCommitted
-from zabcheck.model.zookeeper.messages import Commit, Proposal, Role
-from zabcheck.model.zookeeper.server import Phase, Server, Stage
+from zabcheck.model.zookeeper.protocol.commit import process_ack
+from zabcheck.model.zookeeper.state.events import TxnCommitted
+from zabcheck.model.zookeeper.state.messages import Commit, Proposal, Role
+from zabcheck.model.zookeeper.state.server import Phase, Server, Stage
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -6,9 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zabcheck.formats.election_messages import ElectionDecoder, Hello, VoteMessage, encode_hello
-from zabcheck.formats.incremental import DecodeError
-from zabcheck.formats.quorum_packets import Packet, QuorumDecoder, signed
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.formats.wire.election_messages import ElectionDecoder, Hello, VoteMessage, encode_hello
+from zabcheck.formats.wire.quorum_packets import Packet, QuorumDecoder, signed
 from zabcheck.implementation.disk import entries
 from zabcheck.implementation.replication import Entry, Request
 from zabcheck.implementation.wire import notifications
@@ -25,9 +25,9 @@ from zabcheck.implementation.wire.quorum_messages import (
     from_learner,
 )
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper import messages
-from zabcheck.model.zookeeper.election import NOBODY
-from zabcheck.model.zookeeper.messages import Notification, Role, Vote
+from zabcheck.model.zookeeper.protocol.election import NOBODY
+from zabcheck.model.zookeeper.state import messages
+from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 
 TXN = Txn(Zxid(3, 7), Entry(-0x1234, 5, 1_700_000_000_000, 5, b"\0\0\0\2/a\0\0\0\1x\0\0\0\1"))
 FROM_LEADER: list[Wire] = [

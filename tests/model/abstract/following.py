@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.evaluate import Taken
-from zabcheck.checker.model import LIVENESS, Kind
+from zabcheck.checker.dsl.model import LIVENESS, Kind
+from zabcheck.checker.evaluation.evaluator import Taken
+from zabcheck.checker.exploration.problem import Options, Problem
 from zabcheck.checker.proof.refinement import follow_run
 from zabcheck.checker.run import search
-from zabcheck.checker.search import Options, Problem
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.refinements import REFINEMENTS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.checker.model import Model
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.proof.result import RefinementResult
 
 QUICK = Options(properties=("Leadership1",))

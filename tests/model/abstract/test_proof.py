@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck.checker.proof.finite import play
-from zabcheck.checker.proof.proving import Effort, prove
-from zabcheck.checker.search import Stop
+from zabcheck.checker.exploration.problem import Stop
+from zabcheck.checker.proof.finite_model import play
+from zabcheck.checker.proof.prover import Effort, prove
 from zabcheck.model.abstract import EVERYTHING, MUTANTS, THEORY, ensemble, individuals, start_of
 
 if TYPE_CHECKING:

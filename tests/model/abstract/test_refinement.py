@@ -7,7 +7,7 @@ import pytest
 from tests.model.abstract.following import followed_counterexample, problem
 from zabcheck.checker.proof.refinement import check_refinement, walk_refinement
 from zabcheck.model.abstract import THEORY
-from zabcheck.model.abstract.zab import ZabRefinement
+from zabcheck.model.abstract.zab_refinement import ZabRefinement
 from zabcheck.model.zab import Scope, model
 
 

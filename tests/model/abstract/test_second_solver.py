@@ -8,7 +8,7 @@ import pytest
 
 from zabcheck.checker.proof.obligations import obligations
 from zabcheck.checker.proof.smtlib import script
-from zabcheck.checker.proof.solving import Language
+from zabcheck.checker.proof.solver import Language
 from zabcheck.model.abstract import MUTANTS, THEORY
 
 pytestmark = pytest.mark.slow

@@ -9,7 +9,7 @@ import pytest
 from tests.model.abstract.following import followed_counterexample, followed_script, problem
 from zabcheck.checker.proof.refinement import check_refinement, walk_refinement
 from zabcheck.model.abstract import THEORY
-from zabcheck.model.abstract.zookeeper import ZooKeeperRefinement
+from zabcheck.model.abstract.zookeeper_refinement import ZooKeeperRefinement
 from zabcheck.model.zookeeper import Scope, model
 
 if TYPE_CHECKING:

@@ -21,8 +21,8 @@ from kazoo.security import OPEN_ACL_UNSAFE
 
 from tests.implementation.raw_client import RawClient, Reply
 from zabcheck.checker import Answer, Id
-from zabcheck.formats.source import of_file
-from zabcheck.formats.transaction_log import Records
+from zabcheck.formats.disk.transaction_log import Records
+from zabcheck.formats.streams.source import of_file
 from zabcheck.formats.transactions import CloseSession, CreateSession, Failed, decode
 from zabcheck.model.recipes.replica import Replica, Server, _after_reading, _progress, _read
 from zabcheck.model.recipes.requests import Sync

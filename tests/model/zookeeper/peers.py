@@ -12,19 +12,19 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.model.zookeeper import election, leader, learner, threads
 from zabcheck.model.zookeeper.ensemble import new_server
-from zabcheck.model.zookeeper.messages import End, Role
-from zabcheck.model.zookeeper.server import Phase, Stage
-from zabcheck.model.zookeeper.steps import receive
+from zabcheck.model.zookeeper.protocol import election, leader, learner, threads
+from zabcheck.model.zookeeper.state.messages import End, Role
+from zabcheck.model.zookeeper.state.server import Phase, Stage
+from zabcheck.model.zookeeper.transitions.replication import receive
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from random import Random
 
-    from zabcheck.model.zookeeper.events import Event
-    from zabcheck.model.zookeeper.messages import Notification, Packet
     from zabcheck.model.zookeeper.scope import Scope
+    from zabcheck.model.zookeeper.state.events import Event
+    from zabcheck.model.zookeeper.state.messages import Notification, Packet
 
 PATIENCE = 3
 """The number of time-outs that a server waits for a quorum, or for its leader (``initLimit``)."""

@@ -9,7 +9,7 @@ import pytest
 from zabcheck.checker import Options, check
 from zabcheck.model.configuration import KINDS
 from zabcheck.model.zookeeper import model
-from zabcheck.model.zookeeper.bugs import BUGS, MUTANTS, Mistake
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Mistake
 
 SMALL = {"release": "fixed", "reconfigurations": 1, "transactions": 0, "crashes": 0}
 SMALL |= {"grain": "coarse", "discovery": "coarse"}

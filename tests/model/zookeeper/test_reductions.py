@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from zabcheck.checker import Options, check
-from zabcheck.checker.evaluate import Evaluator
-from zabcheck.checker.selection import select
+from zabcheck.checker.evaluation.evaluator import Evaluator
+from zabcheck.checker.evaluation.selection import select
 from zabcheck.model.zookeeper import Scope, model
 
 ALWAYS = ("accepted_epoch", "current_epoch", "disk", "tree", "role", "phase")

@@ -6,12 +6,12 @@ from dataclasses import dataclass, replace
 import pytest
 
 from zabcheck.checker import Options, UsageError, check
-from zabcheck.checker.remembered import Remembering
-from zabcheck.checker.search import Problem
+from zabcheck.checker.evaluation.memoized import Remembering
+from zabcheck.checker.exploration.problem import Problem
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.liveness import recovered
+from zabcheck.model.zookeeper.catalog.versions import LATEST
+from zabcheck.model.zookeeper.properties.liveness import recovered
 from zabcheck.model.zookeeper.starts import list_starts
-from zabcheck.model.zookeeper.versions import LATEST
 
 QUIET = Scope(release="fixed", transactions=0, crashes=0, rounds=1, grain="coarse")
 FIRST_QUORUM = ("connecting", "electing")

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from zabcheck.checker import Options, check
-from zabcheck.checker.model import Kind
+from zabcheck.checker.dsl.model import Kind
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.switches import SETTINGS
+from zabcheck.model.zookeeper.catalog.switches import SETTINGS
 
 
 @dataclass(frozen=True)

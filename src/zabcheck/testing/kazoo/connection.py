@@ -30,7 +30,7 @@ from zabcheck.model.recipes.requests import (
     SetData,
     Sync,
 )
-from zabcheck.testing.kazoo.threads import Pictured, Queue, Refused, Scheduler
+from zabcheck.testing.kazoo.scheduler import Pictured, Queue, Refused, Scheduler
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -13,11 +13,11 @@ from zabcheck.checker import Answer, ContractError, Id, Model, Task, because, ch
 from zabcheck.checker.errors import line_of
 from zabcheck.model.properties import OF_MODELS
 from zabcheck.model.recipes import service
+from zabcheck.model.recipes.lifecycle import standing
+from zabcheck.model.recipes.narration import does, result
 from zabcheck.model.recipes.replica import Replica, Server, answer_to
 from zabcheck.model.recipes.requests import READS, WRITES, Event, Node, Use
 from zabcheck.model.recipes.service import Bounds, Client, Session, State, clients, pairs
-from zabcheck.model.recipes.standing import standing
-from zabcheck.model.recipes.telling import does, result
 from zabcheck.model.recipes.tree import Leader, Tree
 from zabcheck.testing.kazoo.process import FAILED, TIME_IS_UP, Code, Idle, Turn
 

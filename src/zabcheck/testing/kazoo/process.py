@@ -16,13 +16,13 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck import testing
 from zabcheck.checker import Answer, Process, Task
+from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import line_of
-from zabcheck.checker.values import Exact
 from zabcheck.model.recipes.requests import Event, Use
 from zabcheck.testing.kazoo.connection import Connection
-from zabcheck.testing.kazoo.picture import picture
-from zabcheck.testing.kazoo.surroundings import TROUBLE, surroundings
-from zabcheck.testing.kazoo.threads import Pictured, Refused, Scheduler, line, place, run_with
+from zabcheck.testing.kazoo.patches import TROUBLE, surroundings
+from zabcheck.testing.kazoo.scheduler import Pictured, Refused, Scheduler, line, place, run_with
+from zabcheck.testing.kazoo.state_hash import picture
 
 if TYPE_CHECKING:
     from collections.abc import Callable

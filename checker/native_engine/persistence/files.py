@@ -1,0 +1,103 @@
+"""Atomic writes, and restricted unpickling of a model's values."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pickle
+import sys
+import tempfile
+from contextlib import suppress
+from enum import Enum
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Any
+
+from zabcheck.checker.dsl.class_names import find_stable_name, is_shipped_module
+from zabcheck.checker.dsl.dict_of import Kept
+from zabcheck.checker.dsl.process import Answer, Task
+from zabcheck.checker.dsl.values import LEAVES, Exact, Id, class_name
+from zabcheck.checker.native_engine.source_dependencies import modules_of
+from zabcheck.checker.native_engine.state_layout import Layout
+
+if TYPE_CHECKING:
+    import io
+    from collections.abc import Callable
+
+    from zabcheck.checker.dsl.model import Model
+
+UNPICKLING_ERRORS = (
+    pickle.UnpicklingError,
+    EOFError,
+    LookupError,
+    AttributeError,
+    ImportError,
+    ValueError,
+    TypeError,
+)
+CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer)
+
+
+def write_atomically(path: Path, write: Callable[[io.BufferedRandom], object]) -> None:
+    """Write a temporary file, fsync it and rename it to ``path``."""
+    handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
+    try:
+        with os.fdopen(handle, "w+b") as file:
+            write(file)
+            file.flush()
+            os.fsync(file.fileno())
+        Path(name).replace(path)
+    except BaseException:
+        with suppress(OSError):
+            Path(name).unlink()
+        raise
+
+
+class ValueUnpickler(pickle.Unpickler):
+    """An unpickler that instantiates only the value classes of one model, and imports nothing."""
+
+    def __init__(self, file: IO[bytes], model: Model[Any] | None) -> None:
+        super().__init__(file)
+        self._modules = _find_modules(model) if model else set()
+        shipped = [
+            value
+            for module in filter(is_shipped_module, self._modules)
+            for value in vars(sys.modules[module]).values()
+            if _is_value_class(value, module)
+        ]
+        self._shipped = {class_name(cls): cls for cls in (*shipped, *CHECKER_CLASSES)}
+
+    def find_class(self, module: str, name: str) -> Any:
+        """Resolve a class of the model, even if its module has moved within zabcheck."""
+        if (module, name) == ("builtins", "getattr"):
+            return _get_enum_member
+        if module in self._modules:
+            with suppress(AttributeError):
+                if _is_value_class(found := super().find_class(module, name), module):
+                    return found
+        if moved := self._shipped.get(find_stable_name(module, name)):
+            return moved
+        raise pickle.UnpicklingError(f"{module}.{name} is not a class of the model")
+
+
+def _find_modules(model: Model[Any]) -> set[str]:
+    declarations = (*model.transitions.values(), *model.properties.values())
+    functions = [function for each in declarations for function in (each.function, each.over)]
+    functions += [model._initial, getattr(model, "recipe", None)]  # noqa: SLF001 - same package
+    roots = {getattr(each, "__module__", None) or "" for each in (model.scope, *functions)}
+    roots = {name for name in roots if name in sys.modules and not name.startswith("zabcheck.checker")}
+    return set(modules_of(roots))
+
+
+def _is_value_class(cls: object, module: str) -> bool:
+    return (
+        isinstance(cls, type)
+        and cls.__module__ == module
+        and (issubclass(cls, (*LEAVES, tuple, frozenset)) or dataclasses.is_dataclass(cls))
+    )
+
+
+def _get_enum_member(owner: Any, name: str) -> Any:
+    """Stand in for ``getattr``, through which some Python versions pickle enum members."""
+    if not (isinstance(owner, type) and issubclass(owner, Enum)):
+        raise pickle.UnpicklingError(f"{owner!r} is not an enum")
+    return owner[name]

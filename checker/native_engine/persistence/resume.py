@@ -1,0 +1,164 @@
+"""Saves a native search, and decides whether a saved search can be resumed."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+import secrets
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.checker.dsl.values import render, unfit
+from zabcheck.checker.errors import CheckpointError, OtherQueryError, StaleCheckpointError, TableMismatchError
+from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
+from zabcheck.checker.native_engine.persistence.loaded_code import hash_shipped_code
+from zabcheck.checker.native_engine.persistence.verification import TableVerifier
+from zabcheck.checker.native_engine.session import TaughtCore
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from zabcheck.checker.exploration.problem import Problem
+    from zabcheck.checker.native_engine.persistence.tables import Journal
+
+HEADERLESS_MODEL_VERSION = 1
+"""The version of every model in the release that wrote format 5."""
+
+
+def save_search(taught: TaughtCore, path: Path, progress: dict[str, Any]) -> None:
+    """Write a checkpoint. Other ranks write first, under new names, so that one checkpoint is always complete."""
+    problem, spread, stamp = taught.problem, taught.spread, secrets.token_hex(4)
+    header = {
+        "model_version": problem.model.version,
+        "query": _describe_query(problem),
+        "properties": _describe_properties(problem),
+        "initial_states": _hash_initial_states(problem),
+        "table_key": taught.table_key,
+    }
+    progress = progress | {
+        "store": problem.options.store,
+        "journal": taught.teacher.journal,
+        "evaluations": taught.teacher.evaluations,
+        "instances": problem.selection.list_labels(),
+        "value_hash": _hash_values(taught, taught.teacher.journal),
+        "stamp": stamp,
+        "ranks": spread.ranks if spread else 1,
+    }
+    if spread:
+        spread.ask("save", path, stamp)
+    write_checkpoint(path, header, taught.own_core, progress)
+    if spread:
+        spread.ask("drop_earlier", path, stamp)
+
+
+def load_search(problem: Problem, path: Path) -> tuple[TaughtCore, dict[str, Any]]:
+    """Return a core that holds a saved search, and the progress that was passed to `save_search`.
+
+    Raises:
+        StaleCheckpointError: The stored states are no longer valid, so the search must start again.
+        CheckpointError: The file is unreadable or belongs to another query.
+    """
+    checkpoint = Checkpoint(path)
+    _check_header(problem, checkpoint)
+    try:
+        progress = checkpoint.read_progress(problem.model)
+        return _restore_core(problem, checkpoint, progress), progress
+    except TableMismatchError as error:
+        # Format 5 does not name its query. A shipped model of the same version can differ only by its options.
+        if not checkpoint.header and hash_shipped_code(problem.model, problem.scope):
+            raise _make_query_error(path, str(error)) from error
+        raise
+
+
+def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
+    header, model, query = checkpoint.header, problem.model, _describe_query(problem)
+    for name, stored in header.get("query", {}).items():
+        if query.get(name, stored) != stored:
+            raise _make_query_error(checkpoint.path, f"{name} was {stored}, and is now {query[name]}")
+    version = header.get("model_version", HEADERLESS_MODEL_VERSION)
+    if version != model.version:
+        raise StaleCheckpointError(
+            f"model {model.name} has changed from version {version} to {model.version}"
+        )
+    if header and header["properties"] != _describe_properties(problem):
+        raise StaleCheckpointError("the model's properties have changed")
+    if header and header["initial_states"] != _hash_initial_states(problem):
+        raise StaleCheckpointError("the model's initial states have changed")
+
+
+def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, Any]) -> TaughtCore:
+    path, journal = checkpoint.path, progress["journal"]
+    if progress["store"] != problem.options.store:
+        raise _make_query_error(path, f"store was {progress['store']}")
+    if not progress["hits"].keys() <= _describe_properties(problem).keys():
+        raise TableMismatchError("the properties differ")
+    problem.selection = problem.evaluator.selection = problem.selection.reorder(progress.get("instances", []))
+    try:
+        taught = TaughtCore(problem, journal[0][1])
+    except (IndexError, ValueError) as error:
+        raise TableMismatchError("the state has different fields") from error
+    spread, teacher = taught.spread, taught.teacher
+    if progress["ranks"] != (spread.ranks if spread else 1):
+        raise CheckpointError(f"the checkpoint {path} has to be resumed with mpirun -n {progress['ranks']}")
+    if taught.table_key and taught.table_key == checkpoint.header.get("table_key"):
+        taught.begin(journal)
+    else:
+        TableVerifier(teacher, journal).verify()
+        taught.begin([])
+    if checkpoint.header and progress["value_hash"] != _hash_values(taught, journal):
+        raise TableMismatchError("the stored values have different names")
+    teacher.evaluations = progress["evaluations"]
+    checkpoint.load_into(taught.own_core, taught.memory_limit)
+    if spread:
+        spread.ask("restore", path, progress["stamp"], taught.memory_limit)
+    if not checkpoint.header:
+        _check_headerless_search(taught, path, progress["levels"][0])
+    return taught
+
+
+def _check_headerless_search(taught: TaughtCore, path: Path, initial_count: int) -> None:
+    """Check the symmetry setting and the initial states, which neither a header nor the tables record."""
+    problem, spread, teacher = taught.problem, taught.spread, taught.teacher
+    if bool(taught.core.statistics()["orbit_states"]) != problem.options.symmetry:
+        raise _make_query_error(path, "--symmetry differs")
+    initial = {teacher.fingerprint(teacher.ids_of(state)) for state in problem.evaluator.initial}
+    visited = all(spread.ask("has_initial_states")) if spread else taught.core.has_initial_states()
+    if len(initial) != initial_count or not visited:
+        raise TableMismatchError("the initial states differ")
+
+
+def _describe_query(problem: Problem) -> dict[str, str]:
+    """Describe the user's choices. A difference here is a usage error, not a change of the model."""
+    options, scope, selection = problem.options, problem.scope, problem.selection
+    bounds = {field.name: getattr(scope, field.name) for field in dataclasses.fields(scope)}
+    selected = sorted(prop.name for prop in selection.checked) if options.properties else ["all"]
+    unchecked = (problem.model.properties[name].kind for name in selection.unchecked)
+    return {
+        "model": problem.model.name,
+        "--variant": ", ".join(problem.variants) or "none",
+        **{f"scope option {name}": render(value) for name, value in bounds.items() if not unfit(value)},
+        "--property": ", ".join(selected),
+        "--symmetry": str(options.symmetry),
+        "--all-violations": str(selection.forgives),
+        "--no-liveness": str(not options.liveness and any(kind in LIVENESS for kind in unchecked)),
+    }
+
+
+def _describe_properties(problem: Problem) -> dict[str, str]:
+    return {prop.name: prop.kind.value for prop in problem.selection.checked}
+
+
+def _hash_initial_states(problem: Problem) -> str:
+    fingerprints = sorted(map(problem.fingerprint, problem.evaluator.initial))
+    return hashlib.sha256(str(fingerprints).encode()).hexdigest()
+
+
+def _hash_values(taught: TaughtCore, journal: Journal) -> int:
+    return taught.teacher.hash_values(sum(record[0] == "value" for record in journal))
+
+
+def _make_query_error(path: Path, difference: str) -> OtherQueryError:
+    return OtherQueryError(
+        f"the checkpoint {path} belongs to another query ({difference}); "
+        "resume it with the options it was made with"
+    )

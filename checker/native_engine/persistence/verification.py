@@ -1,0 +1,187 @@
+"""Verifies a checkpoint's transition tables against the loaded model, and rebuilds them for that model.
+
+The native engine sees a model only through its tables. If the loaded model agrees with every stored table entry, it
+would have produced the stored search, whatever happened to its source files, data files or environment.
+
+An entry applies to a *region*: a set of candidate values for each field. The model function runs on one state of the
+region. Being deterministic, it takes the same path in every state that agrees on its reads; the remaining states form
+smaller regions, which are verified in turn. Unchanged code therefore needs one evaluation per entry, and neither
+function names nor the order of reads matter.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from functools import cache
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import _core
+from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.checker.dsl.values import Exact
+from zabcheck.checker.errors import CheckerError, StaleCheckpointError, TableMismatchError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.checker.native_engine.persistence.tables import Journal
+    from zabcheck.checker.native_engine.table_builder import Path, Teacher, Write
+
+Candidates = frozenset[int]
+Region = dict[int, Candidates]
+"""Value ids by field; a missing field can have any stored value."""
+
+EVALUATIONS_PER_ENTRY, EXTRA_EVALUATIONS = 20, 10_000
+"""The budget for splitting regions, which is exponential in the number of newly read fields."""
+
+
+class StoredTables:
+    """A journal, indexed for verification. Views, lookup tables and leaves are numbered in journal order."""
+
+    def __init__(self, journal: Journal) -> None:
+        self.values: dict[int, list[int]] = defaultdict(list)
+        self.leaves: list[dict[int, Write]] = []
+        self.entries: list[tuple[int, Path, int]] = []
+        self.effects: dict[int, dict[int, int]] = defaultdict(dict)
+        self._viewed_fields: list[int] = []
+        preimages: dict[int, dict[Exact, set[int]]] = defaultdict(lambda: defaultdict(set))
+        for record in journal:
+            match record:
+                case ("value", field, _):
+                    self.values[field].append(len(self.values[field]))
+                case ("view", field, *_):
+                    self._viewed_fields.append(field)
+                case ("result", slot, value, result):
+                    preimages[slot][Exact((result,))].add(value)
+                case ("entry", table, before, after):
+                    self.effects[table][before] = after
+                case ("leaf", *writes):
+                    self.leaves.append({write[0]: write for write in writes})
+                case ("outcome", tree, path, outcome):
+                    self.entries.append((tree, path, outcome))
+        self._preimages = {slot: list(map(frozenset, sets.values())) for slot, sets in preimages.items()}
+        self._domains = {table: frozenset(effect) for table, effect in self.effects.items()}
+        self._intersect = cache(frozenset.intersection)
+
+    def find_region(self, path: Path, outcome: int) -> Region:
+        """Return the states to which the engine could have applied an entry."""
+        region: Region = {}
+        for field, candidates in self._list_constraints(path, outcome):
+            region[field] = self._intersect(region[field], candidates) if field in region else candidates
+        return region
+
+    def _list_constraints(self, path: Path, outcome: int) -> Iterator[tuple[int, Candidates]]:
+        fields = len(self.values)
+        for slot, value in _pair(path):
+            if slot >= fields:
+                yield self._viewed_fields[slot - fields], self._preimages[slot][value]
+            elif slot >= 0:
+                yield slot, frozenset((value,))
+        for field, kind, table in self.leaves[outcome].values() if outcome >= 0 else ():
+            if kind == _core.WRITE_APPLY:
+                yield field, self._domains[table]
+
+    def apply_write(self, write: Write, value: int) -> int:
+        """Return the id of a field's value after a stored write."""
+        _, kind, argument = write
+        return self.effects[argument][value] if kind == _core.WRITE_APPLY else argument
+
+
+class TableVerifier:
+    """Fills a new teacher's tables from the loaded model, and compares them with the stored ones."""
+
+    def __init__(self, teacher: Teacher, journal: Journal) -> None:
+        self._teacher, self._journal = teacher, journal
+        self._stored = StoredTables(journal)
+        self._all_values = {field: frozenset(values) for field, values in self._stored.values.items()}
+        self._budget = EVALUATIONS_PER_ENTRY * len(self._stored.entries) + EXTRA_EVALUATIONS
+        self._partition_once = cache(self._partition)
+        self._compare_writes_once = cache(self._compare_writes)
+
+    def verify(self) -> None:
+        """Raise `StaleCheckpointError` unless the model agrees with every entry."""
+        teacher, stored = self._teacher, self._stored
+        selection, instances = teacher.selection, teacher.selection.instances
+        if len(stored.values) != len(teacher.shape.fields):
+            raise TableMismatchError("the state has different fields")
+        if {tree for tree, _, _ in stored.entries} != set(range(len(instances))):
+            raise TableMismatchError("the transitions or properties differ")
+        try:  # stored states refer to values by id, so the values are numbered as before
+            teacher.teach_again([each for each in self._journal if each[0] in ("layout", "members", "value")])
+        except (LookupError, AttributeError, TypeError) as error:
+            raise TableMismatchError("the stored values do not fit the state") from error
+        # Liveness is decided after the search, so no stored state depends on these predicates.
+        predicates = enumerate(selection.predicates, len(selection.transitions))
+        liveness = {tree for tree, (prop, _) in predicates if prop.kind in LIVENESS}
+        for tree, path, outcome in dict.fromkeys(stored.entries):
+            name = instances[tree].name
+            try:
+                agrees = tree in liveness or self._verify_entry(tree, path, outcome)
+            except CheckerError as error:
+                raise StaleCheckpointError(f"the stored results of {name} cannot be confirmed") from error
+            if not agrees:
+                raise TableMismatchError(f"{name} behaves differently")
+
+    def _verify_entry(self, tree: int, stored_path: Path, stored_outcome: int) -> bool:
+        choices = _list_choices(stored_path)
+        regions = [self._stored.find_region(stored_path, stored_outcome)]
+        while regions:
+            self._budget -= 1
+            if self._budget < 0:
+                raise StaleCheckpointError("the evaluation budget is exhausted")
+            region, state = regions.pop(), [0] * len(self._all_values)
+            for field, candidates in region.items():
+                state[field] = next(iter(candidates))
+            path, outcome = self._teacher.learn_branch(tree, tuple(state), [option for _, option in choices])
+            regions += self._narrow(region, path)
+            if _list_choices(path) != choices or not self._compare_outcomes(region, stored_outcome, outcome):
+                return False
+        return True
+
+    def _narrow(self, region: Region, path: Path) -> Iterator[Region]:
+        """Restrict ``region`` to the states that take ``path``, and yield the parts that were removed."""
+        viewed = self._teacher.viewed
+        for slot, result in _pair(path):
+            if slot >= 0:
+                field = viewed[slot][0] if slot in viewed else slot
+                parts = self._partition_once(slot, region.get(field, self._all_values[field]))
+                yield from (region | {field: part} for other, part in parts.items() if other != result)
+                region[field] = parts[result]
+
+    def _partition(self, slot: int, candidates: Candidates) -> dict[int, Candidates]:
+        """Group candidate values by the result of a read."""
+        view = self._teacher.viewed.get(slot)
+        parts: dict[int, list[int]] = defaultdict(list)
+        for value in candidates:
+            try:
+                parts[self._teacher.project(*view, value)[1] if view else value].append(value)
+            except Exception as error:  # the model's code, possibly on a value that it never meets
+                raise StaleCheckpointError(str(error)) from error
+        return {result: frozenset(part) if len(parts) > 1 else candidates for result, part in parts.items()}
+
+    def _compare_outcomes(self, region: Region, stored: int, current: int) -> bool:
+        if stored < 0 or current < 0:
+            return stored == current
+        old, new = self._stored.leaves[stored], {write[0]: write for write in self._teacher.writes[current]}
+        return all(
+            self._compare_writes_once(
+                old.get(field), new.get(field), region.get(field, self._all_values[field])
+            )
+            for field in old.keys() | new.keys()
+        )
+
+    def _compare_writes(self, old: Write | None, new: Write | None, candidates: Candidates) -> bool:
+        if old and old[1] == _core.WRITE_SET and old == new:
+            return True
+        return all(
+            (self._stored.apply_write(old, value) if old else value)
+            == (self._teacher.apply_write(new, value) if new else value)
+            for value in candidates
+        )
+
+
+def _pair(path: Path) -> Iterator[tuple[int, int]]:
+    return zip(path[::2], path[1::2], strict=True)
+
+
+def _list_choices(path: Path) -> list[tuple[int, int]]:
+    return [(slot, option) for slot, option in _pair(path) if slot < 0]

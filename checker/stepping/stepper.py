@@ -1,0 +1,156 @@
+"""A model gone through one step at a time: what can be done in a state, what it leads to, and what is true there.
+
+For whoever chooses the steps: a person who explores, a schedule that is written down, a test that draws them. Steps
+have names that outlive a run, so that a path can be kept as text. A model that has changed since may lack one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.counterexample.builder import initial_fields
+from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.scope import validate
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.evaluator import Evaluator, Taken, broken
+from zabcheck.checker.evaluation.guards import false_guard
+from zabcheck.checker.evaluation.selection import select
+from zabcheck.checker.result import step_name
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from zabcheck.checker.dsl.model import Instance, Model, Property
+    from zabcheck.checker.evaluation.evaluator import State
+
+_KEPT = 4096
+"""States whose steps and judgements are remembered."""
+
+
+@dataclass(frozen=True)
+class Move:
+    """A step that can be taken in a state."""
+
+    taken: Taken
+    after: State
+    name: str
+
+
+@dataclass(frozen=True)
+class Judgement:
+    """The verdict of a property on a state, or on the steps on the way there.
+
+    Liveness and goals are no demand on a single state: for them, ``holds`` says whether the predicate is true now.
+    """
+
+    prop: Property
+    holds: bool
+    arguments: dict[str, str]
+    """for whom it is false; for a goal, for whom it is true"""
+    clause: str
+
+    @property
+    def violated(self) -> bool:
+        """True if this contradicts the property."""
+        return not self.holds and self.prop.kind in DEMANDS
+
+    def __str__(self) -> str:
+        whom = ", ".join(f"{name} = {value}" for name, value in self.arguments.items())
+        said = f": {self.clause or self.prop.sentence}" if self.clause or self.prop.sentence else ""
+        return f"{self.prop.name} is {str(self.holds).lower()}{whom and f' for {whom}'}{said}"
+
+
+DEMANDS = (Kind.INVARIANT, Kind.STEP, Kind.ASSERTION, Kind.FINAL)
+"""The kinds that a single state or step can violate."""
+
+
+class Impossible(Exception):  # noqa: N818 - an outcome of following a path, not a mistake
+    """A step that the model has, but not in the state that a path has come to."""
+
+
+class Walk:
+    """A model in a scope, with the properties that are named or else all, to be gone through step by step."""
+
+    def __init__(
+        self, model: Model[Any], scope: Any, properties: Iterable[str] = (), variants: Iterable[str] = ()
+    ) -> None:
+        scope = model.varied(scope, variants)
+        validate(scope)
+        self.model = model
+        self.evaluator = Evaluator(model, scope, select(model, scope, properties))
+        self.initial: list[State] = self.evaluator.initial
+        self._instances: dict[str, list[Instance]] = {}
+        for instance in self.evaluator.selection.transitions:
+            self._instances.setdefault(self.name(instance), []).append(instance)
+        self.moves = lru_cache(_KEPT)(self._moves)
+        self.judgements = lru_cache(_KEPT)(self._judgements)
+
+    def name(self, instance: Instance, choices: tuple[int, ...] = ()) -> str:
+        """The name of a step, as `step_name` makes it."""
+        return step_name(instance.name, map(self.evaluator.named, instance.arguments), choices)
+
+    def root_of(self, initial: tuple[tuple[str, str], ...]) -> int | None:
+        """The number of the initial state with these fields, as a trace shows them; none if there is no such."""
+        roots = (initial_fields(self.evaluator, root) for root in self.initial)
+        return next((number for number, fields in enumerate(roots) if fields == initial), None)
+
+    def _moves(self, state: State) -> tuple[Move, ...]:
+        """Every step that can be taken in ``state``, in the order of the model's transitions."""
+        return tuple(
+            Move(Taken(instance, choices), after, self.name(instance, choices))
+            for instance in self.evaluator.selection.transitions
+            for choices, after in self.evaluator.successors(state, instance)
+        )
+
+    def move(self, state: State, name: str) -> Move:
+        """The step called ``name`` in ``state``.
+
+        Raises:
+            UsageError: the model has no such step in this scope.
+            Impossible: it has, but not in this state; the message says which guard is false.
+        """
+        instances = self.require(name)
+        for instance in instances:
+            for choices, after in self.evaluator.successors(state, instance):
+                if self.name(instance, choices) == name:
+                    return Move(Taken(instance, choices), after, name)
+        if end := broken(self.evaluator.selection.constraints, self.evaluator.view(state)):
+            raise Impossible(f"constraint {end.name} is false there, so nothing follows")
+        guard = false_guard(self.evaluator, state, instances[0])
+        raise Impossible(str(guard) if guard else "the options among which it chose are not there")
+
+    def require(self, name: str) -> list[Instance]:
+        """The instances that the step called ``name`` may be of; a `UsageError` if there is none in this scope."""
+        instances = self._instances.get(name.rpartition(" #")[0]) or self._instances.get(name)
+        if not instances:
+            raise UsageError(f"model {self.model.name} has no step {name} in this scope")
+        return instances
+
+    def judgement(self, state: State, name: str) -> Judgement:
+        """The verdict of the property called ``name`` on ``state`` and on the step that led there."""
+        name = self.model.property_name(name)
+        for judgement in self.judgements(state):
+            if judgement.prop.name == name:
+                return judgement
+        why = self.evaluator.selection.unchecked.get(name, "the model does not have it")
+        raise UsageError(f"property {name} cannot be decided: {why}")
+
+    def _judgements(self, state: State) -> tuple[Judgement, ...]:
+        """The verdict of each property on ``state`` and on the step that led there."""
+        return tuple(self._judge(state, prop) for prop in self.evaluator.selection.checked)
+
+    def _judge(self, state: State, prop: Property) -> Judgement:
+        if prop.kind in (Kind.STEP, Kind.ASSERTION):
+            return Judgement(prop, prop.name not in state[self.evaluator.shape.failed], {}, "")
+        if prop.kind is Kind.FINAL and self.moves(state):
+            return Judgement(prop, True, {}, "")
+        wanted = prop.kind is Kind.GOAL
+        for candidate, instance in self.evaluator.selection.predicates:
+            if candidate is prop:
+                said = self.evaluator.holds(state, prop, instance)
+                if bool(said) == wanted:
+                    clause = str(said) if isinstance(said, str) else ""
+                    return Judgement(prop, wanted, self.evaluator.shown(instance), clause)
+        return Judgement(prop, not wanted, {}, "")

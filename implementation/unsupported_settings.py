@@ -1,0 +1,73 @@
+"""Lines of ``zoo.cfg`` that our servers do without, so that nobody takes them for done."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.config.zoo_cfg import MEMBERSHIP
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from zabcheck.formats.config.java_properties import JavaProperty
+
+FOLLOWED = frozenset(
+    {
+        "4lw.commands.whitelist",
+        "DigestAuthenticationProvider.superDigest",
+        "autopurge.purgeInterval",
+        "autopurge.snapRetainCount",
+        "clientPort",
+        "clientPortAddress",
+        "clientPortListenBacklog",
+        "dataDir",
+        "dataLogDir",
+        "dynamicConfigFile",
+        "initLimit",
+        "jute.maxbuffer",
+        "maxClientCnxns",
+        "maxSessionTimeout",
+        "minSessionTimeout",
+        "preAllocSize",
+        "reconfigEnabled",
+        "snapCount",
+        "snapshotSizeFactor",
+        "standaloneEnabled",
+        "syncLimit",
+        "tickTime",
+    }
+)
+"""The settings that our servers read."""
+ANYWAY = {
+    "admin.enableServer": "false",
+    "electionAlg": "3",
+    "extendedTypesEnabled": "false",
+    "forceSync": "yes",
+    "localSessionsEnabled": "false",
+    "localSessionsUpgradingEnabled": "false",
+    "multiAddress.enabled": "false",
+    "portUnification": "false",
+    "quorum.auth.enableSasl": "false",
+    "quorum.auth.learnerRequireSasl": "false",
+    "quorum.auth.serverRequireSasl": "false",
+    "quorumListenOnAllIPs": "false",
+    "readonlymode.enabled": "false",
+    "skipACL": "no",
+    "sslQuorum": "false",
+    "syncEnabled": "true",
+}
+"""Other settings, with the value that says what our servers do anyway."""
+ROLE = ("peerType", "version")
+"""Settings that say again what the lines of the servers say, or nothing to a server."""
+
+
+def unsupported(properties: Iterable[JavaProperty]) -> list[JavaProperty]:
+    """The lines whose effect a server of ours does not have."""
+    return [
+        line
+        for line in properties
+        if line.key not in FOLLOWED
+        and line.key not in ROLE
+        and not line.key.startswith(MEMBERSHIP)
+        and ANYWAY.get(line.key) != line.trimmed.lower()
+    ]

@@ -1,0 +1,63 @@
+"""The logs and epochs of a server, and of the participants of an epoch, in a state."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import because
+from zabcheck.model import broadcast_properties
+from zabcheck.model.broadcast_properties import begins
+from zabcheck.model.formatting import named, zxids
+from zabcheck.model.zab.properties.ordering import is_established
+from zabcheck.model.zab.scope import model, ordered_pair, pair, server
+
+if TYPE_CHECKING:
+    from zabcheck.checker import Id
+    from zabcheck.model.broadcast_properties import Verdict
+    from zabcheck.model.zab.state import State
+
+
+@model.invariant(name="EpochFiles", over=server)
+def epoch_files(state: State, server: Id) -> Verdict:
+    me = state.servers[server]
+    accepted, current, last = me.accepted_epoch, me.current_epoch, me.history.last_zxid
+    return accepted >= current >= last.epoch or because(
+        f"{named(server)} has acceptedEpoch {accepted}, currentEpoch {current} and last zxid {last}"
+    )
+
+
+@model.step_property(name="EpochsMonotone", over=server)
+def epochs_monotone(before: State, after: State, server: Id) -> Verdict:
+    old, new = before.servers[server], after.servers[server]
+    return old.accepted_epoch <= new.accepted_epoch and old.current_epoch <= new.current_epoch
+
+
+@model.invariant(name="LogContiguity", over=server)
+def log_contiguity(state: State, server: Id) -> Verdict:
+    history = state.servers[server].history
+    return history.is_contiguous or because(
+        f"{named(server)} has {zxids(history.txns)} in its log, with a gap"
+    )
+
+
+@model.invariant(name="HistoryConsistency", over=pair)
+def history_consistency(state: State, one: Id, other: Id) -> Verdict:
+    a, b = state.servers[one], state.servers[other]
+    if a.current_epoch != b.current_epoch or a.current_epoch == 0:
+        return True
+    first, second = a.history.txns, b.history.txns
+    return (
+        begins(first, second)
+        or begins(second, first)
+        or because(
+            f"{named(one)} has {zxids(first)} in its log, and {named(other)}, of the same epoch, {zxids(second)}"
+        )
+    )
+
+
+@model.invariant(name="ProcessConsistency", over=ordered_pair)
+def process_consistency(state: State, leader: Id, follower: Id) -> Verdict:
+    me, other = state.servers[follower], state.servers[leader]
+    if me.leader != leader or not is_established(other) or me.current_epoch != other.current_epoch:
+        return True
+    return broadcast_properties.process_consistency(follower, me.history.txns, leader, other.history.txns)

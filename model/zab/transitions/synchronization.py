@@ -1,0 +1,97 @@
+"""Phase 2: followers adopt the leader's history; once a quorum has, the epoch is established."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import narrate, require
+from zabcheck.model.formatting import named, zxids
+from zabcheck.model.zab.assertions import proposal_consistent, state_consistent
+from zabcheck.model.zab.ghosts import note_established
+from zabcheck.model.zab.messages import Ackld, Commitld, Newleader
+from zabcheck.model.zab.scope import model, ordered_pair
+from zabcheck.model.zab.state import LastCommitted, Phase, Role
+from zabcheck.model.zab.transitions.faults import part
+
+if TYPE_CHECKING:
+    from zabcheck.checker import Id
+    from zabcheck.model.zab.state import State
+
+
+@model.transition(over=ordered_pair)
+def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
+    """A follower adopts the leader's history and epoch, or leaves if it promised another (f.2.1)."""
+    me, rules = state.servers[follower], state.scope.rules
+    newleader = state.channels[follower][leader].take(Newleader)
+    require(me.role is Role.FOLLOWING)
+    require(me.leader == leader)
+
+    if not rules.keeps_promise(newleader.epoch, me.accepted_epoch):
+        narrate(lambda: f"{named(follower)} accepted another epoch since, and leaves {named(leader)}")
+        part(state, leader, follower)
+        return
+
+    state_consistent.check(
+        me.phase is Phase.SYNCHRONIZATION,
+        lambda: f"{named(follower)} gets NEWLEADER in phase {me.phase.value}",
+    )
+    me.current_epoch = newleader.epoch
+    rules.adopt(me.history, newleader.history)
+    state.send(follower, leader, Ackld(me.history.last_zxid))
+    narrate(lambda: f"{named(follower)} writes the history of {named(leader)} to disk and sends ACKLD")
+
+
+@model.transition(over=ordered_pair)
+def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
+    """A follower has adopted the history; with a quorum of them the epoch is established (l.2.2, l.3.4)."""
+    me, rules = state.servers[leader], state.scope.rules
+    ackld = state.channels[leader][follower].take(Ackld)
+    require(me.role is Role.LEADING)
+    require(me.peers[follower].learner)
+
+    decided = state.has_quorum(sum(known.ackld.present for known in me.peers.values()))
+    me.peers[follower].ackld.record(None)
+    me.history.acknowledge_up_to(ackld.zxid, follower)
+    narrate(lambda: f"{named(leader)} gets ACKLD from {named(follower)}")
+    if decided:
+        state_consistent.check(
+            me.phase is Phase.BROADCAST,
+            lambda: f"{named(leader)} gets a late ACKLD in phase {me.phase.value}",
+        )
+        zxid = rules.latecomer_delivers_up_to(ackld.zxid, me.last_committed.zxid)
+        if rules.announces_establishment():
+            state.send(leader, follower, Commitld(zxid))
+        return
+
+    state_consistent.check(
+        me.phase is Phase.SYNCHRONIZATION, lambda: f"{named(leader)} gets ACKLD in phase {me.phase.value}"
+    )
+    if state.has_quorum(sum(known.ackld.present for known in me.peers.values())):
+        zxid = me.history.last_zxid
+        me.last_committed = LastCommitted(rules.established_up_to(me), zxid)
+        me.phase = Phase.BROADCAST
+        note_established(state, me)
+        narrate(lambda: f"epoch {me.current_epoch} is established")
+        for peer, known in me.peers.items():
+            if peer != leader and known.learner and known.ackld.connected and rules.announces_establishment():
+                state.send(leader, peer, Commitld(zxid))
+
+
+@model.transition(over=ordered_pair)
+def follower_process_commitld(state: State, follower: Id, leader: Id) -> None:
+    """The epoch is established: a follower delivers its history up to the zxid it is told (f.2.2)."""
+    me = state.servers[follower]
+    commitld = state.channels[follower][leader].take(Commitld)
+    require(me.role is Role.FOLLOWING)
+    require(me.leader == leader)
+
+    narrate(lambda: f"{named(follower)} gets COMMITLD")
+    index = me.history.index_of(commitld.zxid)
+    proposal_consistent.check(
+        0 <= index <= me.history.length,
+        lambda: f"{named(follower)} is to deliver up to {commitld.zxid}, which it does not have",
+    )
+    if state.scope.rules.delivers_initial_history():
+        me.last_committed = LastCommitted(index, commitld.zxid)
+        narrate(lambda: f"it delivers {zxids(me.history.first_txns(index))}")
+    me.phase = Phase.BROADCAST

@@ -1,0 +1,121 @@
+"""The preset ``failover``: both guarantees across a crash and a vote-by-vote election, from a serving ensemble."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import Suggestion, option, override_default
+from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.model.zookeeper.bug_attribution import list_missed_bugs
+from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED
+from zabcheck.model.zookeeper.presets.builder import make_preset
+from zabcheck.model.zookeeper.properties.reachability import LEADER_CHANGE, ZAB
+from zabcheck.model.zookeeper.scope import Scope
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.model.zookeeper.ensemble import State
+
+
+@dataclass(frozen=True)
+class FailoverScope(Scope):
+    """The start-up election uses round 1, so two rounds allow one more election."""
+
+    rounds: int = override_default(Scope, "rounds", 2)
+    grain: str = override_default(Scope, "grain", "coarse")
+    election: str = override_default(Scope, "election", "fine")
+    release: str = override_default(Scope, "release", FIXED)
+    start: str = override_default(Scope, "start", "serving")
+    liveness: str = option(
+        "off",
+        "whether to check the liveness properties, which takes much longer",
+        choices=("off", "on"),
+        minor=True,
+    )
+
+    @property
+    def records_crashes(self) -> bool:
+        """The preset's coverage goals read the record."""
+        return True
+
+
+CAUGHT: dict[str, dict[str, int | str]] = {
+    **{
+        name: {}
+        for name in (
+            "ZOOKEEPER-975",
+            "ZOOKEEPER-2845",
+            "ZOOKEEPER-3911",
+            "ZOOKEEPER-4394",
+            "vote-by-sid",
+            "zxid-without-epoch",
+            "acknowledged-before-logged",
+            "no-trunc",
+            "uptodate-before-quorum",
+            "value-mangled",
+        )
+    },
+    **{
+        name: {"grain": "fine"}
+        for name in (
+            "ZOOKEEPER-3023",
+            "ZOOKEEPER-4646",
+            "ZOOKEEPER-4685",
+            "ZOOKEEPER-4712",
+            "trunc-of-committed",
+        )
+    },
+}
+LOST_WRITE = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
+"""The options with which trunc-of-committed loses a write."""
+
+model = make_preset(
+    "failover", "a serving ensemble through a crash and a vote-by-vote election", FailoverScope, CAUGHT
+)
+model.guarantees = {
+    "P1s": "committed proposals survive",
+    "P2": "proposals that only a crashed leader had are discarded",
+}
+for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyProposalTruncated")):
+    model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
+for _property in model.base.properties.values():
+    if _property.kind in LIVENESS:
+        model.properties[_property.name] = replace(
+            _property,
+            needs={**_property.needs, "liveness": "on"},
+            # The initial states already serve, so only a new epoch exercises recovery.
+            exercised_by=_property.exercised_by and "TwoEpochsEstablished",
+        )
+
+
+@model.pass_remarks
+def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator[str | Suggestion]:
+    """Keep readers from taking a pass of release ``fixed`` for a statement about a real release."""
+    yield from list_missed_bugs(scope, selected)
+    if scope.release == FIXED:
+        latest = NUMBERED[-1]
+        yield f"release {FIXED} is the model with all known bugs fixed; no released ZooKeeper has all these fixes"
+        yield Suggestion(f"{latest} fails", f"zabcheck check failover --release {latest} {LOST_WRITE}")
+
+
+@model.goal(name="UnannouncedCommitSurvives", needs=ZAB, reached_with=LEADER_CHANGE)
+def has_kept_unannounced_commit(state: State) -> bool:
+    ghosts = state.ghosts
+    at_risk = sorted(ghosts.at_crash.unannounced.value) if ghosts.at_crash else ()
+    return any(txn.zxid.epoch < ghosts.established_epoch and txn in ghosts.initial_history for txn in at_risk)
+
+
+@model.goal(name="LeaderOnlyProposalTruncated", needs=ZAB, reached_with=LEADER_CHANGE | {"servers": 3})
+def has_truncated_leader_only_proposal(state: State) -> bool:
+    """All servers must have joined the later epoch: P2 constrains a log from then on."""
+    at_risk = sorted(state.ghosts.at_crash.leader_only.value) if state.ghosts.at_crash else ()
+    servers = [
+        me
+        for sid, me in state.servers.items()
+        if sid in state.scope.voters and sid not in state.scope.missing
+    ]
+    return any(
+        all(me.current_epoch > txn.zxid.epoch and txn not in me.disk.log for me in servers) for txn in at_risk
+    )

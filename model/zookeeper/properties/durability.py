@@ -1,0 +1,124 @@
+"""The guarantees about the past: committed transactions survive, discarded ones stay away.
+
+An epoch is *established* when a quorum has acknowledged its NEWLEADER; its *initial history* is what its leader
+has then. All of that is committed. Properties of epochs are judged for the latest one.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import because
+from zabcheck.model import broadcast_properties
+from zabcheck.model.broadcast_properties import earlier, missing
+from zabcheck.model.formatting import disks_of
+from zabcheck.model.zookeeper.properties.ordering import delivered
+from zabcheck.model.zookeeper.scope import learner_and_leader, model, server, voter
+from zabcheck.model.zookeeper.state.messages import Role
+from zabcheck.model.zookeeper.state.server import Phase, SyncMode
+
+if TYPE_CHECKING:
+    from zabcheck.model.broadcast_properties import Txns, Verdict
+    from zabcheck.model.transaction import Txn
+    from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.zookeeper.state.server import Server
+
+
+def committed_before(state: State, epoch: int) -> Txns:
+    """The committed transactions of epochs before ``epoch``, by zxid."""
+    return earlier(sorted(state.ghosts.committed.value), epoch)
+
+
+@model.invariant(name="P1s", exercised_by="OldProposalCommitted")
+def p1s(state: State) -> Verdict:
+    """`InitialHistoryIntegrity` compares the initial histories themselves."""
+    epoch = state.ghosts.established_epoch
+    return broadcast_properties.p1s(epoch, state.ghosts.initial_history, committed_before(state, epoch))
+
+
+@model.invariant(name="P2", over=server, exercised_by="OrphanDiscarded")
+def p2(state: State, server: int) -> Verdict:
+    """Nothing is claimed while no epoch is established without the proposal.
+
+    If the leader that has it returns first, it may win again, and the proposal is rightly committed.
+    """
+    me, ghosts = state.servers[server], state.ghosts
+    epoch = ghosts.established_epoch
+    joined = me.current_epoch >= epoch and not (me.steps or me.phase is Phase.SYNCHRONIZATION)
+    kept = me.disk.log if joined else delivered(me)
+    return broadcast_properties.p2(
+        server, epoch, missing(earlier(kept, epoch), ghosts.initial_history), joined=joined
+    )
+
+
+@model.invariant(name="LeaderLogCompleteness", over=voter)
+def leader_log_completeness(state: State, server: int) -> Verdict:
+    """A leader that a later one supersedes is not asked."""
+    me, ghosts = state.servers[server], state.ghosts
+    if me.role is not Role.LEADING or me.phase is Phase.DISCOVERY or me.epoch < ghosts.established_epoch:
+        return True
+    return broadcast_properties.completeness(
+        server, me.epoch, missing(committed_before(state, me.epoch), me.tree.log)
+    )
+
+
+@model.invariant(name="CommittedLogMonotonicity", over=voter)
+def committed_log_monotonicity(state: State, server: int) -> Verdict:
+    me, ghosts = state.servers[server], state.ghosts
+    if me.role is not Role.LEADING or me.phase is not Phase.BROADCAST or me.epoch != ghosts.established_epoch:
+        return True
+    known = me.tree.log.extend(me.to_apply.value)
+    return broadcast_properties.completeness(server, me.epoch, missing(sorted(ghosts.committed.value), known))
+
+
+@model.invariant(name="CommittedLogDurability")
+def committed_log_durability(state: State) -> Verdict:
+    """One server may rightly be told to cut a transaction that others commit meanwhile; a quorum may not."""
+    for txn in sorted(state.ghosts.committed.value):
+        if where := too_few_disks(state, txn):
+            return because(f"transaction {txn.zxid} was committed, and is on {where}")
+    return True
+
+
+def too_few_disks(state: State, txn: Txn) -> str:
+    """The disks that have a transaction, in words; empty if they are a quorum's."""
+    holders = frozenset(sid for sid in voter(state.scope) if txn in state.servers[sid].disk.log)
+    latest = state.changes.latest if state.changes else state.scope.configuration
+    if state.scope.rolls:  # a new list has no moment from which it counts: no quorum may be without
+        return disks_of(holders) if latest.quorums.contains_quorum(latest.voters - holders) else ""
+    return "" if latest.quorums.contains_quorum(holders) else disks_of(holders & latest.voters)
+
+
+@model.invariant(name="CommitConsistency", over=server)
+def commit_consistency(state: State, server: int) -> Verdict:
+    """An observer begins to serve before it has applied what a DIFF brought, in every release."""
+    me, ghosts = state.servers[server], state.ghosts
+    epoch = me.current_epoch
+    if not me.is_participant and (me.steps or not me.to_apply.is_empty):
+        return True
+    if me.phase is not Phase.BROADCAST or epoch != ghosts.established_epoch:
+        return True
+    return broadcast_properties.commit_consistency(
+        server, epoch, ghosts.initial_history.txns, me.tree.log.txns
+    )
+
+
+@model.invariant(name="ProcessConsistency", over=learner_and_leader)
+def process_consistency(state: State, learner: int, leader: int) -> Verdict:
+    """Transactions that wait for the log thread count as logged."""
+    me, other = state.servers[learner], state.servers[leader]
+    if me.leader != leader or not _has_acknowledged(me) or other.role is not Role.LEADING:
+        return True
+    if me.current_epoch != other.epoch:
+        return True
+    mine, theirs = me.disk.log.txns + me.to_log.value, other.disk.log.txns + other.to_log.value
+    return broadcast_properties.process_consistency(learner, mine, leader, theirs)
+
+
+def _has_acknowledged(me: Server) -> bool:
+    """True if a learner has acknowledged NEWLEADER of the leader it is connected with."""
+    if not me.connected or me.phase not in (Phase.SYNCHRONIZATION, Phase.BROADCAST):
+        return False
+    return me.phase is Phase.BROADCAST or (
+        me.sync_mode is SyncMode.NONE and me.current_epoch == me.accepted_epoch
+    )

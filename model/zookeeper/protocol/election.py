@@ -1,0 +1,282 @@
+"""The election: the handling of one notification, and the end of a round (``FastLeaderElection``).
+
+A server counts its own vote at once; in the code it arrives a little later, through the loopback. Everything
+else is as there, including that replies to whoever asks do not wait for the thread that looks for a leader.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import require, require_bound
+from zabcheck.model.transaction import NONE
+from zabcheck.model.zookeeper.assertions import decision_support, own_round
+from zabcheck.model.zookeeper.catalog.switches import VoteEquality, VoteOrder
+from zabcheck.model.zookeeper.protocol.leader import take_role
+from zabcheck.model.zookeeper.protocol.reconfiguration import adopt
+from zabcheck.model.zookeeper.protocol.threads import forget_role
+from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from zabcheck.model.quorums import QuorumVerifier
+    from zabcheck.model.zookeeper.scope import Scope
+    from zabcheck.model.zookeeper.state.server import Outbox, Server
+
+
+def beats(scope: Scope, new: Vote, current: Vote, quorums: QuorumVerifier | None = None) -> bool:
+    """True if a vote is better than another (``totalOrderPredicate``); one for a server without weight never is."""
+    quorums = quorums or scope.quorums
+    if new.leader in quorums.voters and not quorums.weight(new.leader):
+        return False
+    match scope.switches.vote_order:
+        case VoteOrder.SID_WITHOUT_EPOCH:
+            return (
+                new.epoch > current.epoch
+                or (new.epoch == current.epoch and new.zxid > current.zxid)
+                or (new.zxid == current.zxid and new.leader > current.leader)
+            )
+        case VoteOrder.ZXID_SID:
+            return (new.zxid, new.leader) > (current.zxid, current.leader)
+        case VoteOrder.SID:
+            return new.leader > current.leader
+        case _:
+            return (new.epoch, new.zxid, new.leader) > (current.epoch, current.zxid, current.leader)
+
+
+def prefers(me: Server, new: Vote, current: Vote) -> bool:
+    """True if a vote is better than another, by the weights that this server goes by."""
+    return beats(me.scope, new, current, me.configuration.quorums)
+
+
+def begin(me: Server, out: Outbox) -> None:
+    """Begin a new round with a vote for oneself, if one may vote (``lookForLeader``).
+
+    Who is a quorum alone needs no other vote: its own comes back to it through the loopback, and is counted.
+    """
+    require_bound(me.round < me.scope.rounds)
+    me.round += 1
+    me.proposal = own_vote(me)
+    tell_all(me, out)
+    me.finalizing = is_supported(me, me.recvset)
+
+
+NOBODY = Vote(0, NONE, -1)
+"""the vote of a server that may not vote; every other is better"""
+
+
+def own_vote(me: Server) -> Vote:
+    """The first vote of a server in a round: for itself, if it may vote (``getInitId``).
+
+    A follower that is no member votes for nobody, with its own zxid and epoch: it supports no server that knows less.
+    """
+    if me.sid in me.configuration.voters:
+        return me.vote
+    return replace(me.vote, leader=-1) if me.is_participant else NOBODY
+
+
+def look(me: Server, out: Outbox) -> None:
+    """Begin a round if a server looks for a leader and takes part in none: the main loop (``QuorumPeer.run``)."""
+    if me.role is Role.LOOKING and me.proposal is None:
+        begin(me, out)
+
+
+def tell_all(me: Server, out: Outbox) -> None:
+    """Send the current vote to every voter (``sendNotifications``)."""
+    for sid in me.voters:
+        if sid != me.sid:
+            out.notify(sid, current(me))
+
+
+def current(me: Server) -> Notification:
+    """The notification that a server answers with: its candidate, or the leader that it has."""
+    vote, round_ = (me.elected.vote, me.elected.round) if me.elected else (candidate(me), me.round)
+    return Notification(vote, round_, me.role, configuration=me.configuration if me.membership else None)
+
+
+def candidate(me: Server) -> Vote:
+    """The vote of a server that looks for a leader."""
+    assert me.proposal is not None  # noqa: S101 - it takes part in a round
+    return me.proposal
+
+
+def on_notification(me: Server, sender: int, n: Notification, out: Outbox) -> None:
+    """Answer a notification, and if this server looks for a leader, count it (``WorkerReceiver.run``).
+
+    A vote for somebody who may not lead is not counted (``validVoter``), nor one that brings other members.
+    """
+    if n.configuration and me.role is Role.LOOKING and adopt(me, n.configuration):
+        forget_role(me)
+        begin(me, out)
+    elif sender not in me.voters:
+        if (
+            n.role is Role.LOOKING or not me.membership
+        ):  # two that were removed would answer each other for ever
+            out.notify(sender, current(me))
+    elif me.role is not Role.LOOKING:
+        if n.role is Role.LOOKING and me.scope.switches.answers_candidates:
+            out.notify(sender, current(me))
+    elif n.vote.leader not in me.voters:
+        return
+    elif n.role is Role.LOOKING:
+        hear_candidate(me, sender, n, out)
+    elif n.role in (Role.FOLLOWING, Role.LEADING):
+        hear_settled(me, sender, n, out)
+
+
+def on_cut_notification(me: Server) -> None:
+    """Half a notification has come, and then the connection was over (``WorkerReceiver.run``)."""
+    if not me.scope.switches.ignores_cut_votes:
+        me.deaf = True
+
+
+def hear_candidate(me: Server, sender: int, n: Notification, out: Outbox) -> None:
+    """A server that looks for a leader has voted."""
+    mine = candidate(me)
+    if n.round < me.round:
+        out.notify(sender, current(me))
+        return
+    if me.finalizing and not prefers(me, n.vote, mine):
+        return
+    me.finalizing = False
+    if n.round > me.round:
+        me.round = n.round
+        for sid in me.recvset:
+            me.recvset[sid] = None
+        mine = own_vote(me)
+        me.proposal = n.vote if prefers(me, n.vote, mine) else mine
+        tell_all(me, out)
+    elif prefers(me, n.vote, mine):
+        me.proposal = n.vote
+        tell_all(me, out)
+    me.recvset[sender] = n
+    forget_losers(me)
+    me.finalizing = is_supported(me, me.recvset)
+
+
+def forget_losers(me: Server) -> None:
+    """Forget what others have voted for themselves: this server's vote only gets better, so it can never count again.
+
+    A vote for somebody else may: a server that joins a leader counts those as well.
+    """
+    if me.scope.reduced and me.scope.switches.decides_by_quorum:
+        for sid, n in me.recvset.items():
+            if n is not None and is_for_oneself(n, sid) and n.vote != me.proposal:
+                me.recvset[sid] = None
+
+
+def is_for_oneself(n: Notification, sender: int) -> bool:
+    """True if a server that looks for a leader has voted for itself."""
+    return n.role is Role.LOOKING and n.vote.leader == sender
+
+
+def without_futile(
+    n: Notification | None, sender: int, round_: int, proposal: Vote, scope: Scope
+) -> Notification | None:
+    """``n``, unless it would change nothing at a candidate with this proposal, now or later in this round."""
+    futile = (
+        n is not None
+        and is_for_oneself(n, sender)
+        and n.round == round_
+        and n.vote != proposal
+        and not beats(scope, n.vote, proposal)
+    )
+    return None if futile else n
+
+
+def is_supported(me: Server, votes: Mapping[int, Notification | None]) -> bool:
+    """True if the votes suffice for the candidate of this server: it waits for a better one, then the election ends."""
+    if not me.scope.switches.decides_by_quorum:
+        return all(votes[sid] is not None for sid in me.voters if sid != me.sid)
+    return has_quorum(me, votes)
+
+
+def has_quorum(me: Server, votes: Mapping[int, Notification | None]) -> bool:
+    """True if a quorum votes for the candidate of this server, its own vote included.
+
+    Who has joined that candidate in this round counts as well (``Vote.equals``).
+    """
+    same = frozenset(sid for sid, n in votes.items() if n is not None and n.vote == me.proposal)
+    own = frozenset({me.sid}) if me.sid in me.voters else frozenset()
+    return me.is_quorum(same | own)
+
+
+def hear_settled(me: Server, sender: int, n: Notification, out: Outbox) -> None:
+    """A server that has a leader says which: join it, if a quorum says the same and the leader itself does.
+
+    If not, the own vote is sent again after a while, to this server too, which then counts again.
+    """
+    if me.finalizing:
+        if not prefers(me, n.vote, candidate(me)):
+            return
+        me.finalizing = False
+    if n.round == me.round:
+        me.recvset[sender] = n
+        if agrees(me, me.recvset, n, by_epoch=False) and leads(me, me.recvset, n):
+            settle_on(me, n, out)
+            return
+    me.outofelection[sender] = n
+    if agrees(me, me.outofelection, n, by_epoch=True) and leads(me, me.outofelection, n):
+        own_round.check(
+            n.vote.leader != me.sid or n.round == me.round,
+            lambda: f"server {me.sid} leads by votes of round {n.round}, and is in round {me.round}",
+        )
+        me.round = n.round
+        settle_on(me, n, out)
+        return
+    me.finalizing = is_supported(me, me.recvset)
+
+
+def agrees(me: Server, votes: Mapping[int, Notification | None], n: Notification, *, by_epoch: bool) -> bool:
+    """True if a quorum has the same vote as ``n`` (``Vote.equals``); in this round a candidate's own counts too."""
+    strict = me.scope.switches.vote_equality is VoteEquality.STRICT
+
+    def same(other: Notification) -> bool:
+        if strict or other.role is Role.LOOKING:
+            return other.vote == n.vote and other.round == n.round
+        if by_epoch:
+            return other.vote.leader == n.vote.leader and other.vote.epoch == n.vote.epoch
+        return other.vote.leader == n.vote.leader
+
+    others = frozenset(sid for sid, other in votes.items() if other is not None and same(other))
+    if by_epoch or me.sid not in me.voters:
+        return may_join(me, others)
+    own = Notification(candidate(me), me.round, Role.LOOKING)
+    return may_join(me, others | {me.sid} if same(own) else others)
+
+
+def may_join(me: Server, sids: frozenset[int]) -> bool:
+    """True if a server joins a leader whom these servers name (``getVoteTracker``)."""
+    if me.scope.switches.joins_by_committed:
+        return me.configuration.quorums.contains_quorum(sids)
+    return me.is_quorum(sids)
+
+
+def leads(me: Server, votes: Mapping[int, Notification | None], n: Notification) -> bool:
+    """True if the proposed leader says itself that it leads (``checkLeader``)."""
+    if n.vote.leader == me.sid:
+        return me.round == n.round or not me.scope.switches.checks_round
+    said = votes.get(n.vote.leader)
+    return said is not None and said.role is Role.LEADING
+
+
+def finalize(me: Server, out: Outbox) -> None:
+    """No better vote has come for a while: the election is over (``finalizeWait``)."""
+    require(me.role is Role.LOOKING and me.finalizing)
+    decision_support.check(
+        has_quorum(me, me.recvset),
+        lambda: f"server {me.sid} ends its election, and no quorum votes for server {candidate(me).leader}",
+    )
+    settle_on(me, Notification(candidate(me), me.round, Role.LOOKING), out)
+
+
+def settle_on(me: Server, n: Notification, out: Outbox) -> None:
+    """Take the role that the vote means, and forget the candidates (``setPeerState``, ``leaveInstance``)."""
+    for sid in me.recvset:
+        me.recvset[sid] = me.outofelection[sid] = None
+    me.proposal = None
+    me.finalizing = False
+    me.elected = Notification(n.vote, n.round, Role.LOOKING)
+    take_role(me, n.vote.leader, out)

@@ -1,0 +1,180 @@
+"""Faults, each within a budget: crashes, partitions, failed writes, and impatience."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import narrate, require
+from zabcheck.model.zookeeper.protocol import election, threads
+from zabcheck.model.zookeeper.protocol import leader as leading
+from zabcheck.model.zookeeper.protocol import learner as learning
+from zabcheck.model.zookeeper.scope import (
+    leader_and_learner,
+    learner_and_leader,
+    model,
+    ordered_pair,
+    pair,
+    server,
+    voter,
+)
+from zabcheck.model.zookeeper.state.messages import LeaderInfo, Role
+from zabcheck.model.zookeeper.state.server import Phase, Stage
+from zabcheck.model.zookeeper.transitions import narration
+
+if TYPE_CHECKING:
+    from zabcheck.model.transaction import Txn
+    from zabcheck.model.zookeeper.ensemble import CrashRecord, State
+    from zabcheck.model.zookeeper.state.server import Outbox, Server
+
+
+@model.runs
+def runs(state: State, server: int) -> bool:
+    """True if a server runs."""
+    return state.servers[server].role is not Role.DOWN
+
+
+@model.transition(over=server, fault=True)
+def crash(state: State, server: int) -> None:
+    """A server crashes: its memory is lost, and so are the packets in transit to and from it."""
+    require(state.servers[server].role is not Role.DOWN)
+    require(state.spent.crashes < state.scope.crashes)
+    narrate(lambda: f"server {server} crashes")
+    state.spent.crashes += 1
+    if (record := state.ghosts.at_crash) and state.servers[server].is_leading:
+        _record_leader_crash(state, server, record)
+    halt(state, server)
+
+
+def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None:
+    me, others = state.servers[leader], [other for sid, other in state.servers.items() if sid != leader]
+    if me.phase is not Phase.BROADCAST or not others:
+        return
+    for txn in sorted(state.ghosts.proposed.value):
+        if txn.zxid.epoch != me.epoch:
+            continue
+        if txn in state.ghosts.committed:
+            if not any(_knows_commit(other, txn) for other in others):
+                record.unannounced.add(txn)
+        elif txn in me.disk.log and all(learning.last_received(other) < txn.zxid for other in others):
+            record.leader_only.add(txn)
+
+
+def _knows_commit(me: Server, txn: Txn) -> bool:
+    return txn in me.tree.log or txn in me.to_apply.value or txn.zxid in me.packets_committed.value
+
+
+def halt(state: State, server: int) -> None:
+    """End the process of a server."""
+    for peer in state.scope.sids:
+        if peer != server:
+            state.links[peer][server].cut()
+            state.links[server][peer].cut()
+            lose_votes(state, server, peer)
+    threads.crash(state.servers[server])
+
+
+def lose_votes(state: State, server: int, peer: int) -> None:
+    """Lose what a server that crashes has not sent yet, and what was under way to it from one that has crashed, too."""
+    if state.scope.resets:
+        state.last_votes[peer][server] = None
+    is_down = state.servers[peer].role is Role.DOWN
+    if is_down or state.are_apart(peer, server):
+        state.mail[peer][server].clear()
+    if is_down:
+        state.mail[server][peer].clear()
+
+
+@model.transition(over=server)
+def restart(state: State, server: int) -> None:
+    """A server that crashed starts again, if its data directory lets it."""
+    require(server not in state.scope.missing)
+    narrate(lambda: f"server {server} starts again")
+    if state.scope.election == "fine":
+        state.ghosts.late[server] = any(state.serves(sid) for sid in voter(state.scope))
+    state.act(server, lambda me, _: threads.start(me))
+
+
+@model.transition(over=pair, fault=True, environment=True)
+def partition(state: State, one: int, other: int) -> None:
+    """Two servers are cut off from each other; each will notice by itself."""
+    require(not state.apart[one, other])
+    require(state.spent.partitions < state.scope.partitions)
+    narrate(lambda: f"servers {one} and {other} are cut off from each other")
+    state.spent.partitions += 1
+    state.apart[one, other] = True
+    state.links[one][other].cut()
+    state.links[other][one].cut()
+
+
+@model.transition(over=pair, environment=True)
+def heal(state: State, one: int, other: int) -> None:
+    """Two servers can reach each other again."""
+    require(state.apart[one, other])
+    narrate(lambda: f"servers {one} and {other} can reach each other again")
+    state.apart[one, other] = False
+
+
+@model.transition(over=ordered_pair, fault=True)
+def election_connection_reset(state: State, receiver: int, sender: int) -> None:
+    """The connection for votes between two servers breaks in the middle of one; over a new one each sends its last.
+
+    The last vote may have arrived before (``QuorumCnxManager.SendWorker``), so this is also how one is doubled.
+    """
+    require(state.spent.resets < state.scope.resets)
+    require(not state.are_apart(receiver, sender))
+    require(all(state.servers[sid].role is not Role.DOWN for sid in (receiver, sender)))
+    require(state.last_votes[receiver][sender] is not None)
+    narrate(lambda: f"the connection for votes between servers {receiver} and {sender} breaks")
+    state.spent.resets += 1
+    election.on_cut_notification(state.servers[receiver])
+    for to, other in ((receiver, sender), (sender, receiver)):
+        last = state.last_votes[to][other]
+        if last is not None and state.mail[to][other].is_empty:
+            state.mail[to][other].put(last)
+            state.drop_futile(to)
+
+
+@model.transition(over=server, fault=True)
+def log_write_fail(state: State, server: int) -> None:
+    """A record cannot be written to the log, and the server looks for a leader; where it stops, it has crashed."""
+    require(state.spent.write_failures < state.scope.write_failures)
+    state.spent.write_failures += 1
+    narrate(lambda: narration.failing_to_write(state.servers[server]))
+
+    def fail(me: Server, out: Outbox) -> None:
+        threads.fail_to_write(me)
+        (leading.resign if me.is_leading else learning.leave)(me, out)
+
+    state.act(server, fail)
+
+
+@model.transition(over=learner_and_leader, fault=True)
+def epoch_write_fail(state: State, learner: int, leader: int) -> None:
+    """A learner cannot write the epoch of a LEADERINFO to its file, and leaves the leader."""
+    require(state.spent.write_failures < state.scope.write_failures)
+    packet = state.links[learner][leader].take(LeaderInfo)
+    require(packet.epoch > state.servers[learner].promised_epoch)
+    narrate(lambda: f"server {learner} cannot write acceptedEpoch {packet.epoch} and leaves server {leader}")
+    state.spent.write_failures += 1
+    state.act(learner, lambda me, out: learning.fail_to_accept(me, packet, out))
+
+
+@model.transition(over=learner_and_leader, fault=True)
+def learner_time_out(state: State, learner: int, leader: int) -> None:
+    """A learner gives up a leader that is only slow; it does so where it waits for a packet."""
+    require(state.servers[learner].leader == leader)
+    require(not state.servers[learner].steps)
+    require(state.spent.timeouts < state.scope.timeouts)
+    narrate(lambda: f"server {learner} leaves its slow leader, server {leader}")
+    state.spent.timeouts += 1
+    state.act(learner, learning.leave)
+
+
+@model.transition(over=leader_and_learner, fault=True)
+def leader_time_out(state: State, leader: int, learner: int) -> None:
+    """A leader gives up a learner that is only slow."""
+    require(state.servers[leader].handlers[learner].stage is not Stage.ABSENT)
+    require(state.spent.timeouts < state.scope.timeouts)
+    narrate(lambda: f"server {leader} drops the slow server {learner}")
+    state.spent.timeouts += 1
+    state.act(leader, lambda me, out: leading.drop(me, learner, out))

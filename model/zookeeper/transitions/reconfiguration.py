@@ -1,0 +1,83 @@
+"""The steps by which an ensemble changes: ``reconfig``, or servers that are restarted with an edited list."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import narrate, require
+from zabcheck.model.configuration import Change, Reconfig
+from zabcheck.model.transaction import successor
+from zabcheck.model.zookeeper.protocol import leader as leading
+from zabcheck.model.zookeeper.protocol import reconfiguration
+from zabcheck.model.zookeeper.scope import Scope, model, ordered_pair
+from zabcheck.model.zookeeper.state.messages import Role
+from zabcheck.model.zookeeper.state.server import Phase
+from zabcheck.model.zookeeper.transitions.faults import halt
+
+if TYPE_CHECKING:
+    from zabcheck.model.configuration import Configuration
+    from zabcheck.model.zookeeper.ensemble import State
+
+
+def _spend(state: State, change: Change, old: Configuration) -> Configuration:
+    """The configuration after one more change; not enabled where that makes no sense, or none is left."""
+    require(state.changed.count < state.scope.reconfigurations)
+    state.changed.count += 1
+    new = change.of(old)
+    require(new)
+    return new or old
+
+
+def _leader_and_change(scope: Scope) -> list[tuple[int, Change]]:
+    return [(sid, change) for sid in scope.sids for change in scope.changes if scope.reconfig_enabled]
+
+
+@model.transition(over=_leader_and_change, fair=False)
+def leader_process_reconfig(state: State, leader: int, change: Change) -> None:
+    """A leader proposes the change that a client asks for."""
+    me = state.servers[leader]
+    require(me.is_leading and me.phase is Phase.BROADCAST)
+    new = replace(_spend(state, change, me.configurations[-1]), version=successor(me.last_proposed, me.epoch))
+    require(reconfiguration.refusal(me, new) is None)
+    narrate(lambda: f"server {leader} proposes {new.version}, a reconfig: {change}")
+    state.act(leader, lambda me, out: leading.propose(me, Reconfig(new), out))
+
+
+@model.transition(over=lambda scope: ordered_pair(scope) if scope.reconfig_enabled else ())
+def adopt_configuration(state: State, receiver: int, sender: int) -> None:
+    """A server that looks for a leader finds a later configuration in a vote; a fine election has the vote itself."""
+    require(state.scope.election == "coarse")
+    me, other = state.servers[receiver], state.servers[sender]
+    require(me.role is Role.LOOKING and other.role is not Role.DOWN)
+    require(other.configuration.version > me.configuration.version)
+    require(sender in me.voters or (other.role is Role.LOOKING and receiver in other.voters))
+    require(not state.are_apart(receiver, sender))
+    reconfiguration.adopt(me, other.configuration)
+    narrate(lambda: f"server {receiver} takes {me.configuration} from a vote of server {sender}")
+
+
+@model.transition(over=lambda scope: scope.changes if scope.rolls else (), environment=True, fair=False)
+def edit_server_list(state: State, change: Change) -> None:
+    """An operator decides on another list of servers, once all have the last one."""
+    latest = state.changed.latest
+    require(all(state.servers[sid].configuration == latest for sid in latest.sids))
+    state.changed.latest = _spend(state, change, latest)
+    narrate(lambda: f"the list of servers is edited: {change}")
+
+
+@model.transition(over=lambda scope: scope.sids if scope.rolls else (), environment=True)
+def restart_with_list(state: State, server: int) -> None:
+    """A server is restarted with the edited list, or stopped if it is not in it; one at a time.
+
+    The operator waits for those that have found a leader, and not for the others: with two lists, some find none.
+    """
+    me, latest = state.servers[server], state.changed.latest
+    require(me.configuration != latest)
+    for sid, other in state.servers.items():
+        require(other.phase in (Phase.BROADCAST, Phase.ELECTION))
+        require(other.role is not Role.DOWN or other.configuration != latest or sid not in latest.sids)
+    narrate(lambda: f"server {server} is stopped, and its zoo.cfg lists {latest}")
+    halt(state, server)
+    if me.membership:
+        me.membership.committed = me.membership.last_seen = latest

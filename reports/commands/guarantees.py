@@ -1,0 +1,41 @@
+"""The lines that lead a passing result: the model's guarantees, and the bounds within which they hold."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.scope import typed
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.checker.result import CheckResult
+
+
+def describe_guarantees(result: CheckResult) -> Iterator[str]:
+    """Describe each guarantee that was exercised, with the situation that exercised it."""
+    for name, claim in list_exercised(result).items():
+        goal = result.properties[name].coverage_goal
+        yield f"{name}: {claim}." + (f" Reached: {goal.sentence}" if goal else "")
+
+
+def list_exercised(result: CheckResult) -> dict[str, str]:
+    """Return the claims of the guarantees that hold in a passing result and are not vacuous."""
+    claims = result.guarantees if result.verdict == "holds" else {}
+    return {name: claim for name, claim in claims.items() if not result.properties[name].vacuous}
+
+
+def describe_bounds(result: CheckResult) -> tuple[str, ...]:
+    """Return the line with the bounds of a pass; nothing for other verdicts, or for a model without bounds."""
+    return (f"bounds: {typed(result.bounds)}",) if result.verdict == "holds" and result.bounds else ()
+
+
+def describe_vacuous(names: Sequence[str]) -> str:
+    """Return the suffix that marks a pass as vacuous; empty if there are no ``names``."""
+    return f" (vacuous: {', '.join(names)})" if names else ""
+
+
+def list_context(result: CheckResult) -> tuple[str, ...]:
+    """List the sentences that accompany a result in pages and CI reports."""
+    commands = (f"{each.purpose}: {each.command}" for each in result.suggestions)
+    return (*describe_guarantees(result), *describe_bounds(result), *result.remarks, *commands)

@@ -1,0 +1,38 @@
+"""Changes in an ensemble that is followed, a sentence each."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.event import Activated, LearnerLost, Left, Refused, Started, UptodateReceived
+
+if TYPE_CHECKING:
+    from zabcheck.traces.event import Base
+    from zabcheck.traces.results.outcome import Outcome
+
+
+def change(event: Base) -> str:
+    """The change that an event is; empty if it is none that an operator asks for."""
+    match event:
+        case Started(server=server, release=release):
+            return f"Server {server} starts{f', release {release}' if release else ''}."
+        case Refused(server=server, reason=reason):
+            return f"Server {server} does not start: {reason}."
+        case Activated(server=server, epoch=epoch):
+            return f"Server {server} leads, epoch {int(epoch)}."
+        case UptodateReceived(server=server):
+            return f"Server {server} follows."
+        case Left(server=server, role="leading", reason=reason):
+            return f"Server {server} leads no longer{f': {reason}' if reason else ''}."
+        case Left(server=server, reason=reason):
+            return f"Server {server} has lost its leader{f': {reason}' if reason else ''}."
+        case LearnerLost(server=server, learner=int(learner)):
+            return f"Server {server} has lost server {learner}."
+    return ""
+
+
+def violations(outcome: Outcome) -> set[str]:
+    """The violations that were found, a sentence each."""
+    return {
+        f"{found.property} is violated: {found.observed}." for found in outcome.findings if not found.doubt
+    }

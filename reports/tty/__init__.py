@@ -1,0 +1,1 @@
+"""The package ``zabcheck.reports.tty``."""

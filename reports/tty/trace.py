@@ -1,0 +1,177 @@
+"""A run on the terminal: its steps in words, with all that they change, and its end."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from rich.text import Text
+
+from zabcheck.reports.text.lifecycle import EXPECTED, lines, mistake
+from zabcheck.reports.text.sanitize import bounded, named
+from zabcheck.reports.text.value_diff import difference
+from zabcheck.reports.tty.console import beside, heading, say
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from rich.console import Console
+
+    from zabcheck.checker.counterexample.lifecycle import Followed
+    from zabcheck.checker.result import Performance, Step, Trace
+
+
+FEW = 5
+"""Steps at the end of a run that are told where the model does not say what to follow."""
+
+
+class Labels:
+    """Shorter names for fields: ``servers[s1].role`` is ``s1.role`` where no other field could be meant."""
+
+    def __init__(self, fields: Iterable[str]) -> None:
+        fields = list(fields)
+        shortened = Counter(map(self._without_family, fields))
+        self._short = {
+            field: short
+            for field in fields
+            if (short := self._without_family(field)) != field and shortened[short] == 1
+        }
+
+    @staticmethod
+    def _without_family(field: str) -> str:
+        family, bracket, rest = field.partition("[")
+        key, closed, below = rest.partition("].")
+        return f"{key}.{below}" if family and bracket and closed and key.isidentifier() else field
+
+    def __getitem__(self, field: str) -> str:
+        return named(self._short.get(field, field))
+
+
+class Steps:
+    """Prints the steps of one run, which are numbered through; ``whole`` with changes even where there are words."""
+
+    def __init__(
+        self,
+        console: Console,
+        initial: Iterable[tuple[str, str]],
+        last: int,
+        course: Followed | None = None,
+        *,
+        whole: bool = False,
+    ) -> None:
+        self._console = console
+        self._labels = Labels(name for name, _ in initial)
+        self._width = len(str(last))
+        self._course = course
+        self._whole = whole
+
+    def show(self, steps: Sequence[Step], first: int = 1) -> None:
+        """Print some steps, of which the first has the number ``first``."""
+        for number, step in enumerate(steps, first):
+            front = Text(f"{number:>{self._width}}  ", style="dim")
+            if step.story:
+                beside(self._console, front, Text(bounded(step.story)))
+                front = Text(" " * (self._width + 2))
+            if self._whole or not step.story:
+                name = Text(named(step.name.removesuffix("()")), style="cyan")
+                beside(self._console, front, name.append("  ").append_text(self._changes(step)))
+            if self._course and number == self._course.turning_point:
+                self._show_mistake(self._course)
+
+    def _show_mistake(self, course: Followed) -> None:
+        """Print why the step above is the mistake, and what should have happened."""
+        front = Text(f"{'^':>{self._width}}  ")
+        beside(self._console, front, Text(mistake(course), style="bold red"))
+        if course.expected:
+            beside(self._console, Text(" " * len(front)), Text(f"{EXPECTED}: {bounded(course.expected)}"))
+
+    def _changes(self, step: Step) -> Text:
+        changed = Text()
+        for each in step.changes:
+            changed.append(" · " if changed else "", style="dim").append(
+                f"{self._labels[each.field]} ", style="dim"
+            )
+            changed.append(difference(bounded(each.before), bounded(each.after)), style="not dim")
+        return changed or Text("nothing changes", style="dim")
+
+
+def show_steps(console: Console, trace: Trace, *, whole: bool = False, last: int | None = None) -> None:
+    """Print the steps of ``trace``, or only so many ``last`` ones, and where it is repeated for ever."""
+    total = len(trace.steps)
+    shown = Steps(console, trace.initial, total, trace.followed, whole=whole)
+    first = 0 if last is None else max(total - last, 0)
+    turn = total if trace.cycle_from is None else max(trace.cycle_from, first)
+    shown.show(trace.steps[first:turn], first + 1)
+    if trace.cycle_from is not None:
+        stops = trace.cycle_from == total
+        since = f" from step {trace.cycle_from + 1} on" if trace.cycle_from < first else ""
+        say(console, Text("then nothing more has to happen" if stops else f"then for ever{since}:"))
+    shown.show(trace.steps[turn:], turn + 1)
+
+
+def show_story(console: Console, trace: Trace, ending: str) -> None:
+    """Print what is wrong in the end, and how it came: what became of the thing that ``trace`` is about.
+
+    Where that is not known, the last steps stand there, and the ``ending`` below them.
+    """
+    if trace.followed and trace.followed.moments:
+        if trace.clause not in ("", trace.followed.reason):
+            say(console, Text(bounded(trace.clause)), hanging=2)
+        for line in lines(trace.followed, console.width):
+            say(console, Text(line), indent=0)
+        return
+    show_steps(console, trace, last=FEW)
+    say(console, Text(ending), hanging=2)
+
+
+def show_clause(console: Console, trace: Trace, sentence: str, what: str) -> None:
+    """Print ``what`` (such as "is false") becomes of the property after the last step, for whom, on what evidence.
+
+    For liveness, that is what becomes of it after the step since which it is demanded.
+    """
+    labels = Labels(name for name, _ in trace.initial)
+    line = Text(clause_of(trace, sentence, what))
+    line.stylize("bold", 0, len(trace.property))
+    console.print()
+    say(console, line)
+    wide = max((len(labels[name]) for name, _ in trace.evidence), default=0)
+    for name, value in trace.evidence:
+        fact = Text(f"{labels[name]:<{wide}} = ", style="dim").append(bounded(value), style="not dim")
+        say(console, fact, indent=4, hanging=2)
+
+
+def show_performance(console: Console, performance: Performance) -> None:
+    """Print a script as it was played: remarks with their steps, then the claims."""
+    say(
+        console,
+        Text(f"{performance.name}: ", style="bold").append(performance.sentence, style="not bold"),
+        indent=0,
+    )
+    total = sum(len(act.steps) for act in performance.acts)
+    shown, taken = Steps(console, performance.initial, total), 0
+    for act in performance.acts:
+        console.print()
+        say(console, Text(act.remark), indent=0)
+        shown.show(act.steps, taken + 1)
+        taken += len(act.steps)
+    if performance.stopped:
+        console.print()
+        say(console, Text(f"It goes no further: {performance.stopped}.", style="bold red"), indent=0)
+    heading(console, "In the end")
+    for claim in performance.claims:
+        mark = Text("✓ ", style="green") if claim.holds else Text("✗ ", style="bold red")
+        say(console, mark.append(claim.sentence, style="default not bold"), hanging=2)
+
+
+def clause_of(trace: Trace, sentence: str, what: str) -> str:
+    """The end of ``trace`` as a sentence: the property, ``what`` is shown of it, and for which arguments."""
+    line = f"{trace.property} {what}"
+    if trace.arguments:
+        line += " for " + ", ".join(f"{name} = {value}" for name, value in trace.arguments.items())
+    step = len(trace.steps) if trace.since is None else trace.since
+    at_first = " in the initial state" if trace.since is None else " from the initial state on"
+    line += f" after step {step}" if step else at_first
+    line += f", where {trace.when} is true" if trace.when else ""
+    if trace.clause or sentence:
+        line += f": {trace.clause or sentence}"
+    return line

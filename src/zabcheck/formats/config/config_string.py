@@ -1,0 +1,102 @@
+"""An ensemble as one text, which its servers tell each other and clients read in ``/zookeeper/config``.
+
+It has a line for each server, then for each group and weight, and the version (``QuorumMaj.toString``,
+``QuorumHierarchical.toString``). Lines have the order of Java's hash tables.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from zabcheck.checker import UsageError
+from zabcheck.formats.config.java_properties import parse
+from zabcheck.formats.config.server_line import written
+from zabcheck.formats.config.zoo_cfg import MEMBERSHIP, ensemble_in
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.formats.transactions import RECONFIG, decode_body
+from zabcheck.formats.zxids import number, zxid
+from zabcheck.model.configuration import Configuration
+from zabcheck.model.quorums import Hierarchical
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from zabcheck.formats.config.ensemble import Ensemble
+
+CONFIG = "/zookeeper/config"
+
+
+def ensemble_of(text: str) -> Ensemble:
+    """The ensemble of a text; a `DecodeError` if it is none (``QuorumPeer.configFromString``)."""
+    try:
+        lines = parse(text, "a configuration")
+        if strange := [key for key in lines if not key.startswith((*MEMBERSHIP, "version"))]:
+            raise lines[strange[0]].refusal("this is neither a server, nor a group, nor a weight")
+        return ensemble_in(Path("a configuration"), lines | parse("standaloneEnabled=false", ""))
+    except UsageError as error:
+        raise DecodeError(str(error)) from error
+
+
+def configuration_of(ensemble: Ensemble) -> Configuration:
+    """An ensemble as the model has it."""
+    servers = (*ensemble.voters, *ensemble.observers)
+    lines = ((s.sid, f"{s.addresses[0].host}:{s.addresses[0].quorum_port}", written(s)) for s in servers)
+    observers = frozenset(server.sid for server in ensemble.observers)
+    quorums = ensemble.quorums
+    if isinstance(quorums, Hierarchical):  # in one form, however it was written
+        groups = tuple(sorted(quorums.groups, key=lambda group: group.number))
+        quorums = Hierarchical(
+            quorums.voters, groups, frozenset(pair for pair in quorums.weights if pair[1] != 1)
+        )
+    return Configuration(quorums, observers, zxid(ensemble.version % 2**64), tuple(sorted(lines)))
+
+
+@lru_cache(16)
+def decoded(text: str) -> Configuration:
+    """The configuration in a text, which comes again with every vote; a `DecodeError` if it is none."""
+    return configuration_of(ensemble_of(text))
+
+
+def proposed_in(body: bytes) -> Configuration:
+    """The configuration in the body of a ``reconfig`` transaction; a `DecodeError` if there is none."""
+    try:
+        data = getattr(decode_body(RECONFIG, body), "data", None)
+    except UnreadableError as error:
+        raise DecodeError(str(error)) from error
+    return decoded((data or b"").decode(errors="replace"))
+
+
+def text_of(ensemble: Ensemble) -> str:
+    """The text of an ensemble."""
+    sids = [server.sid for server in (*ensemble.voters, *ensemble.observers)]
+    return encoded(configuration_of(ensemble), sids)
+
+
+def encoded(configuration: Configuration, order: Collection[int] = ()) -> str:
+    """The text of a configuration whose servers were listed in an ``order``, by default that of their numbers."""
+    servers = {sid: line for sid, _, line in configuration.lines}
+    lines = [servers[sid] for sid in hashed(order or servers)]
+    quorums = configuration.quorums
+    if isinstance(quorums, Hierarchical):
+        groups = {group.number: group.sids for group in quorums.groups}
+        members = hashed(frozenset().union(*groups.values()))
+        inside = {number: [str(sid) for sid in members if sid in groups[number]] for number in hashed(groups)}
+        lines += [f"group.{number}={':'.join(sids)}" for number, sids in inside.items()]
+        lines += [f"weight.{sid}={quorums.weight(sid)}" for sid in members]
+    return "\n".join([*lines, f"version={number(configuration.version):x}"])
+
+
+def hashed(numbers: Collection[int]) -> list[int]:
+    """The numbers in the order of a ``HashMap<Long, …>``; those in one place of its table in the order given."""
+    size = 16
+    while len(numbers) > size * 3 // 4:
+        size *= 2
+
+    def place(number: int) -> int:
+        folded = (number ^ (number % 2**64) >> 32) % 2**32
+        return (folded ^ folded >> 16) % size
+
+    return sorted(numbers, key=place)

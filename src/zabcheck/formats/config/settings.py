@@ -1,0 +1,82 @@
+"""The settings of ``zoo.cfg`` that are numbers or switches, so that a value that is neither can be refused.
+
+The names are those that ``QuorumPeerConfig.parseProperties`` converts. What it does not know, it hands on to other
+parts of ZooKeeper, whatever it says.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from zabcheck.formats.config.java_properties import JavaProperty
+
+INTEGERS = frozenset(
+    {
+        "autopurge.snapRetainCount",
+        "clientPort",
+        "clientPortListenBacklog",
+        "connectToLearnerMasterLimit",
+        "electionAlg",
+        "initLimit",
+        "maxClientCnxns",
+        "maxSessionTimeout",
+        "minSessionTimeout",
+        "multiAddress.reachabilityCheckTimeoutMs",
+        "observerMasterPort",
+        "quorum.cnxn.threads.size",
+        "secureClientPort",
+        "syncLimit",
+        "tickTime",
+    }
+)
+LONGS = frozenset({"jvm.pause.info-threshold.ms", "jvm.pause.sleep.time.ms", "jvm.pause.warn-threshold.ms"})
+BOOLEANS = frozenset(
+    {
+        "jvm.pause.monitor",
+        "localSessionsEnabled",
+        "localSessionsUpgradingEnabled",
+        "multiAddress.enabled",
+        "multiAddress.reachabilityCheckEnabled",
+        "portUnification",
+        "quorum.auth.enableSasl",
+        "quorum.auth.learnerRequireSasl",
+        "quorum.auth.serverRequireSasl",
+        "quorumListenOnAllIPs",
+        "reconfigEnabled",
+        "sslQuorum",
+        "sslQuorumReloadCertFiles",
+        "standaloneEnabled",
+        "syncEnabled",
+    }
+)
+
+
+PURGE_INTERVAL = "autopurge.purgeInterval"
+_INTERVAL = re.compile(r"(.*?)(ms|MS|[smhdSMHD]?)", re.DOTALL)
+_UNITS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
+
+
+def purge_interval(setting: JavaProperty) -> int:
+    """The milliseconds in a number with a unit, or in one of hours (``Time.parseTimeInterval``)."""
+    match = _INTERVAL.fullmatch(setting.trimmed)
+    number, unit = match.groups() if match else ("", "")
+    return setting.integer(number, bits=32) * _UNITS[unit.lower() or "h"]
+
+
+def check_settings(properties: dict[str, JavaProperty]) -> None:
+    """Refuse the first setting whose value ZooKeeper could not convert."""
+    for key, setting in properties.items():
+        if key in INTEGERS or key in LONGS:
+            number = setting.integer(setting.trimmed, bits=32 if key in INTEGERS else 64)
+            if key == "electionAlg" and number != 3:
+                raise setting.refusal("only 3 is supported; remove the line")
+            if key == "tickTime" and number == 0:
+                raise setting.refusal("it must not be 0")
+        elif key == PURGE_INTERVAL:
+            purge_interval(setting)
+        elif key in BOOLEANS:
+            setting.boolean()
+        elif key == "peerType" and setting.trimmed.lower() not in ("observer", "participant"):
+            raise setting.refusal(f"unknown peer type {setting.value!r}; it is participant or observer")

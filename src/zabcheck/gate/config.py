@@ -1,0 +1,152 @@
+"""The file of a gate, ``zabcheck.toml``, with the lines at which its tables and keys stand."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from zabcheck import __version__
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.suggestions import closest
+from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY, FormatVersionError
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+COMMANDS = ("check", "validate")
+EVIDENCE = "evidence"
+"""The key before all tables that names the folder for evidence."""
+HEADER = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
+KEY = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
+
+EXAMPLE = f"""\
+# Each table is a question and what is expected of it; `zabcheck gate` asks all of them.
+# Keys are the options of `zabcheck check` and `zabcheck validate`. A list multiplies: a check for each value.
+
+{FORMAT_KEY} = {GATE_FILE.version}
+{TOOL_KEY} = "{__version__}"  # the release that created this file; not a requirement
+
+# Committed proposals survive a leader's crash, and proposals that only this leader had are discarded.
+[[check]]
+model = "failover"
+expect = "holds"
+
+[[check]]
+model = "zab"
+timeouts = 2
+epochs = 3
+expect = "holds"
+
+[[check]]
+model = "zookeeper"
+release = "fixed"
+storage = ["coarse", "fine"]
+expect = "holds"
+
+[[check]]
+model = "zookeeper"
+bug = "ZOOKEEPER-4643"
+expect = "violated by LeaderLogCompleteness"
+
+# Recordings of your ensembles, each path one recording:
+#
+# [[validate]]
+# recordings = "recordings/*"
+# expect = "conforms"
+"""
+
+
+@dataclass(frozen=True)
+class Table:
+    """One ``[[check]]`` or ``[[validate]]``."""
+
+    path: Path
+    """of the file"""
+    command: str
+    values: dict[str, Any]
+    line: int = 1
+    keys: dict[str, int] = field(default_factory=dict)
+    """the line of each key"""
+
+    def mistake(self, key: str | None, why: str) -> UsageError:
+        """A complaint that names line and key."""
+        line = self.keys.get(key, self.line) if key else self.line
+        return UsageError(f"{self.path}:{line}: {f'{key}: ' if key else ''}{why}")
+
+
+@dataclass(frozen=True)
+class GateFile:
+    """The content of a gate file."""
+
+    tables: list[Table]
+    """in their order"""
+    evidence: str | None
+    """the folder for evidence of what fails, if it names one"""
+
+
+def read(path: Path) -> GateFile:
+    """The content of the file at ``path``; whatever is wrong with it is a `UsageError` that names the line."""
+    try:
+        text = path.read_text(encoding="utf-8-sig")
+        content = tomllib.loads(text)
+    except FileNotFoundError:
+        raise UsageError(f"there is no {path}; zabcheck gate --init writes one") from None
+    except tomllib.TOMLDecodeError as error:
+        line = re.search(r"at line (\d+)", str(error))
+        raise UsageError(
+            f"{path}:{line[1] if line else max(text.count(chr(10)), 1)}: not TOML: {error}"
+        ) from None
+    except (OSError, UnicodeDecodeError) as error:
+        raise UsageError(f"{path}:1: cannot read it: {error}") from None
+    try:
+        GATE_FILE.require_supported(content.pop(FORMAT_KEY, None))
+    except FormatVersionError as error:
+        raise UsageError(f"{path}:{_line_of(FORMAT_KEY, text)}: {error}") from None
+    if not isinstance(content.pop(TOOL_KEY, ""), str):
+        raise UsageError(
+            f'{path}:{_line_of(TOOL_KEY, text)}: {TOOL_KEY} must be a string, such as "{__version__}"'
+        )
+    places = _places(text)
+    evidence = content.pop(EVIDENCE, None)
+    if evidence is not None and not (isinstance(evidence, str) and evidence):
+        raise UsageError(f"{path}:{_line_of(EVIDENCE, text)}: {EVIDENCE}: the name of a folder is expected")
+    found = []
+    for name, tables in content.items():
+        if name not in COMMANDS:
+            what = "table" if isinstance(tables, (dict, list)) else "key"
+            suggestion = closest(name, (*COMMANDS, EVIDENCE, *GATE_FILE.fields))
+            raise UsageError(
+                f"{path}:{_line_of(name, text)}: unknown {what} {name}{suggestion}; "
+                f"there are [[check]] and [[validate]], and before them {EVIDENCE}"
+            )
+        if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
+            raise UsageError(
+                f"{path}:{_line_of(name, text)}: write [[{name}]], with two brackets, for each question"
+            )
+        found += [Table(path, name, values, *places.get((name, n), ())) for n, values in enumerate(tables)]
+    if not found:
+        raise UsageError(
+            f"{path}:1: no [[check]] and no [[validate]]; zabcheck gate --init writes an example"
+        )
+    return GateFile(sorted(found, key=lambda table: table.line), evidence)
+
+
+def _line_of(name: str, text: str) -> int:
+    """The first line that begins with a name, as a key or a table."""
+    named = re.compile(rf"\s*\[*\s*[\"']?{re.escape(name)}\b")
+    return next((number for number, line in enumerate(text.splitlines(), 1) if named.match(line)), 1)
+
+
+def _places(text: str) -> dict[tuple[str, int], tuple[int, dict[str, int]]]:
+    """By name and number of each table its line, and those of its keys; `tomllib` does not tell."""
+    found: dict[tuple[str, int], tuple[int, dict[str, int]]] = {}
+    keys: dict[str, int] = {}
+    for number, line in enumerate(text.splitlines(), 1):
+        if header := HEADER.match(line):
+            keys = {}
+            found[header[1], sum(name == header[1] for name, _ in found)] = number, keys
+        elif key := KEY.match(line):
+            keys.setdefault(key[1], number)
+    return found

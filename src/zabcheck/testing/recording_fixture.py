@@ -1,0 +1,73 @@
+"""Claims about a recording: that it conforms to the model, or that the validator rejects it."""
+
+from __future__ import annotations
+
+import os
+import warnings
+from functools import cached_property
+from pathlib import Path
+from shlex import quote
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from zabcheck.api import validate
+from zabcheck.option_parsing import limits_in, require_words
+from zabcheck.reports.ci_formats.suite import told
+from zabcheck.reports.commands.validate_suite import validation_suite
+from zabcheck.reports.text.incident import answer
+from zabcheck.testing.failures import one_line_for_mistakes, refuse
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from zabcheck.traces.results.outcome import Outcome
+
+
+def matching(folder: Path, patterns: Sequence[str]) -> list[Path]:
+    """The files and folders that ``patterns`` name, each pattern at least one: no tests would be no failure."""
+    found: dict[Path, None] = {}
+    for pattern in patterns:
+        matched = sorted(path for path in folder.glob(pattern) if not path.name.startswith("."))
+        if not matched:
+            raise pytest.Collector.CollectError(f"no recording matches {pattern} in {folder}")
+        found |= dict.fromkeys(matched)
+    if not found:
+        raise pytest.Collector.CollectError("@pytest.mark.recordings names no recording")
+    return list(found)
+
+
+class Recording:
+    """A recording, which is read when something is claimed about it."""
+
+    def __init__(self, path: Path, options: Mapping[str, Any]) -> None:
+        self.path = Path(os.path.normpath(path))
+        self._options = options
+
+    @cached_property
+    def outcome(self) -> Outcome:
+        """The outcome of ``zabcheck validate``."""
+        with one_line_for_mistakes():
+            require_words(self._options, ("release", "config", "max_seconds", "max_memory"))
+            release, config = (self._options.get(name) for name in ("release", "config"))
+            return validate(self.path, release, config=config, limits=limits_in(self._options))
+
+    def conforms(self) -> Outcome:
+        """The recording is one that the model allows, and nothing in it is lost; an outage is a warning."""
+        found = self.outcome
+        self._require(met=found.verdict == "conforms" and not found.has_lost, claim="conform")
+        if found.incident is not None and found.incident.needs_help:
+            warnings.warn(f"{self.path.name}: {answer(found)[0]}", stacklevel=2)
+        return found
+
+    def rejected_by(self, name: str) -> Outcome:
+        """The property ``name`` is violated in the recording, beyond doubt."""
+        self._require(met=self.outcome.violates(name), claim=f"violate {name}")
+        return self.outcome
+
+    def _require(self, *, met: bool, claim: str) -> None:
+        if not met:
+            command = f"zabcheck validate {quote(os.path.relpath(self.path))}"
+            suite = validation_suite(self.outcome, (self.path.name,), command)
+            undecided = self.outcome.verdict == "inconclusive"
+            refuse(claim, self.outcome.reason or self.outcome.verdict, told(suite), undecided=undecided)

@@ -1,0 +1,68 @@
+"""Blocks that are chosen on the way, and a table that becomes compact, change no result."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from tests.checker.agreement import (
+    CONFIGURATIONS,
+    TWO_PHASE_COMMIT,
+    TWO_PHASE_COUNTS,
+    facts,
+    first_goal,
+    native,
+    needs_core,
+)
+from zabcheck.checker import Limits
+from zabcheck.checker.native_engine import block_selection
+from zabcheck.model import shipped
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+pytestmark = needs_core
+
+
+def test_records_that_change_together_share_a_block() -> None:
+    units, tens = [n % 30 for n in range(900)], [n // 30 for n in range(900)]
+    assert block_selection.joined([units, tens, [n // 2 for n in units], [0] * 900], alone=3) == (0, 1, 0, 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
+@pytest.mark.parametrize("few_rows", [0, block_selection.FEW_ROWS], ids=["taken back", "kept"])
+def test_any_blocks_find_the_same(
+    workers: int, store: str, few_rows: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    model = shipped("raft")
+    apart, chosen, join = native(model, None, witness=first_goal(model)), [], block_selection.joined
+
+    def joined(columns: list[list[int]], alone: int) -> tuple[int, ...]:
+        chosen.append(join(columns, alone))
+        return chosen[-1]
+
+    for name, value in {
+        "AFTER": 1_000,
+        "STEEP": 1,
+        "GROWTH": 1.5,
+        "FEW_ROWS": few_rows,
+        "STATES_PER_ROW": 999,
+        "joined": joined,
+    }.items():
+        monkeypatch.setattr(block_selection, name, value)
+    assert facts(native(model, None, workers=workers, store=store, witness=first_goal(model))) == facts(apart)
+    assert len(set(chosen[0])) < len(chosen[0])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("narrowed", [7], indirect=True)
+@pytest.mark.usefixtures("narrowed")
+@pytest.mark.parametrize("workers", [1, 2])
+def test_a_compact_table_grows_and_is_resumed(workers: int, tmp_path: Path) -> None:
+    model, file, states = TWO_PHASE_COMMIT, tmp_path / "search", TWO_PHASE_COUNTS[8]
+    native(model, model.scope(8), workers=workers, checkpoint=file, limits=Limits(states=600_000))
+    result = native(model, model.scope(8), workers=workers, resume=file)
+    assert (result.verdict, result.distinct_states) == ("holds", states)
+    assert result.collision_bound == pytest.approx(states**2 / 2 / 2**69, rel=1e-3)

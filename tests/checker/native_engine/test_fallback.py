@@ -1,0 +1,105 @@
+"""Functions of which nothing can be learned: they are named while the search runs, and plain Python goes on."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from tests.checker import protocols
+from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
+from zabcheck.checker import Limits, Model, Options, SetOf, check, choose, option, require
+from zabcheck.checker.run import TOO_NEW
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from zabcheck.checker.result import Progress
+
+pytestmark = needs_core
+
+
+@dataclass(frozen=True)
+class Scope:
+    n: int = option(12, "messages, and lamps")
+
+
+@dataclass
+class State:
+    scope: Scope
+    messages: SetOf[int] = field(default_factory=SetOf)
+    turn: int = 0
+    lamps: dict[int, bool] = field(default_factory=dict)
+
+
+def talk(*, with_lamps: bool) -> Model[Scope]:
+    """A step that reads a whole set, or a property that reads many small fields."""
+    model = Model("talk", "messages that are all looked at, or lamps", Scope)
+
+    @model.initial
+    def initial(scope: Scope) -> State:
+        return State(scope, lamps=dict.fromkeys(range(scope.n), False))
+
+    if with_lamps:
+
+        @model.transition(over=lambda scope: range(scope.n))
+        def switch(s: State, lamp: int) -> None:
+            s.lamps[lamp] = True
+
+        @model.invariant()
+        def some_dark(s: State) -> bool:
+            return sum(s.lamps.values()) < s.scope.n
+
+    else:
+
+        @model.transition()
+        def say(s: State) -> None:
+            require(s.turn < 3)
+            said = s.messages.value
+            s.messages.add(choose([word for word in range(s.scope.n) if word not in said]))
+
+    return model
+
+
+@pytest.fixture(autouse=True)
+def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Conclude after few states, and take plain Python for cheap."""
+    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.FEW", 100)
+    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.SOON", 0)
+    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.Payoff._plain_cost", lambda *_: 0.0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("with_lamps", "name", "reason"),
+    [
+        (False, "say", "reads messages, which has "),
+        (True, "some_dark", "reads lamps[0], lamps[1], lamps[2] and 9 more together, in "),
+    ],
+)
+def test_told_while_it_runs_and_handed_over(with_lamps: bool, name: str, reason: str) -> None:  # noqa: FBT001
+    told: list[Progress] = []
+    model = talk(with_lamps=with_lamps)
+    result = check(model, Scope(), Options(on_progress=told.append, cache=False))
+    assert (result.engine, result.notes) == ("interpreted", (TOO_NEW,))
+    assert result.distinct_states == 4_096
+    assert facts(result) == facts(native(model, Scope()))
+    (remark,) = next(progress.remarks for progress in told if progress.remarks)
+    assert remark.startswith(f"{name} {reason}")
+    assert remark.endswith(" so far: little is learned of it")
+
+
+@pytest.mark.slow
+def test_the_native_engine_stays_where_it_was_asked_for(tmp_path: Path) -> None:
+    model = talk(with_lamps=False)
+    assert native(model, Scope()).engine == "native"
+    part = check(model, Scope(), Options(checkpoint=tmp_path / "file", limits=Limits(states=3_000)))
+    assert (part.engine, part.verdict) == ("native", "incomplete")
+
+
+@pytest.mark.parametrize("model", [TWO_PHASE_COMMIT, protocols.odometer])
+def test_a_search_that_learns_less_and_less_stays(model: Model[Any]) -> None:
+    scope = model.scope(rms=6) if model is TWO_PHASE_COMMIT else protocols.Scope(5)
+    result = check(model, scope, Options(cache=False))
+    assert (result.engine, {c.advice for c in result.transitions.values()}) == ("native", {""})

@@ -1,0 +1,139 @@
+"""A checkpoint resumes if the model behaves as before; otherwise it is kept and the search starts again."""
+
+import os
+import random
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from tests.checker.agreement import facts, interpreted, needs_core
+from zabcheck.checker import Cell, Limits, Model, Options, check, choose, require
+from zabcheck.model_loader import load
+
+pytestmark = needs_core
+
+SOURCE = (Path(__file__).parents[2] / "model/two_phase_commit.py").read_text(encoding="utf-8")
+
+
+def load_source(folder, source):
+    folder.mkdir()
+    (folder / "edited.py").write_text(source, encoding="utf-8")
+    return load(folder / "edited.py")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "resumes"),
+    [
+        ("import dataclasses", "# a comment\nimport dataclasses", True),
+        ("def decide_commit", "def commit_all", True),
+        ('PREPARED = "prepared"', 'PREPARED = "promised"', False),
+        ("PREPARED", "PROMISED", False),
+        ("decision", "outcome", False),
+        ("s.scope.hasty", "True", False),
+        ("@model.goal()", "@model.invariant()", False),
+        ('manager", Scope)', 'manager", Scope, version=2)', False),
+    ],
+)
+def test_an_edited_and_moved_model_gives_the_result_of_a_new_search(tmp_path, old, new, resumes):
+    assert old in SOURCE
+    path = tmp_path / "checkpoint"
+    check(load_source(tmp_path / "a", SOURCE), None, Options(checkpoint=path, limits=Limits(depth=8)))
+    saved = path.read_bytes()
+    model = load_source(tmp_path / "b", SOURCE.replace(old, new))
+    result = check(model, None, Options(resume=path))
+    assert ("resumed " if resumes else "cannot be resumed: ") in result.notes[0]
+    assert facts(result) == facts(interpreted(model, None))
+    assert path.read_bytes() == saved
+
+
+RULES = {}
+"""External data that the model below reads, like a data file or an environment variable."""
+
+
+@dataclass(frozen=True)
+class Scope:
+    pass
+
+
+@dataclass
+class State:
+    cell: Cell
+    a: int = 0
+    b: int = 0
+
+
+def classify(value):
+    return RULES["view", value] % 2
+
+
+def advance(value):
+    return RULES["effect", value]
+
+
+model = Model("data-driven", "a model defined by lookup tables", Scope)
+model.initial(lambda _: State(Cell(0)))
+
+
+@model.transition()
+def count(s):
+    require(all(RULES["guard", name, getattr(s, name)] for name in RULES["order"]))
+    s.a = (s.a + choose((1, 2))) % 5
+
+
+@model.transition()
+def copy(s):
+    s.b = RULES["write", s.cell.view(classify), s.a]
+
+
+@model.transition()
+def turn(s):
+    s.cell.apply(advance)
+
+
+@model.invariant()
+def safe(s):
+    return any(RULES["safe", name, getattr(s, name)] for name in RULES["order"]) or s.cell.view(classify) == 0
+
+
+@pytest.mark.slow
+def test_random_changes_of_external_data_never_change_the_result(tmp_path):
+    keys = [(kind, value) for kind in ("view", "effect") for value in range(5)]
+    keys += [(kind, name, value) for kind in ("guard", "safe") for name in "ab" for value in range(5)]
+    keys += [("write", bit, value) for bit in (0, 1) for value in range(5)]
+    resumed = []
+    for seed in range(80):
+        rng, path = random.Random(seed), tmp_path / str(seed)
+        RULES.update({key: rng.randrange(5) for key in keys}, order="ab")
+        check(model, None, Options(checkpoint=path, limits=Limits(states=rng.randrange(2, 30))))
+        if not path.exists():
+            continue
+        changes = {key: rng.randrange(5) for key in rng.sample(keys, seed % 4)}
+        RULES.update(changes, order=rng.choice(("ab", "ba")))
+        result = check(model, None, Options(resume=path))
+        assert facts(result) == facts(interpreted(model, None)), seed
+        resumed.append(result.notes[0].startswith("resumed"))
+        assert resumed[-1] or changes, seed
+    assert min(resumed.count(True), resumed.count(False)) >= 10
+
+
+@pytest.mark.parametrize(
+    "name", ["raft", *(pytest.param(n, marks=pytest.mark.slow) for n in ("zab", "lock"))]
+)
+def test_a_process_with_another_hash_seed_and_python_build_resumes(tmp_path, name):
+    script = f"""
+import pathlib, sys, zabcheck as z
+sys.version += sys.argv[1]
+options = z.Options(limits=z.Limits(depth=int(sys.argv[2])), **{{sys.argv[1]: pathlib.Path("c")}})
+result = z.check("{name}", None, options)
+print(result.states_by_depth, result.notes[0])
+"""
+    for seed, *arguments in (("0", "checkpoint", "5"), ("7", "resume", "7")):
+        environment = {**os.environ, "PYTHONHASHSEED": seed}
+        output = subprocess.check_output(
+            [sys.executable, "-c", script, *arguments], cwd=tmp_path, env=environment
+        )
+    expected = check(load(name), None, Options(limits=Limits(depth=7), cache=False))
+    assert output.decode().startswith(f"{expected.states_by_depth} resumed c at ")

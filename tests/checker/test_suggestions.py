@@ -1,0 +1,20 @@
+"""Guesses at mistyped names."""
+
+from __future__ import annotations
+
+import pytest
+
+from zabcheck.checker.suggestions import closest
+
+
+@pytest.mark.parametrize(
+    ("typed", "known", "guess"),
+    [
+        ("server", ["servers", "rounds"], "servers"),
+        ("P1", ["P1s", "P2"], "P1s"),
+        ("ZOOKEPER-4643", ["ZOOKEEPER-4646", "ZOOKEEPER-4643"], "ZOOKEEPER-4643"),
+        ("ZOOKEEPER-9999", ["ZOOKEEPER-975", "newleader=zookeeper-3911", "zookeeper-999"], None),
+    ],
+)
+def test_a_number_is_no_mistyped_other_number(typed: str, known: list[str], guess: str | None) -> None:
+    assert closest(typed, known) == (f", did you mean {guess}?" if guess else "")

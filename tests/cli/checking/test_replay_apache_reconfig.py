@@ -1,0 +1,75 @@
+"""Changes of the ensemble on unmodified servers: docs/found/zookeeper-reconfig.md."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from tests.real.ensemble import folders
+from zabcheck.checker.evaluation.evaluator import Taken
+from zabcheck.cli.checking.conform import evaluator, scopes
+from zabcheck.conformance.apache.replay import take
+from zabcheck.model.transaction import Zxid
+from zabcheck.model.zookeeper.state.server import Phase
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+pytestmark = [pytest.mark.servers, pytest.mark.skipif(not folders(), reason="no ZooKeeper is installed")]
+
+VOID_ACK = """elect 3 (1, 2, 3); *; leader_process_reconfig 3 replace 3 by 4;
+learner_process_proposal 1 3; log_thread_write 1;
+leader_process_ack 3 1; learner_time_out 1 3; leader_notice_end 3 1; join 1 3; connect 1 3;
+leader_process_followerinfo 3 1; learner_process_leaderinfo 1 3; leader_process_ackepoch 3 1;
+learner_process_proposal 2 3; log_thread_write 2; leader_process_ack 3 2; leader_send_newleader 3 1;
+learner_process_trunc 1 3; learner_process_proposal 1 3; learner_process_commit 1 3; learner_process_commit 2 3;
+connect 2 1; leader_process_followerinfo 1 2; learner_process_leaderinfo 2 1; leader_process_ackepoch 1 2"""
+"""Steps; ``*`` stands for all that servers do by themselves."""
+
+
+def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) -> None:
+    release, jars = max(folders().items())
+    model = evaluator(scopes(release, 1)[0] | {"change": "replace", "transactions": 0}, lambda: None)
+    by_name = {" ".join(map(str, (each.name, *each.arguments))): each for each in model.selection.transitions}
+    declared = model.model.transitions
+    usual = [each for each in by_name.values() if declared[each.name].fair and not declared[each.name].fault]
+    path, states = list[Taken](), [model.initial[0]]
+
+    def step(*instances: Any) -> bool:
+        for instance in instances:
+            for choices, after in model.successors(states[-1], instance):
+                path.append(Taken(instance, choices))
+                states.append(after)
+                return True
+        return False
+
+    for name in map(str.strip, VOID_ACK.split(";")):
+        while name == "*" and step(*usual):
+            pass
+        assert name == "*" or step(by_name[name]), name
+    designated = model.view(states[-1]).servers[1]
+    assert (designated.is_leading, designated.disk.has(Zxid(2, 1))) == (True, False)
+    assert designated.phase is Phase.DISCOVERY
+    assert take(model, path, states, tmp_path, jars).difference == ""
+    assert "Follower is ahead of the leader" in (tmp_path / "s1/zookeeper.log").read_text()
+
+
+def test_servers_activate_a_change_early(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    (release, jars), run = max(folders().items()), tmp_path / "run.json"
+    bounds = f"--release {release} --reconfigurations 1 --change remove --crashes 0 --transactions 0 --storage fine"
+    zabcheck("check", "zookeeper", *bounds.split(), "--property", "ConfigurationCommitted", "--json", run)
+    said = json.loads(zabcheck("replay", run, "--on", "apache", "--jars", jars, "--json", "-").out)["servers"]
+    assert said["agree"] is True, said["difference"]
+
+
+def test_the_script_leaves_two_leaders() -> None:
+    script = Path(__file__).parents[3] / "docs/found/zookeeper_two_leaders.py"
+    said = subprocess.run(
+        [sys.executable, script], capture_output=True, text=True, check=True, timeout=600
+    ).stdout
+    assert said.count("is leader: create /lock is answered /lock") == 2

@@ -1,0 +1,96 @@
+"""The commands that list models, properties and variants, and those that only say something."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Any
+
+from zabcheck import __version__
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+TWO_PHASE_COMMIT = "tests/model/two_phase_commit.py"
+
+
+def test_help_and_version(zabcheck: Callable[..., Any]) -> None:
+    alone, asked = zabcheck(), zabcheck("--help")
+    assert (alone.status, asked.status) == (2, 0)
+    assert alone.out == asked.out
+    commands = ("check", "simulate", "quorum", "models", "properties", "variants", "bugs", "releases", "demo")
+    for command in commands:
+        assert f"\n  {command:<12}" in asked.out
+        help_text = zabcheck(command, "--help")
+        assert help_text.status == 0
+        assert help_text.out.startswith(f"usage: zabcheck {command} ")
+    assert zabcheck("--version").out == f"zabcheck {__version__}\n"
+
+
+def test_models(zabcheck: Callable[..., Any]) -> None:
+    outcome = zabcheck("models")
+    assert outcome.status == 0
+    assert outcome.out.startswith("zab\n")
+    assert "--servers" in outcome.out
+
+
+def test_one_model(zabcheck: Callable[..., Any]) -> None:
+    outcome = zabcheck("models", TWO_PHASE_COMMIT)
+    assert outcome.out.startswith("two-phase-commit\n    Gray and Lamport's two-phase commit")
+    assert "  --rms  resource managers (default 3)\n" in outcome.out
+    assert "  decide_commit    The transaction manager commits when all have promised.\n" in outcome.out
+
+
+def test_properties(zabcheck: Callable[..., Any]) -> None:
+    outcome = zabcheck("properties", TWO_PHASE_COMMIT)
+    assert outcome.out == (
+        "consistent  invariant\n"
+        "    No manager has committed while another has aborted.\n"
+        "    catches: hasty\n"
+        "all_committed  goal\n"
+        "    Every manager has committed.\n"
+    )
+
+
+def test_variants(zabcheck: Callable[..., Any]) -> None:
+    outcome = zabcheck("variants", TWO_PHASE_COMMIT)
+    assert (
+        outcome.out
+        == "hasty\n    the transaction manager commits after the first promise\n    caught by: consistent\n"
+    )
+
+
+def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any]) -> None:
+    listed = zabcheck("variants", "zookeeper").out
+    assert "\nrecency-unchecked  harmless by design\n" in listed
+    assert "\n    harmless: the check is redundant" in listed
+    assert (
+        "\nchecks-recency=no  configuration switch\n"
+        "    The switch checks_recency is no, whatever the release.\n"
+        "    used by: vote-by-sid, recency-unchecked\n"
+    ) in listed
+    described = " ".join(zabcheck("models", "zookeeper").out.split())
+    assert "recency-unchecked (harmless by design) A leader" in described
+    assert "checks-recency=no (configuration switch) The switch" in described
+
+
+def test_variant_labels_in_json(zabcheck: Callable[..., Any]) -> None:
+    variants = {v["name"]: v for v in json.loads(zabcheck("variants", "zookeeper", "--json", "-").out)}
+    harmless = {name: v["harmless"] for name, v in variants.items() if v["harmless"]}
+    assert list(harmless) == ["commit-in-any-order", "recency-unchecked"]
+    assert json.loads(zabcheck("models", "zookeeper", "--json", "-").out)["harmless_variants"] == harmless
+    assert all(v["switch"] == ("=" in name) for name, v in variants.items())
+    assert variants["epoch-marker=no"]["used_by"] == ["ZOOKEEPER-1653", "ZOOKEEPER-2354"]
+    assert variants["log-writes-fail=yes"]["used_by"] == ["ZOOKEEPER-4882"]
+
+
+def test_json(zabcheck: Callable[..., Any]) -> None:
+    properties = json.loads(zabcheck("properties", TWO_PHASE_COMMIT, "--json", "-").out)
+    assert [p["name"] for p in properties] == ["consistent", "all_committed"]
+    assert properties[0]["catches"] == ["hasty"]
+    (variant,) = json.loads(zabcheck("variants", TWO_PHASE_COMMIT, "--json", "-").out)
+    assert variant["caught_by"] == ["consistent"]
+    model = json.loads(zabcheck("models", TWO_PHASE_COMMIT, "--json", "-").out)
+    assert model["scope"] == [
+        {"option": "--rms", "help": "resource managers", "default": 3, "minimum": 1, "choices": []}
+    ]
+    assert json.loads(zabcheck("models", "--json", "-").out)[0]["name"] == "zab"

@@ -1,0 +1,133 @@
+"""Files of an earlier run, which must not be taken for the answer of one that was killed or made no sense."""
+
+from __future__ import annotations
+
+import json
+import signal
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from tests.cli.conftest import COUNTER, ROOT, TWO_PHASE_COMMIT
+from zabcheck.cli import demo
+from zabcheck.cli.checking import check, explore, graph, prove, quorum, refine, replay, simulate
+from zabcheck.cli.report_cleanup import REPORTS, VERDICTS
+from zabcheck.cli.validation import trace, validate
+from zabcheck.gate import command as gate
+
+if TYPE_CHECKING:
+    import subprocess
+    from collections.abc import Callable
+    from pathlib import Path
+
+PARSERS = (check, demo, explore, gate, graph, prove, quorum, refine, replay, simulate, trace, validate)
+EARLIER = "all is well"
+CI = ("--json", "--junit", "--sarif", "--markdown")
+PICTURES = ("--html", "--export")
+KEPT = ("--export", "--write-test", "--record", "--checkpoint", "--output", "-o")
+"""Files that say no verdict: the user's, until there is a new one."""
+
+MISTAKES: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
+    "an unknown option": (("check", "zab", "--sevrers", "3"), (*CI, *PICTURES, "--charts", "--write-test")),
+    "an impossible bound": (("check", "--servers", "0", "zab"), (*CI, *PICTURES, "--charts", "--write-test")),
+    "an unknown model": (("check", "--quiet", "zba"), CI),
+    "a file that is no model": (("check", "zoo.cfg.py"), CI),
+    "an unknown property": (("simulate", "zab", "--property", "P0"), (*CI, "--record")),
+    "a model without a proof": (("refine", TWO_PHASE_COMMIT), ("--json", "--html")),
+    "an unknown field": (("graph", TWO_PHASE_COMMIT, "--collapse", "x"), ("--output",)),
+    "no recording": (("validate", "nothing"), CI),
+    "no recording behind an option without a value": (("validate", "--each", "nothing"), CI),
+    "an unknown release": (("trace", str(ROOT / "tests/data/recordings"), "--release", "9"), ("-o",)),
+    "no gate file": (("gate", "nothing.toml"), CI),
+    "a wrong gate file": (("gate", "wrong.toml"), CI),
+    "no result": (("replay", "nothing.json"), ("--json",)),
+    "no zoo.cfg": (("quorum", "nothing.cfg"), ("--json",)),
+    "an unknown mutant": (("prove", "--mutant", "x"), ("--json",)),
+    "an unknown example": (("demo", "x"), ("--json", "--html")),
+    "an unknown command": (("chekc", "zab"), CI),
+}
+
+
+@pytest.fixture(autouse=True)
+def _here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def name_for(option: str) -> str:
+    endings = {"--export": ".svg", "--output": ".svg", "-o": ".jsonl"}
+    return f"report{option}{endings.get(option, '')}"
+
+
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_a_mistake_is_in_every_report(mistake: str, zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    (tmp_path / "wrong.toml").write_text('[[check]]\nmodel = "zab"\nservrs = 3\nexpect = "holds"\n')
+    command, options = MISTAKES[mistake]
+    for option in options:
+        (tmp_path / name_for(option)).write_text(EARLIER)
+    named = [word for option in options for word in (option, name_for(option))]
+    outcome = zabcheck(*command, *named, *(["--github"] if "--junit" in options else []))
+    assert outcome.status == 2
+    said = outcome.err.splitlines()[0].removeprefix("zabcheck: ")
+    for option in options:
+        path = tmp_path / name_for(option)
+        assert path.exists() == (option in REPORTS or option not in VERDICTS)
+        assert (path.exists() and path.read_text() == EARLIER) == (option not in VERDICTS)
+    if "--json" in options:
+        document = json.loads((tmp_path / "report--json").read_bytes())
+        assert (document["verdict"], document["reason"]) == ("mistaken", said)
+    if "--junit" in options:
+        assert 'errors="1"' in (tmp_path / "report--junit").read_text()
+        assert "::error " in outcome.err
+
+
+def test_no_model_at_all(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    (tmp_path / "report.xml").write_text(EARLIER)
+    assert zabcheck("check", "--junit", "report.xml").status == 2
+    assert 'errors="1"' in (tmp_path / "report.xml").read_text()
+
+
+def test_an_annotation_names_the_line(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    (tmp_path / "zabcheck.toml").write_text('[[check]]\nmodel = "zab"\nservrs = 3\nexpect = "holds"\n')
+    assert "::error file=zabcheck.toml,line=3," in zabcheck("gate", "--github").err
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("check", "--json", "input"),
+        ("check", "--servers", "3", "--junit", "input"),
+        ("check", "input", "--json", "input"),
+        ("replay", "input", "--json", "input"),
+        ("check", "zab", "--resume", "input", "--json", "input"),
+        ("check", "zab", "--html", "input", "--help"),
+    ],
+)
+def test_what_may_be_an_input_is_left(
+    command: tuple[str, ...], zabcheck: Callable[..., Any], tmp_path: Path
+) -> None:
+    (tmp_path / "input").write_text(EARLIER)
+    zabcheck(*command)
+    assert (tmp_path / "input").read_text() == EARLIER
+
+
+def test_killed(
+    start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path], tmp_path: Path
+) -> None:
+    wait = '    print("begun", flush=True)\n    __import__("time").sleep(60)\n'
+    path = model_file(COUNTER.replace("    require(", f"{wait}    require("))
+    options = (*CI, *PICTURES, "--charts", "--write-test")
+    for option in options:
+        (tmp_path / name_for(option)).write_text(EARLIER)
+    process = start("check", path, *(word for option in options for word in (option, name_for(option))))
+    assert process.stdout
+    assert process.stdout.readline() == "begun\n"
+    process.send_signal(signal.SIGKILL)
+    process.communicate(timeout=60)
+    left = {name_for(option) for option in options if option not in VERDICTS}
+    assert {file.name for file in tmp_path.iterdir() if file.is_file()} == {path.name, *left}
+
+
+def test_every_option_that_writes_is_known() -> None:
+    options = [option for module in PARSERS for option in module.parser().declared]
+    writing = [o for o in options if o.metavar in ("FILE", "FOLDER") and "write" in (o.help or "")]
+    assert {name for o in writing for name in o.option_strings} == {*VERDICTS, *KEPT}

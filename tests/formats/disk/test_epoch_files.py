@@ -1,0 +1,113 @@
+"""Files with one number: every reader gives the answer of ZooKeeper."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from zabcheck.checker import UsageError
+from zabcheck.formats.disk import epoch_files
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.source import of_bytes, walk
+from zabcheck.implementation.configuration import read_configuration
+from zabcheck.implementation.disk.storage import epochs_in
+from zabcheck.implementation.peer_configuration import peer_configuration
+from zabcheck.traces.event import Epochs
+from zabcheck.traces.ingest.discovery import find
+from zabcheck.traces.readers.data_dir import read
+from zabcheck.traces.track import Track
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+REFUSED = None
+NUMBERS = {
+    b"3": 3,
+    b"3\n": 3,
+    b"3\n7\n": 3,
+    b"3\r\n": 3,
+    b"3\r7": 3,
+    b"+3\n": 3,
+    b"-1\n": -1,
+    b"-0": 0,
+    b"0000000000000000000000003": 3,
+    b"9223372036854775807": 2**63 - 1,
+    b"-9223372036854775808": -(2**63),
+    "\u0663".encode(): 3,  # an Arabic digit
+    "\uff13\n".encode(): 3,  # a wide one
+    "\U0001d7d1".encode(): REFUSED,  # a mathematical one, which is two ``char``
+    b"": REFUSED,
+    b"\n": REFUSED,
+    b"\n3\n": REFUSED,
+    b" 3 \n": REFUSED,
+    b"3 \n": REFUSED,
+    b"3\0": REFUSED,
+    b"3\f": REFUSED,
+    b"3L": REFUSED,
+    b"3_0": REFUSED,
+    b"0x3": REFUSED,
+    b"+": REFUSED,
+    b"-": REFUSED,
+    b"\xef\xbb\xbf3": REFUSED,
+    b"\xb2": REFUSED,
+    b"9223372036854775808": REFUSED,
+    b"9" * 25: REFUSED,
+    b"9" * 10_000: REFUSED,
+}
+"""The answer of ``Long.parseLong(new BufferedReader(new FileReader(file)).readLine())``, tried with Java 17 and 25."""
+
+
+def answer(read: Callable[[], int | None]) -> int | None:
+    """A number, or `REFUSED` in one line."""
+    try:
+        return read()
+    except UsageError as error:
+        assert str(error).isprintable()  # noqa: PT017
+        return REFUSED
+
+
+@pytest.mark.parametrize(("content", "meant"), NUMBERS.items())
+def test_every_door_gives_the_answer_of_zookeeper(content: bytes, meant: int | None, tmp_path: Path) -> None:
+    data = tmp_path / "version-2"
+    data.mkdir()
+    for path in (data / "currentEpoch", tmp_path / "myid"):
+        path.write_bytes(content)
+    lines = [f"server.{sid}=h:1:2" for sid in {1, 2, 3 if meant is None else meant}]
+    (tmp_path / "zoo.cfg").write_text(
+        "\n".join([f"dataDir={tmp_path}", "clientPort=1", "initLimit=1", "syncLimit=1", *lines])
+    )
+
+    def validator() -> int | None:
+        events = read(walk(data), Track("s", 1))
+        return next((event.current for event in events if isinstance(event, Epochs)), REFUSED)
+
+    def server() -> int | None:
+        return epochs_in(read_configuration(tmp_path / "zoo.cfg").snapshots)[1]
+
+    def finder() -> int | None:
+        return next(
+            iter(find(source for source in walk(tmp_path) if source.base != "zoo.cfg").disks), REFUSED
+        )
+
+    assert answer(validator) == meant
+    assert answer(finder) == meant
+    assert answer(server) == meant
+    assert answer(lambda: peer_configuration(read_configuration(tmp_path / "zoo.cfg")).sid) == meant
+
+
+@given(st.binary(max_size=30))
+def test_any_number_is_read_or_refused(data: bytes) -> None:
+    try:
+        assert -(2**63) <= epoch_files.read(of_bytes("f", data)) < 2**63
+    except UnreadableError as error:
+        assert str(error).startswith("f: expected a number in the first line")  # noqa: PT017
+        assert str(error).isprintable()  # noqa: PT017
+
+
+@given(st.integers(-(2**63), 2**63 - 1))
+def test_what_is_written_is_read(number: int) -> None:
+    assert epoch_files.read(of_bytes("f", epoch_files.written(number))) == number

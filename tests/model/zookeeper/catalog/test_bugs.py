@@ -1,0 +1,45 @@
+"""The command that ``zabcheck bugs`` prints for a bug finds it, as it stands there."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from typing import TYPE_CHECKING
+
+import pytest
+
+from zabcheck.cli.main import main
+from zabcheck.model.zookeeper import model
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+QUICK = {
+    "ZOOKEEPER-1277",
+    "ZOOKEEPER-1419",
+    "ZOOKEEPER-1514",
+    "ZOOKEEPER-3642",
+    "ZOOKEEPER-3769",
+    "ZOOKEEPER-4646",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "name", [pytest.param(bug.name, marks=[] if bug.name in QUICK else [pytest.mark.slow]) for bug in BUGS]
+)
+def test_the_printed_command_finds_the_bug(
+    name: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
+) -> None:
+    assert main(["bugs", name]) == 0
+    command = shlex.split(capsys.readouterr().out.splitlines()[-1])
+    assert main([*command[1:], "--json", str(tmp_path / "result.json")]) == 1
+    result = json.loads((tmp_path / "result.json").read_text())
+    assert (result["verdict"], result["variants"]) == ("violated", [name])
+    assert result["counterexample"]["property"] == model.variants[name].caught_by[0]
+
+
+def test_each_bug_says_what_it_does() -> None:
+    assert [bug.name for bug in BUGS if bug.harm not in HARMS or not bug.trigger] == []
+    assert {bug.harm for bug in BUGS} == set(HARMS)

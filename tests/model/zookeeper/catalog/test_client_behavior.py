@@ -1,0 +1,28 @@
+"""The answers of releases, by examples that were seen at real servers, and as a table without idle rows."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+
+import pytest
+
+from zabcheck.model.zookeeper.catalog.client_behavior import KNOWN_SINCE, answers
+from zabcheck.model.zookeeper.catalog.releases import RELEASES
+from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER
+
+
+@pytest.mark.parametrize(
+    ("release", "refuses"), [("3.8.0", False), ("3.8.4", True), ("3.9.1", False), ("3.9.5", True)]
+)
+def test_exists_needs_permission_to_read_since_zookeeper_2590(release: str, refuses: bool) -> None:  # noqa: FBT001
+    assert answers(release).exists_needs_read is refuses
+
+
+def test_every_row_tells_releases_apart() -> None:
+    known = [answers(release) for release in RELEASES]
+    assert [
+        field.name for field in fields(known[0]) if len({getattr(a, field.name) for a in known}) < 2
+    ] == []
+    assert answers(FIXED) == answers(MASTER)
+    assert not answers(MASTER).unknown
+    assert answers("3.4.14").unknown == frozenset(" ".join(KNOWN_SINCE).split())

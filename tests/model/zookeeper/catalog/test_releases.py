@@ -1,0 +1,201 @@
+"""Releases find their own bugs without being told which, and are clean of those they have fixed."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from textwrap import wrap
+from typing import Any
+
+import pytest
+
+from zabcheck.checker import Limits, Options, check
+from zabcheck.checker.dsl.model import Kind
+from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.catalog.releases import RELEASES, described
+
+REMIX = {
+    "ZOOKEEPER-3023": ("StateConsistent", {}),
+    "ZOOKEEPER-4394": ("CommitConsistent", {}),
+    "ZOOKEEPER-4643": ("LeaderLogCompleteness", {"crashes": 2}),
+    "ZOOKEEPER-4646": ("AckDurability", {}),
+    "ZOOKEEPER-4685": ("AckConsistent", {}),
+    "ZOOKEEPER-4712": ("ProcessConsistency", {}),
+}
+"""The six bugs of the Remix paper: the property that catches each, and the bounds beyond the default ones."""
+
+SAFETY = tuple(
+    p.name
+    for p in model.properties.values()
+    if p.kind in (Kind.INVARIANT, Kind.STEP, Kind.ASSERTION) and "reconfigurations" not in p.needs
+)
+
+
+TABLE = Path(__file__).with_name("releases.txt")
+
+
+def run(release: str, properties: tuple[str, ...], **bounds: Any) -> Any:
+    options = Options(properties=properties, workers=2, limits=Limits(seconds=300))
+    return check(model, Scope(release=release, **bounds), options)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", REMIX)
+def test_3_8_0_has_the_six(name: str) -> None:
+    prop, bounds = REMIX[name]
+    result = run("3.8.0", (prop,), **bounds)
+    assert result.properties[prop].verdict == "violated"
+    assert result.counterexample.property == prop
+    shortest = (
+        "ZOOKEEPER-4646" if name == "ZOOKEEPER-4643" else name
+    )  # both lose what was committed, one sooner
+    (found,) = result.known_bugs
+    assert found.name == shortest
+    assert found.url.endswith(f"/{shortest}")
+    assert result.remarks[0] == f"known bug {shortest}: {found.history}"
+
+
+def test_a_bug_that_is_switched_on_is_named_whatever_it_violates() -> None:
+    result = check(model, {}, Options(workers=2), variant="ZOOKEEPER-4646")
+    assert result.counterexample
+    assert result.counterexample.property == "AckConsistent"
+    assert [bug.name for bug in result.known_bugs] == ["ZOOKEEPER-4646"]
+    assert result.known_bugs[0].history == (
+        "in 3.5.10, 3.6.3 to 3.8.4, 3.9.0 and 3.9.1; fixed in 3.8.5 and 3.9.2"
+    )
+
+
+@pytest.mark.parametrize("bug", ["ZOOKEEPER-3023", "ZOOKEEPER-4394"])
+def test_of_two_reports_of_one_mistake_the_one_that_was_asked_for_is_named(bug: str) -> None:
+    result = check(model, {}, Options(model.variants[bug].caught_by[:1], workers=2), variant=bug)
+    assert [found.name for found in result.known_bugs] == [bug]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("release", "bug"), [("3.4.9", "ZOOKEEPER-2355"), ("3.8.6", "ZOOKEEPER-4712")])
+def test_a_bug_is_named_though_something_else_is_false_first(release: str, bug: str) -> None:
+    result = run(release, ("ProposalConsistent",))
+    assert "ProposalConsistent" not in model.variants[bug].caught_by
+    assert [found.name for found in result.known_bugs] == [bug]
+
+
+SPARING = (("spares_committed", True),)
+"""Without ``trunc-of-committed``, which every release has."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", ["3.9.4", "master", "fixed"])
+def test_later_releases_have_one_bug_left_in_the_default_bounds(release: str) -> None:
+    assert run(release, SAFETY, changed=SPARING).verdict == "holds"
+    result = run(release, SAFETY)
+    assert result.verdict == ("holds" if release == "fixed" else "violated")
+    assert release == "fixed" or result.counterexample.property == "CommittedLogDurability"
+
+
+@pytest.mark.slow
+def test_nor_with_two_crashes_but_for_what_is_open() -> None:
+    open_bug = model.variants["ZOOKEEPER-5094"].caught_by
+    others = tuple(name for name in SAFETY if name not in open_bug)
+    assert run("3.9.4", others, crashes=2, changed=SPARING).verdict == "holds"
+    assert run("3.9.4", open_bug, crashes=2, changed=SPARING).verdict == "violated"
+    assert run("fixed", SAFETY, crashes=2).verdict == "holds"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("release", "prop"),
+    [
+        ("3.4.10", "LeaderLogCompleteness"),  # 2845
+        ("3.5.3", "LeaderLogCompleteness"),
+        ("3.4.12", "AckDurability"),  # 3911
+        ("3.6.0", "AckDurability"),
+        ("3.8.5", "CommitConsistent"),  # 4394
+        ("3.9.2", "CommitConsistent"),
+        ("3.4.0", "NoVoteCircle"),  # 1419
+    ],
+)
+def test_earlier_bugs(release: str, prop: str) -> None:
+    assert run(release, (prop,)).properties[prop].verdict == "violated"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("prop", "bounds", "had", "fixed"),
+    [
+        (
+            "EpochFiles",
+            {"write_failures": 1, "grain": "coarse"},
+            ("3.4.14", "3.5.5", "3.6.0"),
+            ("3.5.8", "3.6.3", "3.7.0"),
+        ),  # 2307
+        (
+            "EpochFiles",
+            {"window": 1},
+            ("3.4.4", "3.5.8", "3.6.0", "3.7.0"),
+            ("3.4.6", "3.5.10", "3.7.1"),
+        ),  # 1653
+    ],
+)
+def test_a_bug_ends_with_the_release_that_mended_it(
+    prop: str, bounds: dict[str, Any], had: tuple[str, ...], fixed: tuple[str, ...]
+) -> None:
+    verdicts = {
+        release: run(release, (prop,), **bounds).properties[prop].verdict for release in (*had, *fixed)
+    }
+    assert verdicts == dict.fromkeys(had, "violated") | dict.fromkeys(fixed, "holds")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "bounds",
+    [
+        pytest.param({"write_failures": 1}, marks=pytest.mark.slow),
+        {"write_failures": 1, "grain": "coarse"},
+        {"observers": 1, "grain": "coarse"},
+        {"election": "fine", "phases": "election", "rounds": 2, "resets": 1, "crashes": 0},
+        {"storage": "fine"},
+        {"storage": "fine", "window": 1, "transactions": 2, "grain": "coarse"},
+        pytest.param({"storage": "fine", "crashes": 2, "grain": "coarse"}, marks=pytest.mark.slow),
+    ],
+)
+def test_the_mended_release_is_clean_with_other_faults(bounds: dict[str, Any]) -> None:
+    assert run("fixed", SAFETY, **bounds).verdict == "holds"
+
+
+def test_what_each_release_does() -> None:
+    """Line by line as the tags of ZooKeeper's repository were read; a release that is not there is as one before it."""
+    read = [line.split(maxsplit=1) for line in TABLE.read_text(encoding="ascii").splitlines()]
+    distinct = [release for release in described() if release["same_as"] is None]
+    assert [
+        [
+            release["name"],
+            *([" ".join(f"{k}={v}" for k, v in release["differs"].items())] if release["differs"] else []),
+        ]
+        for release in distinct
+    ] == read
+
+
+def test_a_verdict_names_the_known_bugs_outside_its_bounds() -> None:
+    def remarks(**bounds: Any) -> str:
+        return "; ".join(map(str, model.remarks_on(Scope(**bounds))))
+
+    assert remarks(release="fixed") == ""
+    assert (
+        remarks(
+            crashes=2,
+            storage="fine",
+            transactions=2,
+            window=1,
+            write_failures=1,
+            reconfigurations=1,
+            epochs=5,
+        )
+        == ""
+    )
+    assert "known in 3.9.4, outside these bounds: ZOOKEEPER-5094 (--crashes 2)" in remarks()
+    assert "ZOOKEEPER-5094" not in remarks(crashes=2)
+    assert "trunc-of-committed (--crashes 1)" in remarks(crashes=0)
+    assert "ZOOKEEPER-5094" not in remarks(changed=(("clears_partial_trunc", True),))
+    for release in RELEASES:
+        assert all(
+            len(wrap(str(remark), 76)) <= 2 for remark in model.remarks_on(Scope(release=release, crashes=0))
+        )

@@ -1,0 +1,65 @@
+"""Versions as people and logs write them, and ranges of them."""
+
+from __future__ import annotations
+
+import pytest
+
+from zabcheck.checker import UsageError
+from zabcheck.model.zookeeper.catalog.versions import RELEASED, first_after, is_among, known
+
+
+@pytest.mark.parametrize(
+    ("version", "name", "remark"),
+    [
+        ("3.8.3", "3.8.3", ""),
+        ("v3.8.3", "3.8.3", ""),
+        ("master", "master", ""),
+        ("mended", "fixed", ""),
+        ("3.9.7", "3.9.5", "3.9.7 is not known yet; treated as 3.9.5"),
+        ("3.8.99", "3.8.6", "3.8.99 is not known yet; treated as 3.8.6"),
+        ("3.10.0", "master", "3.10.0 is not known yet; treated as master"),
+        ("3.8.4-cdh7", "3.8.4", "3.8.4-cdh7 is treated as 3.8.4"),
+        ("v3.8.3-rc1", "3.8.3", "v3.8.3-rc1 is treated as 3.8.3"),
+        ("3.5.3-beta", "3.5.3", "3.5.3-beta is treated as 3.5.3"),
+        ("3.8", "3.8.6", "3.8 is treated as 3.8.6"),
+    ],
+)
+def test_a_version_stands_for_a_release(version: str, name: str, remark: str) -> None:
+    assert known(version) == (name, remark)
+
+
+@pytest.mark.parametrize("version", ["3.3.6", "4.0", "4", "", "zab"])
+def test_of_other_lines_nothing_is_known(version: str) -> None:
+    with pytest.raises(
+        UsageError, match=r"unknown release .*: known are 3\.4\.0 to 3\.9\.5, master, and fixed"
+    ):
+        known(version)
+
+
+@pytest.mark.parametrize(
+    ("ranges", "among"),
+    [
+        ("3.9.3", ["3.9.3"]),
+        ("up to 3.4.1", ["3.4.0", "3.4.1"]),
+        ("3.4.13-3.5.1", ["3.4.13", "3.4.14", "3.5.0", "3.5.1"]),
+        ("3.4.0, since 3.9.5", ["3.4.0", "3.9.5", "master"]),
+        ("up to 3.3.6", []),
+    ],
+)
+def test_ranges_of_releases(ranges: str, among: list[str]) -> None:
+    assert [release for release in RELEASED if release != "fixed" and is_among(release, ranges)] == among
+
+
+@pytest.mark.parametrize(
+    ("ranges", "first"),
+    [
+        ("3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1", ("3.8.5", "3.9.2")),
+        ("3.5.10, 3.6.3-3.9.2", ("3.9.3",)),
+        ("3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2", ("3.5.10", "3.6.3")),
+        ("3.4.0-3.4.5, since 3.5.0", ("3.4.6",)),
+        ("up to 3.3.1", ("3.4.0",)),
+        ("since 3.4.0", ()),
+    ],
+)
+def test_a_range_ends_once_in_each_line(ranges: str, first: tuple[str, ...]) -> None:
+    assert first_after(ranges) == first

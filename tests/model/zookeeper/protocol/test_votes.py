@@ -1,0 +1,102 @@
+"""The order of votes is strict and total, but not in releases that compare sids whatever the epochs; how they count."""
+
+from __future__ import annotations
+
+from itertools import permutations, product
+from random import Random
+
+import pytest
+
+from tests.model.zookeeper.peers import Network, Peer
+from zabcheck.checker.evaluation.evaluator import Evaluator, Taken
+from zabcheck.checker.evaluation.selection import select
+from zabcheck.model.quorums import Group, Hierarchical
+from zabcheck.model.transaction import Zxid
+from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.protocol import election
+from zabcheck.model.zookeeper.protocol.election import beats
+from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
+
+VOTES = [
+    Vote(sid, Zxid(*zxid), epoch) for sid, zxid, epoch in product((1, 2, 3), ((1, 1), (1, 2), (2, 0)), (1, 2))
+]
+
+
+def is_strict_total_order(scope: Scope) -> bool:
+    def better(a: Vote, b: Vote) -> bool:
+        return beats(scope, a, b)
+
+    irreflexive = not any(better(a, a) for a in VOTES)
+    total = all(better(a, b) != better(b, a) for a, b in permutations(VOTES, 2))
+    transitive = all(better(a, c) for a, b, c in product(VOTES, repeat=3) if better(a, b) and better(b, c))
+    return irreflexive and total and transitive
+
+
+@pytest.mark.parametrize("release", ["3.4.4", "3.8.0", "3.9.4"])
+def test_order(release: str) -> None:
+    assert is_strict_total_order(Scope(release=release))
+
+
+def test_circle_of_zookeeper_1419() -> None:
+    assert not is_strict_total_order(Scope(release="3.4.0"))
+
+
+@pytest.mark.parametrize(
+    ("better", "worse"),
+    [
+        (Vote(1, Zxid(1, 1), 2), Vote(3, Zxid(1, 9), 1)),  # the epoch first
+        (Vote(1, Zxid(1, 123), 1), Vote(3, Zxid(1, 122), 1)),  # then the zxid
+        (Vote(3, Zxid(1, 1), 1), Vote(2, Zxid(1, 1), 1)),  # then the sid
+    ],
+)
+def test_what_decides(better: Vote, worse: Vote) -> None:
+    assert beats(Scope(), better, worse)
+    assert not beats(Scope(), worse, better)
+
+
+def test_a_server_without_weight_never_wins() -> None:
+    system = Hierarchical(
+        voters=frozenset({1, 2, 3}), groups=(Group(1, frozenset({1, 2, 3})),), weights=frozenset({(3, 0)})
+    )
+    scope = Scope(quorum_system=system)
+    assert not beats(scope, Vote(3, Zxid(9, 9), 9), Vote(1, Zxid(1, 1), 1))
+    assert beats(scope, Vote(2, Zxid(1, 1), 1), Vote(1, Zxid(1, 1), 1))
+
+
+def candidate() -> tuple[Peer, Vote, Vote]:
+    """Server 3 in its first round, which votes for itself, with its vote and one for 2."""
+    peer = Peer(Scope(election="fine"), 3, Network(Random(0)))
+    election.look(peer.me, peer)
+    mine = election.candidate(peer.me)
+    return peer, mine, Vote(2, mine.zxid, mine.epoch)
+
+
+def test_a_vote_for_another_counts_once_that_one_leads() -> None:
+    peer, _, other = candidate()
+    election.on_notification(peer.me, 1, Notification(other, 1, Role.LOOKING), peer)
+    assert peer.me.role is Role.LOOKING
+    election.on_notification(peer.me, 2, Notification(other, 1, Role.LEADING), peer)
+    assert peer.me.leader == 2
+
+
+def test_who_hears_of_a_leader_that_few_follow_still_has_its_own_quorum() -> None:
+    peer, mine, _ = candidate()
+    election.on_notification(peer.me, 1, Notification(mine, 1, Role.LOOKING), peer)
+    assert peer.me.finalizing
+    better = Vote(2, Zxid(1, 9), 1)
+    election.on_notification(peer.me, 2, Notification(better, 2, Role.LEADING), peer)
+    assert (peer.me.role, peer.me.finalizing) == (Role.LOOKING, True)
+
+
+def test_a_vote_is_lost_with_both_its_sender_and_whom_it_was_for() -> None:
+    scope = Scope(election="fine", crashes=2)
+    evaluator = Evaluator(model, scope, select(model, scope, ("P1s",)))
+    crashes = {each.arguments[0]: each for each in evaluator.selection.transitions if each.name == "crash"}
+    state = evaluator.initial[0]
+    for server in (1, 3):
+        assert not evaluator.view(state).mail[1][3].is_empty
+        after = evaluator.take(state, Taken(crashes[server]))
+        assert after is not None
+        state = after
+    mail = evaluator.view(state).mail
+    assert (mail[1][3].is_empty, mail[2][3].is_empty) == (True, False)

@@ -1,0 +1,57 @@
+"""JUnit XML: what a parser gets out of it, whatever a model or recording says."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+from xml.etree import ElementTree as ET
+
+import pytest
+
+from zabcheck.reports.ci_formats.junit import junit
+from zabcheck.reports.ci_formats.source_location import Location
+from zabcheck.reports.ci_formats.suite import Case, Suite
+from zabcheck.reports.commands.check_suite import check_suite
+from zabcheck.reports.commands.check_summary import claim_of
+
+if TYPE_CHECKING:
+    from tests.reports.conftest import Samples
+
+HOSTILE = "<script>]]>&\"'\x00\x1b[31m\ud800\ufffe\u202e\n::error::x"
+
+
+def test_a_check(samples: Samples) -> None:
+    root = ET.fromstring(junit([check_suite(samples.violated, "zab")]))  # noqa: S314 - our own
+    assert {k: root.get(k) for k in ("tests", "failures", "errors", "skipped")} == {
+        "tests": "5",
+        "failures": "1",
+        "errors": "0",
+        "skipped": "3",
+    }
+    failure = root.find(".//failure")
+    assert failure is not None
+    assert failure.get("message") == claim_of(samples.violated)
+    assert samples.trace.clause in (failure.text or "")
+    assert "1. elect(s1)" in (failure.text or "")
+
+
+def test_a_limit_is_one_error(samples: Samples) -> None:
+    cases = {case.name: case.status for case in check_suite(samples.incomplete, "zab").cases}
+    assert [name for name, status in cases.items() if status == "undecided"] == ["search"]
+    assert cases["Agreement"] == cases["Monotone"] == "skipped"
+
+
+def test_no_title_becomes_a_package(samples: Samples) -> None:
+    made = junit([check_suite(samples.holds, "zookeeper --release 3.9.4 --variant X")])
+    classes = {case.get("classname") for case in ET.fromstring(made).iter("testcase")}  # noqa: S314 - our own
+    assert classes == {"zabcheck.zookeeper --release 3_9_4 --variant X"}
+
+
+@pytest.mark.parametrize("status", ["failed", "undecided", "skipped"])
+def test_nothing_can_be_injected(status: str) -> None:
+    case = Case(HOSTILE, status, HOSTILE, HOSTILE * 1_000_000, (Location(HOSTILE, 1),))  # type: ignore[arg-type]
+    made = junit([Suite(HOSTILE, (case,))])
+    assert len(made) < 100_000
+    root = ET.fromstring(made)  # noqa: S314 - our own
+    assert [e.tag for e in root.iter()][:3] == ["testsuites", "testsuite", "testcase"]
+    assert len(list(root.iter())) == 4
+    assert not set(made.decode()) & set("\x00\x1b\ufffe\u202e")

@@ -1,0 +1,49 @@
+"""The summary as Markdown, whatever a model or recording says."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.reports.ci_formats.junit import junit
+from zabcheck.reports.ci_formats.markdown import markdown
+from zabcheck.reports.ci_formats.suite import Case, Suite
+from zabcheck.reports.commands.check_suite import check_suite
+
+if TYPE_CHECKING:
+    from tests.reports.conftest import Samples
+
+HOSTILE = "<script>|`*[x](javascript:1)\x00\x1b[31m\u202e\n::error::x"
+
+
+def rows(made: bytes) -> list[str]:
+    return [
+        line for line in made.decode().splitlines() if line.startswith("| ") and not line.startswith("| | ")
+    ]
+
+
+def test_a_check(samples: Samples) -> None:
+    made = markdown([check_suite(samples.violated, "zab")])
+    assert [(row.split(" | ")[0], row.split(" | ")[1]) for row in rows(made)] == [
+        ("| ✗ failed", "Agreement"),
+        ("| ✓", "Elected"),
+        ("| – skipped", "Monotone, Asleep"),
+        ("| – skipped", "P1s"),
+    ]
+    assert "    1. elect(s1)" in made.decode().splitlines()
+
+
+def test_nothing_can_be_injected() -> None:
+    made = markdown([Suite(HOSTILE, (Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000),))])
+    assert len(made) < 100_000
+    (row,) = rows(made)
+    assert row.replace("\\|", "").count("|") == 4
+    in_text = [line for line in made.decode().splitlines() if not line.startswith("    ")]
+    assert not any("<script" in line or "](" in line for line in in_text)
+    assert not set(made.decode()) & set("\x00\x1b\u202e")
+
+
+def test_remarks_come_before_the_cases() -> None:
+    suites = [Suite("a", (Case("held", "passed"),), ("known, outside these bounds",))]
+    text = markdown(suites).decode()
+    assert text.index("known, outside these bounds") < text.index("held")
+    assert b"<system-out>known, outside these bounds</system-out>" in junit(suites)

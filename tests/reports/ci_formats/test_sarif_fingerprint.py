@@ -1,0 +1,33 @@
+"""Fingerprints of lines: those that GitHub's own action computes of the same texts."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from zabcheck.reports.ci_formats.sarif_fingerprint import fingerprint, of_line
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+@pytest.mark.parametrize(
+    ("text", "line", "known"),
+    [
+        ("", 1, "c129715d7a2bc9a3:1"),
+        (" a\nb\n  \t\tc\n d", 1, "271789c17abda88f:1"),
+        (" a\nb\n  \t\tc\n d", 2, "54703d4cd895b18:1"),
+        (" a\r\nb\r  \t\tc\n d", 4, "a23a3dc5e078b07b:1"),
+        ("Lorem ipsum dolor sit amet.\n" * 10, 6, "a7f2ff13bc495cf2:6"),
+        ("Lorem ipsum dolor sit amet.\n" * 10, 7, "a7f2ff1481e87703:1"),
+        ("a\nb", 3, None),
+    ],
+)
+def test_as_github(text: str, line: int, known: str | None) -> None:
+    assert of_line(text, line) == known
+
+
+def test_what_is_no_file_has_none(tmp_path: Path) -> None:
+    assert fingerprint(tmp_path, 1) is None
+    assert fingerprint(tmp_path / "nothing", 1) is None

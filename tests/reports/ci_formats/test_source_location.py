@@ -1,0 +1,40 @@
+"""Places in files, as those who read evidence write them down."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import zabcheck
+from zabcheck.reports.ci_formats.source_location import Location, in_checkout, location
+
+if TYPE_CHECKING:
+    import pytest
+
+
+def test_what_names_a_line() -> None:
+    assert location("s1/zookeeper.log:12") == (Location("s1/zookeeper.log", 12),)
+    assert location("") == location("a:b") == location("walk 3, step 2") == location("x:0") == ()
+
+
+def test_a_binary_file_has_one_line(tmp_path: Path) -> None:
+    assert location("a, b.pcap, frame 229") == (Location("a, b.pcap", 1),)
+    assert location("log.100000001 at byte 12") == (Location("log.100000001", 1),)
+    assert location("trace.log.gz:626") == (Location("trace.log.gz", 1),)
+    archive = tmp_path / "all.zip"
+    archive.touch()
+    assert location(f"{archive}/s1/zookeeper.log:7") == (Location(str(archive), 1),)
+
+
+def test_models_that_come_with_zabcheck_are_no_place() -> None:
+    assert location(f"{Path(zabcheck.__file__).parent / 'model' / 'zab' / 'steps.py'}:3") == ()
+
+
+def test_files_are_named_from_the_top_of_a_checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "ci").mkdir()
+    monkeypatch.chdir(tmp_path / "ci")
+    assert in_checkout(Location("a.py")) == Path("a.py")
+    assert in_checkout(Location("../a.py")) == tmp_path.resolve() / "a.py"
+    (tmp_path / ".git").mkdir()
+    assert in_checkout(Location("a.py")) == Path("ci/a.py")
+    assert in_checkout(Location("../a.py")) == Path("a.py")

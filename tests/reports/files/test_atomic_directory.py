@@ -1,0 +1,50 @@
+"""Folders that are reports: whole or not there, and nobody else's."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from zabcheck.reports.files.atomic_directory import Folder
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+def content(folder: Path) -> dict[str, bytes]:
+    return {
+        str(file.relative_to(folder)): file.read_bytes() for file in folder.rglob("[!.]*") if file.is_file()
+    }
+
+
+def test_it_is_replaced_as_a_whole(tmp_path: Path) -> None:
+    folder = Folder(str(tmp_path / "new" / "evidence"))
+    folder.check()
+    folder.write({"a/b.txt": b"1", "c.txt": b"2"})
+    folder.write({"c.txt": b"3"})
+    assert content(tmp_path) == {"new/evidence/c.txt": b"3"}
+    folder.remove()
+    assert list((tmp_path / "new").iterdir()) == []
+
+
+def test_what_cannot_be_written_leaves_the_old(tmp_path: Path) -> None:
+    folder = Folder(str(tmp_path / "evidence"))
+    folder.write({"a": b"1"})
+    with pytest.raises(OSError, match="a"):
+        folder.write({"a": b"2", "a/b": b"3"})
+    assert content(tmp_path) == {"evidence/a": b"1"}
+
+
+def test_somebody_elses_folder_is_left(tmp_path: Path) -> None:
+    (tmp_path / "mine.txt").write_text("mine")
+    folder = Folder(str(tmp_path))
+    folder.remove()
+    with pytest.raises(FileExistsError):
+        folder.check()
+    assert (tmp_path / "mine.txt").exists()
+
+
+def test_git_does_not_see_it(tmp_path: Path) -> None:
+    Folder(str(tmp_path / "evidence")).write({"a": b"1"})
+    assert "*" in (tmp_path / "evidence" / ".gitignore").read_text().splitlines()

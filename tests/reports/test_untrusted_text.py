@@ -1,0 +1,193 @@
+"""Names and values that mean harm, in every format at once: nothing gets out, and nothing gets long."""
+
+from __future__ import annotations
+
+import dataclasses
+import io
+import json
+import unicodedata
+from typing import TYPE_CHECKING, Any
+from xml.etree import ElementTree as ET
+
+import networkx as nx
+import pytest
+
+from tests.reports.conftest import TRACE, VIOLATED, rejected
+from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
+from zabcheck.checker.result import Change, Coverage, Edge, Message, Node, PropertyResult, StateGraph
+from zabcheck.reports.ci_formats.junit import junit
+from zabcheck.reports.ci_formats.markdown import markdown
+from zabcheck.reports.ci_formats.sarif import sarif
+from zabcheck.reports.ci_formats.suite import Case
+from zabcheck.reports.commands.check_suite import check_suite
+from zabcheck.reports.commands.check_summary import brief_of
+from zabcheck.reports.commands.check_verbose import show_result
+from zabcheck.reports.diagram import export, page, state_graph, svg
+from zabcheck.reports.diagram.charts import statistics
+from zabcheck.reports.diagram.from_recording import of_outcome
+from zabcheck.reports.diagram.index import index
+from zabcheck.reports.diagram.terminal import show_diagram
+from zabcheck.reports.html import page_of
+from zabcheck.reports.tty.console import PlainConsole
+from zabcheck.reports.tty.summary import show_brief
+from zabcheck.reports.tty.timeline import show_timeline
+from zabcheck.traces.event import Alarm, Operation
+from zabcheck.traces.readers import itf as itf_reader
+from zabcheck.traces.results.finding import Finding
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from zabcheck.checker.result import CheckResult
+    from zabcheck.reports.diagram.data import Diagram
+
+TEXTS = {
+    "script": "</script></style></title><script>alert(1)</script><img src=x onerror=alert(2)>",
+    "end of a section": "]]>",
+    "end of a comment": "--><script>alert(1)</script><!--",
+    "escape sequence": "\x1b[2J\x1b]0;taken\x07\x9b31m",
+    "right to left": "abc\u202edcba\u2066\u200b",
+    "nothing": "a\x00b\ud800\ufffe",
+    "lines": "one\r\ntwo\n\nend\u2028::error::three",
+    "quotes": "\"];'}`|\\ %%{init: {}}%% #quot; &lt;",
+    "long": "x" * 10_000_000,
+}
+
+
+def result(text: str) -> CheckResult:
+    """A violation in which everything that a model may name is called so."""
+    change = Change(text, text, text)
+    named: dict[str, Any] = {"transition": text, "sentence": text, "arguments": {text: text}}
+    steps = tuple(
+        dataclasses.replace(step, changes=(change,), lanes=(text,), **named) for step in TRACE.steps
+    )
+    trace = dataclasses.replace(
+        TRACE,
+        property=text,
+        clause=text,
+        arguments={text: text},
+        evidence=((text, text),),
+        initial=((text, text), ("other", text)),
+        steps=steps,
+        lanes=(text, "s2"),
+        messages=(Message(text, "s2", text, text, 1, 2, received=True), Message("s2", text, text, text, 1)),
+        followed=followed(text),
+    )
+    return dataclasses.replace(
+        VIOLATED,
+        model=text,
+        reason=text,
+        counterexample=trace,
+        notes=(text,),
+        properties={text: PropertyResult("violated", "invariant", text, 3, text, text)},
+        transitions={text: Coverage(3, 1, text, text, text)},
+    )
+
+
+def followed(text: str) -> Followed:
+    """The course of something that begins somewhere and is gone after the second step."""
+    standings = (Standing(text, text, active=True), Standing(text))
+    moments = (
+        Moment(0, text, standings),
+        Moment(1, text, standings[::-1], text, time=text),
+        Moment(2, text, (Standing(), Standing()), text),
+    )
+    return Followed(text, (text, "s2"), moments, text, turning_point=1, reason=text, expected=text)
+
+
+def run(text: str) -> Diagram:
+    diagram = page_of(result(text)).diagram
+    assert diagram
+    return diagram
+
+
+def states(text: str) -> StateGraph:
+    nodes = (Node(1, ((text, text),), 1, (text,)), Node(2, (("a", text),), 1, ()))
+    return StateGraph(text, nodes, (Edge(0, 1, text, fault=True), Edge(1, 0, text, fault=False)))
+
+
+def recorded(text: str) -> Diagram:
+    event = Alarm(track="s1/log", seq=1, server=1, at=text, what="failed check", text=text)
+    return of_outcome(rejected(Finding(text, 1, text, text, text, (event,), doubt=text), (event,)))
+
+
+def table(text: str) -> page.Table:
+    return page.Table("Properties", ("verdict", "observed"), ((text, text),))
+
+
+def on_terminal(show: Callable[[Any], None]) -> str:
+    stream = io.StringIO()
+    show(PlainConsole(stream, 80))
+    return stream.getvalue()
+
+
+def timeline(text: str) -> str:
+    events = [
+        Operation(track="c", seq=1, client=text, op=text, path=text, value=text),
+        Alarm(track=text, seq=2, server=1, what="failed check", text=text),
+    ]
+    return on_terminal(lambda console: show_timeline(console, [(None, event) for event in events]))
+
+
+MADE: dict[str, Callable[[str], str]] = {
+    "html": lambda text: page.document(page_of(result(text))).decode(),
+    "index": lambda text: index(text, [("1-x", Case(text, "failed", text, text, picture=text))]).decode(),
+    "html of a recording": lambda text: page.document(
+        page.Page("violates", text, recorded(text), tables=(table(text),))
+    ).decode(),
+    "svg": lambda text: svg.drawn(run(text)),
+    "course": lambda text: export.picture(run(text)),
+    "svg of a recording": lambda text: svg.drawn(recorded(text)),
+    "heads": lambda text: svg.heads(run(text)),
+    "svg of a graph": lambda text: state_graph.svg(states(text)),
+    "charts": lambda text: statistics(result(text)),
+    "graphml": lambda text: state_graph.graphml(states(text)),
+    "graph as json": lambda text: state_graph.as_json(states(text)),
+    "dot": lambda text: state_graph.dot(states(text)),
+    "mermaid": lambda text: export.mermaid(run(text)),
+    "shiviz": lambda text: export.shiviz(run(text)),
+    "itf": lambda text: export.itf(run(text)),
+    "junit": lambda text: junit([check_suite(result(text), text)]).decode(),
+    "sarif": lambda text: sarif([check_suite(result(text), text)]).decode(),
+    "markdown": lambda text: markdown([check_suite(result(text), text)]).decode(),
+    "terminal": lambda text: on_terminal(lambda console: show_result(console, result(text))),
+    "brief": lambda text: on_terminal(
+        lambda console: show_brief(
+            console, dataclasses.replace(brief_of(result(text)), next=(("more", f"zabcheck check '{text}'"),))
+        )
+    ),
+    "diagram": lambda text: on_terminal(lambda console: show_diagram(console, run(text))),
+    "timeline": timeline,
+}
+XML = ("svg", "course", "svg of a recording", "heads", "svg of a graph", "charts", "graphml", "junit")
+LINES = ("dot", "mermaid", "shiviz", "diagram", "timeline", "graphml", "svg", "charts")
+"""Formats in which a text must not begin a line of its own: they have as many lines whatever it is."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
+@pytest.mark.parametrize("made", MADE)
+def test_nothing_gets_out(made: str, text: str) -> None:
+    said = MADE[made](text)
+    assert len(said) < 500_000
+    control = {c for c in set(said) if unicodedata.category(c) in ("Cc", "Cf", "Cs", "Cn", "Zl", "Zp")} - {
+        "\n"
+    }
+    assert control == set()
+    if made in LINES:
+        assert said.count("\n") == MADE[made]("harmless" * max(len(text) // 8, 1)).count("\n")
+    if made in XML:
+        tags = {element.tag.rpartition("}")[2] for element in ET.fromstring(said).iter()}  # noqa: S314 - the question
+        assert not tags & {"script", "img", "comment"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
+def test_what_other_tools_read_is_whole(text: str) -> None:
+    assert len(list(itf_reader.read(MADE["itf"](text).encode(), "x.itf.json"))) == len(TRACE.steps) + 1
+    assert nx.parse_graphml(MADE["graphml"](text), force_multigraph=True).number_of_edges() == 2
+    assert len(json.loads(MADE["graph as json"](text))["nodes"]) == 2
+    assert json.loads(MADE["sarif"](text))["runs"]
+    clocks = [line.rpartition(" {")[2] for line in MADE["shiviz"](text).splitlines()[2::2]]
+    assert all(json.loads("{" + clock) for clock in clocks)
+    assert "<script" not in MADE["mermaid"](text)

@@ -1,0 +1,98 @@
+"""Advice to operators never risks data, and an unknown cause gets the server's own error and no remedy."""
+
+import json
+import re
+
+import pytest
+
+from tests.traces import outages
+from tests.traces.layouts import entries, relaid
+from tests.traces.rules.test_reported_incidents import REPORTS, save
+from zabcheck import validate
+from zabcheck.cli.main import main
+from zabcheck.reports.text.incident import answer
+
+HARMFUL = re.compile(r"trust\.empty|version-2 (away|in place)|start all|restore the newest")
+FRAMES = "\n\tat org.apache.zookeeper.Example.run(Example.java:1)" * 12
+TRUST_ERROR = "the trustAnchors parameter must be non-empty"
+
+
+def wrap(message):
+    """Build a stack trace whose innermost exception has this message."""
+    return (
+        f"java.lang.RuntimeException: outer{FRAMES}\nCaused by: java.lang.SecurityException: middle{FRAMES}\n"
+        f"Caused by: java.io.IOException: {message}{FRAMES}\n"
+        "\tSuppressed: java.io.IOException: cleanup\n\tCaused by: java.io.IOException: unrelated"
+    )
+
+
+def fail_to_start(logs, exception):
+    log = logs[1]
+    log.second += 60
+    log.say("QuorumPeerMain", "Starting quorum peer, myid=1")
+    log.say("QuorumPeerMain", "Unexpected exception, exiting abnormally", exception)
+    return logs
+
+
+def explain(logs, tmp_path):
+    return "\n".join(answer(validate(outages.save(logs, tmp_path / "logs"))))
+
+
+@pytest.mark.parametrize("before", [outages.healthy, outages.no_quorum])
+@pytest.mark.parametrize(
+    "message",
+    [
+        "No snapshot found, but there are log entries. Something is broken!",
+        "Unreasonable length = 3000088",
+        "The current epoch, 1, is older than the last zxid, 8589934593",
+        "CRC check failed",
+        f"{'/directory' * 10}/jaas.conf (No such file or directory)",
+        "/etc/resolver/myid.jks (Permission denied)",
+        "Receive timed out",
+    ],
+)
+def test_unknown_startup_error_is_quoted_without_a_remedy(message, before, tmp_path):
+    text = explain(fail_to_start(before(), wrap(message)), tmp_path)
+    assert f"Server 1 does not start: {message} (" in text
+    assert "Next:" not in text
+
+
+@pytest.mark.parametrize("refusals", [0, 2])
+def test_tls_error_is_not_blamed_on_the_network(refusals, tmp_path):
+    log = outages.ServerLog(1)
+    log.start()
+    log.cannot_reach(2, 3, times=refusals)
+    log.cannot_reach(2, 3, why=wrap(TRUST_ERROR), times=8)
+    text = explain({1: log}, tmp_path)
+    assert f"cannot reach 2 and 3: {TRUST_ERROR}" in text
+    assert "Next:" not in text
+
+
+def test_known_innermost_error_gets_its_remedy(tmp_path):
+    text = explain(fail_to_start(outages.healthy(), wrap("No space left on device")), tmp_path)
+    assert "Next: make room on the disk of server 1" in text
+
+
+def test_server_ahead_of_its_leader_keeps_its_data(tmp_path):
+    assert "Next: back up server 1 and keep its data" in explain(outages.promised_epoch(), tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("layout", "prefix"),
+    [("ECS", "nothing"), ("upstream", "docker compose"), ("Kafka", "kubectl --timestamps")],
+)
+def test_innermost_error_is_found_in_other_log_layouts(layout, prefix, tmp_path, capsys):
+    log = fail_to_start(outages.healthy(), wrap(TRUST_ERROR))[1]
+    lines = relaid(list(entries("".join(log.lines))), layout, prefix, 1)
+    (tmp_path / "server.log").write_text("\n".join(lines) + "\n")
+    assert main(["validate", str(tmp_path), "--json", "-"]) == 4
+    complaints = json.loads(capsys.readouterr().out)["incident"]["complaints"]
+    assert [complaint["reason"] for complaint in complaints] == [TRUST_ERROR]
+
+
+@pytest.mark.parametrize("report", [report for report in REPORTS if report.status], ids=lambda r: r.source)
+def test_no_reported_outage_gets_destructive_advice(report, tmp_path):
+    save(report, tmp_path)
+    text = "\n".join(answer(validate(tmp_path)))
+    assert text
+    assert not HARMFUL.search(text)

@@ -1,0 +1,84 @@
+"""Expressions that are watched along a run have one meaning on the terminal and in a page."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from zabcheck.checker.errors import UsageError
+from zabcheck.reports.tty.watch_expressions import Expression
+
+if TYPE_CHECKING:
+    from tests.browser import Page
+
+STATE = {
+    "servers[1].role": "LEADING",
+    "servers[1].epoch": "10",
+    "servers[1].leader": "None",
+    "servers[1].disk": "⟨1.1=-1, 2.10=1⟩ at 3.0",
+    "servers[1].up": "True",
+    "links[1][2]": "⟨Ack(zxid=2.0), NewLeader(epoch=3)⟩",
+    "links[2][1]": "⟨⟩",
+    "led": "{1, 3}",
+    "a b's": "x",
+}
+VALUES = {
+    "servers[1].role": "LEADING",
+    "servers[1].role == LEADING": "True",
+    "servers[1].role != 'LEADING'": "False",
+    "not servers[1].leader": "True",
+    "servers[1].epoch > 9": "True",
+    "servers[1].epoch + 1": "11",
+    "2 * servers[1].epoch - 1 - 1": "18",
+    "-servers[1].epoch * (1 + 1)": "-20",
+    "2.9 < 2.10 <= servers[1].epoch": "True",
+    "2 < 2.1 and led": "{1, 3}",
+    "len(servers[1].disk)": "2",
+    "len(links[2][1]) == 0": "True",
+    "servers[1].disk[1]": "2.10=1",
+    "links[1][2][0]": "Ack(zxid=2.0)",
+    "2.10 in servers[1].disk": "True",
+    "2.1 in servers[1].disk": "False",
+    "Ack in links[1][2]": "True",
+    "3 in led and 2 not in led": "True",
+    "2 in led or links[2][1] or servers[1].up": "True",
+    "not 3 in led == True": "True",
+    "servers[1].leader + 1": "?",
+    "servers[1].leader < 1": "?",
+    "led[7]": "?",
+    "led and servers[1].leader and len(servers[1].leader)": "None",
+    "a b's == x": "True",
+}
+REFUSED = (
+    "LEADING",
+    "servers[1].rol == LEADING",
+    "servers[1].role ==",
+    "(servers[1].role",
+    "servers[1].role servers[1].up",
+    "open(servers[1].role)",
+    "servers[1].role if 1 else 2",
+)
+
+
+@pytest.mark.parametrize(("text", "value"), VALUES.items())
+def test_values(text: str, value: str) -> None:
+    assert Expression(text, [*STATE]).value(STATE) == value
+
+
+@pytest.mark.parametrize("text", REFUSED)
+def test_refusals(text: str) -> None:
+    with pytest.raises(UsageError, match="cannot watch"):
+        Expression(text, [*STATE])
+
+
+def test_a_page_reads_them_likewise(page: Page) -> None:
+    script = Path("reports/diagram/expression.js").read_text(encoding="utf-8")
+    ask = """([text, state]) => {
+        try { return expression(text, Object.keys(state))(new Map(Object.entries(state))); }
+        catch (error) { return error; }
+    }"""
+    page.tab.add_script_tag(content=script)
+    assert {text: page.tab.evaluate(ask, [text, STATE]) for text in VALUES} == VALUES
+    assert all(isinstance(page.tab.evaluate(ask, [text, STATE]), Exception) for text in REFUSED)

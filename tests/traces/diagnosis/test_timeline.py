@@ -1,0 +1,109 @@
+"""Timelines: causes come before effects, whatever the clocks of the servers say."""
+
+from __future__ import annotations
+
+import io
+from random import Random
+from typing import TYPE_CHECKING
+
+import pytest
+from msgspec.structs import replace
+
+from tests.traces.story import legal
+from zabcheck.reports.text.events import clock
+from zabcheck.reports.tty.console import PlainConsole
+from zabcheck.reports.tty.timeline import show_timeline
+from zabcheck.traces import jsonl
+from zabcheck.traces.diagnosis.happens_before import Causes, clock_of
+from zabcheck.traces.diagnosis.timeline import Timeline
+from zabcheck.traces.event import ElectionBegan, Looking, Notified, Recording, SyncReceived, SyncSent
+from zabcheck.traces.ingest.recording import open_recording
+
+if TYPE_CHECKING:
+    from pathlib import Path
+    from typing import Any
+
+    from zabcheck.traces.event import Base
+
+
+@pytest.fixture(scope="module")
+def genuine() -> list[Base]:
+    """The events of a recording of real servers, on one machine."""
+    whole = open_recording(["tests/data/recordings/zxid-rollover.tar.gz"])
+    return [whole.header(), *whole.events()]
+
+
+def kept(events: list[Base], path: Path, skews: dict[str, float]) -> Timeline:
+    """The timeline of these events, where some clocks are wrong by so many seconds."""
+    with path.open("wb") as stream:
+        jsonl.write(
+            (
+                event
+                if event.wall is None
+                else replace(event, wall=event.wall + skews.get(clock_of(event.track), 0))
+                for event in events
+            ),
+            stream,
+        )
+    return Timeline.of(open_recording([str(path)]))
+
+
+def test_clocks_that_agree(genuine: list[Base], tmp_path: Path) -> None:
+    timeline = kept(genuine, tmp_path / "events.jsonl", {})
+    assert not any(timeline.causes.skews.values())
+    entries = list(timeline)
+    assert {(e.event.track, e.event.seq) for e in entries} == {(e.track, e.seq) for e in genuine[1:]}
+    times = [clock(entry.time) for entry in entries if not entry.event.track.endswith("/disk")]
+    assert times == sorted(times)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_clock_that_is_wrong(genuine: list[Base], tmp_path: Path, seed: int) -> None:
+    random = Random(seed)
+    server, wrong = random.choice((1, 2, 3)), random.choice((-1, 1)) * random.uniform(0.5, 5000)
+    timeline = kept(genuine, tmp_path / "events.jsonl", {f"s{server}": wrong})
+    skews = timeline.causes.skews
+    assert skews[f"s{server}"] == pytest.approx(-wrong, abs=0.1)
+    assert not any(skew for clock, skew in skews.items() if clock != f"s{server}")
+    events = [entry.event for entry in timeline]
+    elections: set[int | None] = set()
+    sent: set[tuple[Any, ...]] = set()
+    for event in events:
+        if isinstance(event, ElectionBegan):
+            elections.add(event.server)
+        elif isinstance(event, Notified):
+            assert event.sender in elections
+        elif isinstance(event, SyncSent):
+            sent.add((event.learner, event.mode, event.zxid))
+        elif isinstance(event, SyncReceived):
+            assert (event.server, event.mode, event.zxid) in sent
+
+
+def test_threads_that_write_late(tmp_path: Path) -> None:
+    """The line that was made first comes first; when the clock is set back, the lines stay as they are."""
+    times = (5.0, 5.2, 5.1, 7.0, 7.3, -4000.0, -3999.0)
+    events = [Looking(track="s1/log", seq=i, server=1, wall=1e9 + time) for i, time in enumerate(times)]
+    header = Recording(track="recording", seq=0, voters=(1, 2, 3))
+    seqs = [entry.event.seq for entry in kept([header, *events], tmp_path / "events.jsonl", {})]
+    assert seqs == [0, 2, 1, 3, 4, 5, 6]
+
+
+def test_without_clocks_tracks_stay_whole() -> None:
+    events = list(legal().events())
+    assert not Causes(events).before
+
+
+@pytest.mark.slow
+def test_what_is_printed(genuine: list[Base], tmp_path: Path) -> None:
+    """The first column is sorted; the date, the zone and a wrong clock are said once."""
+
+    def printed(skews: dict[str, float]) -> str:
+        timeline, stream = kept(genuine, tmp_path / "events.jsonl", skews), io.StringIO()
+        show_timeline(PlainConsole(stream, 80), timeline, timeline.causes.zone, timeline.causes.wrong)
+        return stream.getvalue()
+
+    first = [line.split()[0] for line in printed({}).splitlines()]
+    assert first == sorted(first)
+    shown = printed({"s2": 30})
+    assert shown.count("the clock of server 2 is 30 s ahead") == 1
+    assert shown.count("times as in the logs") == 1

@@ -1,0 +1,105 @@
+"""Names in place of what identifies, and what they keep."""
+
+from __future__ import annotations
+
+import pytest
+
+from zabcheck.formats.transactions import body_of
+from zabcheck.traces.event import Alarm, Hex, Operation, Record
+from zabcheck.traces.ingest.redaction import Names, redacted_message
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("Connection refused: zk-1.prod.example.com/10.1.2.3:2888", "Connection refused: host-1:2888"),
+        ("Exception: /10.1.2.3:2888 and 10.1.2.3", "Exception: host-1:2888 and host-1"),
+        ("java.net.UnknownHostException: zk-2.internal", "java.net.UnknownHostException: host-1"),
+        ("cannot reach zk-3:3888, [fe80::1%eth0]:3888", "cannot reach host-1:3888, host-2:3888"),
+        ("/fe80:0:0:0:1cc0:3e8c:119f:c2e1%eth0:3888 is gone", "host-1:3888 is gone"),
+        ("server.3: '2001:db8::42:2888:3888' at 16:04:35", "server.3: 'host-1' at 16:04:35"),
+        ("zk-2.prod.example.com: Name or service not known", "host-1: Name or service not known"),
+        ("not valid for *.zk.example.de.", "not valid for host-1."),
+        ("cannot connect to zk-2/<unresolved>:3888", "cannot connect to host-1/<unresolved>:3888"),
+        ("No name matching zk-2 found", "No name matching host-1 found"),
+        (
+            "Certificate for <zk-2> doesn't match any of the subject alternative names: [10.0.0.9, zk-3, zk-2]",
+            "Certificate for <host-1> doesn't match any of the subject alternative names: [host-2, host-3, host-1]",
+        ),
+        ("common name of the certificate subject: zk-3", "common name of the certificate subject: host-1"),
+        ("untrusted: CN=zk-3, O=Acme Inc", "untrusted: subject-1, subject-2"),
+        (
+            "java.io.IOException: see zookeeper.snapshot.trust.empty, n.sid, zoo.cfg and zkServer.sh",
+            "java.io.IOException: see zookeeper.snapshot.trust.empty, n.sid, zoo.cfg and zkServer.sh",
+        ),
+        ("authenticated zkclient/web-1.example.com@EXAMPLE.COM", "authenticated account-1"),
+        ("session 0x10000c5d1a80001 ended at 0x100000003", "session 0x1 ended at 0x100000003"),
+        ("cannot write /data/alice/version-2: disk full", "cannot write /path-1/path-2/path-3: disk full"),
+        (
+            "at Learner.java:1204, release 3.9.4, localhost:2181",
+            "at Learner.java:1204, release 3.9.4, localhost:2181",
+        ),
+    ],
+)
+def test_a_sentence_keeps_all_that_does_not_identify(text: str, shown: str) -> None:
+    assert Names().sentence(text) == shown
+
+
+def test_the_same_thing_has_one_name() -> None:
+    names = Names()
+    assert names.sentence("zk1.example.com/10.0.0.1:2888 left") == "host-1:2888 left"
+    assert names.address("10.0.0.1:3888") == "host-1:3888"
+    assert names.address("ZK1.example.com:2181") == "host-1:2181"
+    assert names.sentence("where is zk1.example.com?") == "where is host-1?"
+    assert names.sentence("/10.0.0.2:2888, which is zk2/10.0.0.2:2888") == "host-2:2888, which is host-2:2888"
+    assert names.sentence("where is zk2?") == "where is host-2?"
+
+
+def test_nodes_keep_their_places_and_numbers() -> None:
+    names = Names()
+    first, second = "/locks/printer/alice-0000000007", "/locks/printer/alice-0000000012"
+    assert names.node(first) == "/path-1/path-2/path-3-0000000007"
+    assert names.node(second) == "/path-1/path-2/path-3-0000000012"
+    assert names.node("/locks") == "/path-1"
+    assert [names.node(path) for path in ("/", "/zookeeper/config")] == ["/", "/zookeeper/config"]
+
+
+def test_files_keep_what_is_zookeepers_own_and_the_line() -> None:
+    names = Names()
+    assert (
+        names.place("/home/alice/prod/version-2/log.100000001 at byte 77")
+        == "folder-1/log.100000001 at byte 77"
+    )
+    assert names.place("/home/alice/prod/zookeeper-alice.log:626") == "folder-2/file-1.log:626"
+    assert names.place("standard input:12") == "standard input:12"
+
+
+def test_values_can_still_be_compared() -> None:
+    """A transaction log has the checksum of what a client says that it wrote."""
+    written, read = (
+        Operation(track="client/alice", seq=0, client="alice", op="set", path="/a", value="pin 1234"),
+        Record(track="s1/disk", seq=0, zxid=Hex(1), body=Hex(1), value=Hex(body_of(b"pin 1234"))),
+    )
+    one, other = Names().events([written, read])
+    assert isinstance(one, Operation)
+    assert isinstance(other, Record)
+    assert one.value
+    assert (one.track, one.client, one.path, one.value) == (
+        "client/client-1",
+        "client-1",
+        "/path-1",
+        "value-1",
+    )
+    assert other.value == body_of(one.value.encode())
+    assert written.value == "pin 1234"
+
+
+def test_a_field_that_is_new_is_a_sentence() -> None:
+    (alarm,) = Names().events([Alarm(track="s1/log", seq=0, what="replay failed", text="from 10.0.0.1")])
+    assert isinstance(alarm, Alarm)
+    assert (alarm.what, alarm.text) == ("replay failed", "from host-1")
+
+
+def test_mistakes_name_no_files() -> None:
+    said = redacted_message("/home/alice/x.log: no such file", ["/home/alice/x.log", "--redact"])
+    assert said == "folder-1/file-1.log: no such file"
