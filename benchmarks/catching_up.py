@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from server import ALL_MAY, DATA, PIPELINED, Client, Measured, Ours, processor_time, running
 
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.implementation.clients.opcodes import OpCode
 
 if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble
@@ -27,8 +27,8 @@ def create(port: int, count: int) -> None:
     """Create nodes, with many requests under way."""
     client, measured = Client(port, "/c"), Measured()
     for number in range(count):
-        body = jute.text(f"/c/{number}") + jute.buffer(DATA) + ALL_MAY + jute.integer(0)
-        client.ask(Op.CREATE, body, 1)
+        body = jute.encode_string(f"/c/{number}") + jute.encode_buffer(DATA) + ALL_MAY + jute.encode_int(0)
+        client.ask(OpCode.CREATE, body, 1)
         while number - len(measured.latencies) >= 10 * PIPELINED:
             client.take(measured)
     while len(measured.latencies) < count:

@@ -17,7 +17,7 @@ from random import Random
 from typing import Any
 
 from zabcheck.checker.stepping.explorer import Explorer
-from zabcheck.explorer.model_endpoints import Questions
+from zabcheck.explorer.model_endpoints import ModelEndpoints
 from zabcheck.explorer.server import LOOPBACK, PageServer
 from zabcheck.model import models
 
@@ -33,7 +33,7 @@ def main() -> None:
     parser.add_argument("--steps", type=int, default=60, help="how long each is, at most")
     given = parser.parse_args()
     for name, model in models().items():
-        with PageServer(Questions(Explorer(model, model.scope()), name), 0) as server:
+        with PageServer(ModelEndpoints(Explorer(model, model.scope()), name), 0) as server:
             threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}).start()
             connection = http.client.HTTPConnection(LOOPBACK, server.server_port)
             places, diagrams = walked(connection, given.walks, given.steps)

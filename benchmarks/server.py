@@ -31,7 +31,7 @@ from struct import Struct
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
@@ -43,7 +43,9 @@ SETTINGS = ("4lw.commands.whitelist=*", "admin.enableServer=false", "maxClientCn
 DATA = b"x" * 100
 PIPELINED = 100
 """Requests that a client has under way, where it does not wait for each answer."""
-ALL_MAY = jute.integer(1) + jute.integer(31) + jute.text("world") + jute.text("anyone")
+ALL_MAY = (
+    jute.encode_int(1) + jute.encode_int(31) + jute.encode_string("world") + jute.encode_string("anyone")
+)
 HEAD = Struct(">iii")
 """Of a request: the length of the frame, xid, type."""
 REPLY = Struct(">iiqi")
@@ -117,13 +119,21 @@ class Client:
         self._xid = 1
         self._sent: deque[float] = deque()
         self._unread = b""
-        wanted = jute.integer(0) + jute.long(0) + jute.integer(30000) + jute.long(0) + jute.buffer(bytes(16))
-        self._socket.sendall(jute.buffer(wanted + jute.boolean(False)))
+        wanted = (
+            jute.encode_int(0)
+            + jute.encode_long(0)
+            + jute.encode_int(30000)
+            + jute.encode_long(0)
+            + jute.encode_buffer(bytes(16))
+        )
+        self._socket.sendall(jute.encode_buffer(wanted + jute.encode_bool(False)))
         if not self._receive():
             raise ConnectionError("no session")
-        self.ask_once(Op.CREATE, jute.text(node) + jute.buffer(b"") + ALL_MAY + jute.integer(0))
-        self.set = jute.text(node) + jute.buffer(DATA) + jute.integer(-1)
-        self.get = jute.text(node) + jute.boolean(False)
+        self.ask_once(
+            OpCode.CREATE, jute.encode_string(node) + jute.encode_buffer(b"") + ALL_MAY + jute.encode_int(0)
+        )
+        self.set = jute.encode_string(node) + jute.encode_buffer(DATA) + jute.encode_int(-1)
+        self.get = jute.encode_string(node) + jute.encode_bool(False)
 
     def fileno(self) -> int:
         """For a selector."""
@@ -133,7 +143,7 @@ class Client:
         head = self._socket.recv(4, socket.MSG_WAITALL)
         return self._socket.recv(int.from_bytes(head, "big"), socket.MSG_WAITALL) if head else b""
 
-    def ask_once(self, kind: Op, body: bytes) -> int:
+    def ask_once(self, kind: OpCode, body: bytes) -> int:
         """Ask, and wait for the answer; its code."""
         self._socket.sendall(HEAD.pack(8 + len(body), self._xid, kind) + body)
         self._xid += 1
@@ -141,7 +151,7 @@ class Client:
             raise ConnectionError("no answer")
         return int.from_bytes(answer[12:16], "big", signed=True)
 
-    def ask(self, kind: Op, body: bytes, count: int) -> None:
+    def ask(self, kind: OpCode, body: bytes, count: int) -> None:
         """Ask so many times, and do not wait."""
         first, length, now = self._xid, 8 + len(body), time.perf_counter()
         self._xid += count
@@ -189,20 +199,20 @@ class Clients:
             client.close()
         self._selector.close()
 
-    def load(self, kind: Op, window: int, *, seconds: float = 0, count: int = 0) -> Measured:
+    def load(self, kind: OpCode, window: int, *, seconds: float = 0, count: int = 0) -> Measured:
         """Ask for a time or so often, each with ``window`` requests under way, and wait for all answers."""
         measured = Measured()
         begun = time.perf_counter()
         end = begun + seconds if seconds else float("inf")
         asked = len(self._all) * window
         for client in self._all:
-            client.ask(kind, client.set if kind == Op.SET_DATA else client.get, window)
+            client.ask(kind, client.set if kind == OpCode.SET_DATA else client.get, window)
         while len(measured.latencies) < asked:
             for key, _ in self._selector.select(10):
                 client = key.data
                 answered = client.take(measured)
                 if answered and time.perf_counter() < end and not (count and asked >= count):
-                    client.ask(kind, client.set if kind == Op.SET_DATA else client.get, answered)
+                    client.ask(kind, client.set if kind == OpCode.SET_DATA else client.get, answered)
                     asked += answered
         measured.seconds = time.perf_counter() - begun
         return measured
@@ -228,7 +238,7 @@ def recovery(ensemble: LocalEnsemble, rounds: int) -> float:
 def _writes(port: int) -> bool:
     with suppress(OSError):
         client = Client(port, "/recovered", timeout=5.0)
-        code = client.ask_once(Op.SET_DATA, client.set)
+        code = client.ask_once(OpCode.SET_DATA, client.set)
         client.close()
         return code == 0
     return False
@@ -237,8 +247,8 @@ def _writes(port: int) -> bool:
 def warm_up(ensemble: LocalEnsemble, clients: int) -> None:
     """Load an ensemble for one turn."""
     load = Clients(ensemble, clients)
-    load.load(Op.SET_DATA, PIPELINED, seconds=TURN * 3 / 4)
-    load.load(Op.GET_DATA, PIPELINED, seconds=TURN / 4)
+    load.load(OpCode.SET_DATA, PIPELINED, seconds=TURN * 3 / 4)
+    load.load(OpCode.GET_DATA, PIPELINED, seconds=TURN / 4)
     load.close()
 
 
@@ -246,7 +256,7 @@ def measured(ensemble: LocalEnsemble, clients: int, seconds: float) -> Iterator[
     """The figures of one turn."""
     load = Clients(ensemble, clients)
     pids = ensemble.pids.values()
-    for what, kind in (("writes", Op.SET_DATA), ("reads", Op.GET_DATA)):
+    for what, kind in (("writes", OpCode.SET_DATA), ("reads", OpCode.GET_DATA)):
         before = sum(map(processor_time, pids))
         pipelined = load.load(kind, PIPELINED, seconds=seconds)
         computed = sum(map(processor_time, pids)) - before
@@ -326,7 +336,7 @@ def long_run(servers: int, transactions: int, clients: int) -> None:
         )
         for done in range(step, transactions + 1, step):
             before = sum(map(processor_time, pids))
-            found = load.load(Op.SET_DATA, PIPELINED, count=step)
+            found = load.load(OpCode.SET_DATA, PIPELINED, count=step)
             each = (sum(map(processor_time, pids)) - before) / len(found.latencies)
             recorded = (
                 sum(f.stat().st_size for f in ensemble.layout.folder.glob("s*/data/recording/*")) / 2**20

@@ -19,7 +19,7 @@ from zabcheck.checker import Limits, Model
 from zabcheck.model.zab import Scope as ZabScope
 from zabcheck.model.zab import model as zab
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.traces.step_matching.recorder import hide, record_walk
+from zabcheck.traces.step_matching.recorder import hide_steps, record_walk
 from zabcheck.traces.step_matching.validate import validate_steps
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ def main() -> None:
                 for seed in range(given.walks):
                     walk = record_walk(declared, scope, seed, given.steps, observed)
                     random = Random(seed)
-                    events = hide(walk, {n for n in range(len(walk)) if random.random() < share})
+                    events = hide_steps(walk, {n for n in range(len(walk)) if random.random() < share})
                     began = time.perf_counter()
                     outcome = validate_steps(
                         declared, scope, events, Limits(seconds=given.seconds), properties=False

@@ -20,8 +20,8 @@ from struct import Struct
 from typing import TYPE_CHECKING
 from zlib import adler32
 
-from zabcheck.formats.disk.transaction_log import Records
-from zabcheck.formats.streams.source import walk
+from zabcheck.formats.disk.transaction_log import TxnLogReader
+from zabcheck.formats.streams.source import walk_sources
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.readers import data_dir
 from zabcheck.traces.rule_engine import Validator
@@ -59,13 +59,13 @@ def write(folder: Path, records: int) -> None:
 
 def sources(folder: Path) -> dict[int, list[Source]]:
     """The files of each server."""
-    return {sid: list(walk(folder / f"s{sid}")) for sid in SERVERS}
+    return {sid: list(walk_sources(folder / f"s{sid}")) for sid in SERVERS}
 
 
 def tracks(folder: Path, *, detail: bool = False) -> Iterator[Iterable[Event]]:
     """The events of each server."""
     for sid, files in sources(folder).items():
-        yield data_dir.read(files, Track(f"s{sid}/disk", sid), detail=detail)
+        yield data_dir.read_data_dir(files, Track(f"s{sid}/disk", sid), detail=detail)
 
 
 def drain(items: Iterable[object]) -> None:
@@ -78,7 +78,7 @@ def bytes_only(folder: Path) -> None:
     """Frames and checksums."""
     for files in sources(folder).values():
         for source in files:
-            drain(Records(source))
+            drain(TxnLogReader(source))
 
 
 def events(folder: Path) -> None:
@@ -97,8 +97,8 @@ def validated(folder: Path) -> None:
     """All servers held against one another."""
     whole = open_recording([str(folder)])
     validator = Validator(whole.members)
-    validator.feed(whole.events())
-    outcome = validator.outcome()
+    validator.feed(whole.read_events())
+    outcome = validator.build_outcome()
     if outcome.verdict != "conforms":
         raise SystemExit(outcome.reason)
 

@@ -91,7 +91,7 @@ __all__ = [
     "state_machine",
 ]
 
-_HOMES = (
+_DEFINING_MODULES = (
     "errors",
     "dsl.scope",
     "dsl.values",
@@ -114,7 +114,7 @@ _HOMES = (
 def __getattr__(name: str) -> object:
     """A public name, imported when it is first used: the engines take longer than many a command."""
     if name in __all__:
-        for home in _HOMES:
+        for home in _DEFINING_MODULES:
             if hasattr(module := import_module(f"{__name__}.{home}"), name):
                 return getattr(module, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

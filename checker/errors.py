@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any
 
-HERE = os.path.dirname(__file__)  # noqa: PTH120 - pathlib takes longer to load than a short command
+CHECKER_DIR = os.path.dirname(__file__)  # noqa: PTH120 - pathlib takes longer to load than a short command
 """The folder of this package, whose own lines are never at fault."""
 
 
@@ -55,7 +55,7 @@ class TableMismatchError(StaleCheckpointError):
     """The loaded model contradicts the content of a checkpoint."""
 
 
-def line_of(function: Callable[..., Any]) -> str:
+def locate_function(function: Callable[..., Any]) -> str:
     """``file:line`` of a function, or its name when it is not written in Python."""
     code = getattr(function, "__code__", None)
     return (
@@ -65,11 +65,11 @@ def line_of(function: Callable[..., Any]) -> str:
     )
 
 
-def calling_line() -> str:
+def locate_caller() -> str:
     """``file:line`` of the innermost caller outside this package."""
     import traceback  # noqa: PLC0415 - only where something is at fault
 
     for frame in reversed(traceback.extract_stack()):
-        if not frame.filename.startswith(HERE):
+        if not frame.filename.startswith(CHECKER_DIR):
             return f"{frame.filename}:{frame.lineno}"
     return "model"

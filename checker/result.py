@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
-from zabcheck.checker.dsl.scope import title
+from zabcheck.checker.dsl.scope import format_title
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from zabcheck.checker.counterexample.lifecycle import Followed
+    from zabcheck.checker.counterexample.lifecycle import Lifecycle
 
 Verdict = Literal["holds", "violated", "incomplete"]
 """``holds``: in the whole bounded space. ``incomplete``: a limit was reached first; never a success."""
@@ -19,7 +19,7 @@ PropertyVerdict = Literal["holds", "violated", "incomplete", "reached", "unreach
 
 
 @dataclass(frozen=True)
-class Change:
+class FieldChange:
     """A field that a step changed, as shown to people."""
 
     field: str
@@ -27,7 +27,7 @@ class Change:
     after: str
 
 
-def step_name(transition: str, arguments: Iterable[str], choices: Sequence[int] = ()) -> str:
+def format_step_name(transition: str, arguments: Iterable[str], choices: Sequence[int] = ()) -> str:
     """The name of a step: ``deliver(s1, s2)``, and ``deliver(s1, s2) #0,1`` where it chose among options.
 
     It outlives a run, so that a path can be kept as text.
@@ -42,7 +42,7 @@ class Step:
 
     transition: str
     arguments: dict[str, str]
-    changes: tuple[Change, ...]
+    changes: tuple[FieldChange, ...]
     choices: tuple[int, ...] = ()
     sentence: str = ""
     """the effect that every step of this transition has"""
@@ -60,7 +60,7 @@ class Step:
     @property
     def name(self) -> str:
         """The step's name, as `step_name` makes it."""
-        return step_name(self.transition, self.arguments.values(), self.choices)
+        return format_step_name(self.transition, self.arguments.values(), self.choices)
 
     @property
     def words(self) -> str:
@@ -89,7 +89,7 @@ class Message:
 
 
 @dataclass(frozen=True)
-class Compared:
+class BaselineComparison:
     """The same steps, taken by the model without the bug, as far as it goes along."""
 
     title: str
@@ -129,27 +129,27 @@ class Trace:
     """all who act in the model, in its order"""
     messages: tuple[Message, ...] = ()
     """in the order in which they were sent"""
-    followed: Followed | None = None
+    followed: Lifecycle | None = None
     """the course of the thing that it is about, where the model says what can be followed"""
-    compared: Compared | None = None
+    compared: BaselineComparison | None = None
     """the same steps without the bug, where it is known what that is"""
 
 
 @dataclass(frozen=True)
-class Replay:
+class ReplayResult:
     """A run that was written down, and taken again."""
 
     model: str
     property: str
     sentence: str
     """of the property"""
-    steps: int
+    stored_steps: int
     """that were written down"""
-    taken: int
+    replayed_steps: int
     """that could be taken"""
     trace: Trace | None
     """the violation as it is now, if there is one at the end"""
-    parted: str
+    first_difference: str
     """the first difference from the run that was written down; empty if there is none"""
     reason: str
     """why the stored trace shows no violation; empty if it shows one"""
@@ -194,7 +194,7 @@ class PropertyResult:
 
 
 @dataclass(frozen=True)
-class Coverage:
+class TransitionCoverage:
     """The number of times that a transition fired, and of the evaluations that it cost to learn (native engine)."""
 
     fired: int
@@ -244,7 +244,7 @@ class CheckResult:
     generated_states: int
     depth: int
     states_by_depth: tuple[int, ...]
-    transitions: dict[str, Coverage]
+    transitions: dict[str, TransitionCoverage]
     properties: dict[str, PropertyResult]
     counterexample: Trace | None
     """the shortest run to a violation"""
@@ -284,7 +284,7 @@ class CheckResult:
     @property
     def title(self) -> str:
         """The question as one types it."""
-        return title(self.model, self.scope if self.chosen is None else self.chosen, self.variants)
+        return format_title(self.model, self.scope if self.chosen is None else self.chosen, self.variants)
 
 
 @dataclass(frozen=True)
@@ -304,7 +304,7 @@ class ClaimResult:
 
 
 @dataclass(frozen=True)
-class Performance:
+class ScenarioResult:
     """A script as it was played."""
 
     name: str
@@ -317,7 +317,7 @@ class Performance:
     lanes: tuple[str, ...] = ()
     messages: tuple[Message, ...] = ()
     """as in a `Trace`; steps are counted through all acts"""
-    followed: Followed | None = None
+    followed: Lifecycle | None = None
 
     @property
     def holds(self) -> bool:
@@ -326,7 +326,7 @@ class Performance:
 
 
 @dataclass(frozen=True)
-class Node:
+class GraphNode:
     """A state of a graph, or several that agree in the fields that are shown."""
 
     level: int
@@ -339,7 +339,7 @@ class Node:
 
 
 @dataclass(frozen=True)
-class Edge:
+class GraphEdge:
     """A step from one node to another, by their places."""
 
     source: int
@@ -353,8 +353,8 @@ class StateGraph:
     """All reachable states of a scope, and the steps between them; the initial ones have level 1."""
 
     model: str
-    nodes: tuple[Node, ...]
-    edges: tuple[Edge, ...]
+    nodes: tuple[GraphNode, ...]
+    edges: tuple[GraphEdge, ...]
 
 
 @dataclass

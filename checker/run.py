@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.errors import OtherQueryError, UsageError
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.problem import Problem
-from zabcheck.checker.exploration.query import question
-from zabcheck.checker.exploration.simulation import Walks
+from zabcheck.checker.exploration.query import build_query
+from zabcheck.checker.exploration.simulation import RandomSimulation
 from zabcheck.checker.exploration.vacuity import select_prominent
-from zabcheck.checker.exploration.verdicts import conclude
+from zabcheck.checker.exploration.verdicts import build_result
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from zabcheck.checker.dsl.model import Model
-    from zabcheck.checker.exploration.problem import Options, Tally
-    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.problem import Options, SearchStats
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult
 
@@ -67,7 +67,7 @@ def check(
         UsageError: unknown name, impossible scope, or options that exclude each other.
         ContractError: the model broke its contract.
     """
-    return answer(question(model, scope, options, variant), engine)
+    return run_query(build_query(model, scope, options, variant), engine)
 
 
 def simulate(
@@ -83,10 +83,10 @@ def simulate(
 
     The arguments, and what is raised, are those of `check`.
     """
-    return answer(question(model, scope, options, variant), engine, simulation)
+    return run_query(build_query(model, scope, options, variant), engine, simulation)
 
 
-def answer(asked: Question, engine: str | None = None, simulation: Simulation | None = None) -> CheckResult:
+def run_query(asked: Query, engine: str | None = None, simulation: Simulation | None = None) -> CheckResult:
     """The answer to a question, by exploring everything, or by the random walks of a ``simulation``."""
     options = asked.options
     if engine not in (None, "native", "interpreted"):
@@ -102,22 +102,27 @@ def answer(asked: Question, engine: str | None = None, simulation: Simulation | 
             if getattr(options, name):
                 raise UsageError(f"--{name} needs the native engine")
     try:
-        return _run_query(asked, engine, simulation)
+        return _run_once(asked, engine, simulation)
     except OtherQueryError:
         # A checkpoint of an earlier release resumes with the bounds and goals that it was written with.
         for earlier in asked.earlier:
             with suppress(OtherQueryError):
-                result = _run_query(replace(earlier, options=options, files=asked.files), engine, simulation)
+                result = _run_once(replace(earlier, options=options, files=asked.files), engine, simulation)
                 return replace(result, remarks=(*result.remarks, EARLIER_QUERY))
         raise
 
 
-def _run_query(asked: Question, engine: str | None, simulation: Simulation | None) -> CheckResult:
+def _run_once(asked: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
     walking = simulation is not None
     problem = Problem(
-        asked.model, asked.varied, asked.options, asked.variants, walking=walking, coverage=asked.coverage
+        asked.model,
+        asked.varied_scope,
+        asked.options,
+        asked.variants,
+        walking=walking,
+        coverage=asked.coverage,
     )
-    result = conclude(problem, search(problem, engine, simulation))
+    result = build_result(problem, run_search(problem, engine, simulation))
     return replace(
         result,
         vacuous=select_prominent(result, asked.options.properties, asked.given),
@@ -128,23 +133,25 @@ def _run_query(asked: Question, engine: str | None, simulation: Simulation | Non
     )
 
 
-def search(problem: Problem, engine: str | None = None, simulation: Simulation | None = None) -> Tally:
+def run_search(
+    problem: Problem, engine: str | None = None, simulation: Simulation | None = None
+) -> SearchStats:
     """The numbers of a search, or of random walks, through a problem that was put together already."""
     if engine != "interpreted" and native_available():
-        from zabcheck.checker.native_engine.bfs import NativeSearch, PlainIsCheaper  # noqa: PLC0415 - needs the compiled core
-        from zabcheck.checker.native_engine.simulation import NativeWalks  # noqa: PLC0415
+        from zabcheck.checker.native_engine.bfs import FallBackToInterpreter, NativeSearch  # noqa: PLC0415 - needs the compiled core
+        from zabcheck.checker.native_engine.simulation import NativeSimulation  # noqa: PLC0415
 
         if simulation:
-            return NativeWalks(problem, simulation).run()
-        native = NativeSearch(problem, may_yield=engine is None)
-        with suppress(PlainIsCheaper):
+            return NativeSimulation(problem, simulation).run()
+        native = NativeSearch(problem, may_fall_back=engine is None)
+        with suppress(FallBackToInterpreter):
             return native.run()
-        advice = native.payoff.advice
+        advice = native.fallback_monitor.advice
         del native  # and its memory
         tally = InterpretedSearch(problem).run()
         tally.advice, tally.notes = advice, (TOO_NEW, *tally.notes)
         return tally
-    tally = (Walks(problem, simulation) if simulation else InterpretedSearch(problem)).run()
+    tally = (RandomSimulation(problem, simulation) if simulation else InterpretedSearch(problem)).run()
     if engine is None:
         tally.notes = (NO_CORE, *tally.notes)
     return tally

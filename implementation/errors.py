@@ -11,7 +11,7 @@ class ServerError(UsageError):
     """A server does not start, or stops, and says why in one line."""
 
 
-class Code(IntEnum):
+class ErrorCode(IntEnum):
     """``KeeperException.Code``, as far as a server of ours answers with it."""
 
     OK = 0
@@ -35,9 +35,9 @@ class Code(IntEnum):
     RECONFIG_DISABLED = -123
 
 
-class RefusedError(Exception):
+class KeeperError(Exception):
     """A request cannot be done (``KeeperException``); the client is told the code."""
 
-    def __init__(self, code: Code) -> None:
+    def __init__(self, code: ErrorCode) -> None:
         super().__init__(code.name)
         self.code = code

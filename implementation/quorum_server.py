@@ -13,34 +13,38 @@ from typing import TYPE_CHECKING
 from zabcheck.implementation.clients.client_port import ClientPort
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.errors import ServerError
-from zabcheck.implementation.peer_configuration import peer_configuration
+from zabcheck.implementation.peer_configuration import build_peer_configuration
 from zabcheck.implementation.quorum.peer import QuorumPeer
-from zabcheck.implementation.quorum.reconfig_request import proposal
+from zabcheck.implementation.quorum.reconfig_request import prepare_reconfig
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from zabcheck.implementation.configuration import Configuration
+    from zabcheck.implementation.configuration import ServerConfiguration
 
 
-class EnsembleMember:
+class QuorumPeerMain:
     """A process of an ensemble; `run` is its whole life."""
 
-    def __init__(self, configuration: Configuration, release: str = FIXED, bugs: Sequence[str] = ()) -> None:
+    def __init__(
+        self, configuration: ServerConfiguration, release: str = FIXED, bugs: Sequence[str] = ()
+    ) -> None:
         self.configuration = configuration
-        self.database = Database(tick=configuration.tick, ensemble=configuration.ensemble, release=release)
-        settings = peer_configuration(configuration, release, bugs)
+        self.database = Database(tick=configuration.tick_ms, ensemble=configuration.ensemble, release=release)
+        settings = build_peer_configuration(configuration, release, bugs)
         try:
-            self.peer = QuorumPeer(settings, self.database, self._serves, self.database.configure)
+            self.peer = QuorumPeer(
+                settings, self.database, self._on_serving_changed, self.database.set_ensemble
+            )
         except OSError as error:
-            place = error.filename or configuration.snapshots.parent
+            place = error.filename or configuration.snap_dir.parent
             raise ServerError(f"cannot use {place}: {error.strerror}") from error
-        if settings.static:
-            fewest = 1 if configuration.settings.text("standaloneEnabled").lower() == "false" else 2
-            self.database.reconfigure = partial(proposal, self.peer.me, fewest)
-        self._port = ClientPort(self.database, self.peer, configuration.clients)
-        self._told: Callable[[str], None] = lambda _: None
+        if settings.static_config_path:
+            fewest = 1 if configuration.settings.get_string("standaloneEnabled").lower() == "false" else 2
+            self.database.prepare_reconfig = partial(prepare_reconfig, self.peer.me, fewest)
+        self._client_port = ClientPort(self.database, self.peer, configuration.clients)
+        self._log: Callable[[str], None] = lambda _: None
         self._task: asyncio.Task[None] | None = None
 
     def stop(self) -> None:
@@ -48,29 +52,29 @@ class EnsembleMember:
         if self._task is not None:
             self._task.cancel()
 
-    async def run(self, told: Callable[[str], None] = lambda _: None) -> None:
+    async def run(self, log: Callable[[str], None] = lambda _: None) -> None:
         """Start, take part until `stop`, and end; ``told`` hears each change of the server's role, and of its end."""
-        self._told = self._port.told = lambda what: told(f"server {self.peer.server_id}: {what}")
+        self._log = self._client_port.log = lambda what: log(f"server {self.peer.server_id}: {what}")
         self._task = asyncio.create_task(self.peer.run())
         try:
             with suppress(asyncio.CancelledError):
-                await self.peer.loaded(self._task)
-                await self._port.start()
+                await self.peer.wait_until_loaded(self._task)
+                await self._client_port.start()
                 await self._task
         except OSError as error:
-            place = "" if error.filename else f": '{self.configuration.snapshots.parent}'"
+            place = "" if error.filename else f": '{self.configuration.snap_dir.parent}'"
             raise ServerError(f"the server stopped: {error}{place}") from error
         finally:
             self._task.cancel()
             with suppress(asyncio.CancelledError, OSError, ServerError):
                 await self._task
-            await self._port.stop()
-        self._told(f"stopped at zxid 0x{self.peer.zxid:x}")
+            await self._client_port.stop()
+        self._log(f"stopped at zxid 0x{self.peer.zxid:x}")
 
-    def _serves(self, now: bool) -> None:  # noqa: FBT001 - what the peer tells
+    def _on_serving_changed(self, now: bool) -> None:  # noqa: FBT001 - what the peer tells
         """Let clients in, or send them to another server."""
         if now:
-            self._told(f"{self.peer.role} in epoch {self.peer.epoch}, zxid 0x{self.database.last_zxid:x}")
+            self._log(f"{self.peer.role} in epoch {self.peer.epoch}, zxid 0x{self.database.last_zxid:x}")
         else:
-            self._port.drop_all()
-            self._told("looking for a leader")
+            self._client_port.close_connections()
+            self._log("looking for a leader")

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from zabcheck.formats.config.config_string import proposed_in
+from zabcheck.formats.config.config_string import decode_reconfig_body
 from zabcheck.formats.transactions import RECONFIG
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.formats.jute import Cursor
+    from zabcheck.formats.jute import JuteReader
     from zabcheck.model.configuration import Configuration
 
 
@@ -36,7 +36,7 @@ class Request(NamedTuple):
     """the server to which the client is connected, where that is known; for ``SessionTracker.checkSession``"""
 
 
-class Entry(NamedTuple):
+class TxnEntry(NamedTuple):
     """A transaction that has no place in the order yet.
 
     ``body`` is what stands behind ``TxnHeader`` in a record of the log, with the digest if the leader makes one.
@@ -52,7 +52,7 @@ class Entry(NamedTuple):
     @property
     def configuration(self) -> Configuration | None:
         """The members that a ``reconfig`` proposes; all that the model's functions ever ask of a transaction."""
-        return proposed_in(self.body) if self.type == RECONFIG else None
+        return decode_reconfig_body(self.body) if self.type == RECONFIG else None
 
 
 class StateMachine(Protocol):
@@ -66,34 +66,34 @@ class StateMachine(Protocol):
     def last_zxid(self) -> int:
         """The transaction that was applied last (``DataTree.lastProcessedZxid``)."""
 
-    def lead(self, *, begin: int) -> None:
+    def start_leading(self, *, epoch_zxid: int) -> None:
         """Decide on the sessions of all clients from now on, wherever they are connected.
 
         ``begin`` is the zxid with which the epoch begins; it counts as applied (``Leader.startZkServer``).
         """
 
-    def touch(self, session: int, timeout: int) -> bool:
+    def touch_session(self, session: int, timeout: int) -> bool:
         """Note that a client was heard of; false if its session has ended, or if this server does not lead."""
 
-    def move(self, session: int, server: int) -> None:
+    def set_session_owner(self, session: int, server: int) -> None:
         """Note that a client is connected to another server now."""
 
-    def due(self) -> list[Request]:
+    def collect_expiry_requests(self) -> list[Request]:
         """The requests that time brings: ends of sessions, and removals of empty containers."""
 
-    def prepare(self, request: Request) -> Entry:
+    def prepare(self, request: Request) -> TxnEntry:
         """Turn a request into a transaction, seen from behind all that was prepared and is not applied yet.
 
         A client's mistake is no exception but a transaction of type -1, as in ``PrepRequestProcessor.pRequest``.
         """
 
-    def forget_prepared(self) -> None:
+    def stop_leading(self) -> None:
         """Forget what was prepared and not applied: this server leads no more."""
 
-    def apply(self, zxid: int, entry: Entry) -> None:
+    def apply(self, zxid: int, entry: TxnEntry) -> None:
         """Change the tree (``DataTree.processTxn``), and answer the client of this server that waits for it."""
 
-    def synced(self, session: int, cxid: int) -> None:
+    def complete_sync(self, session: int, cxid: int) -> None:
         """Answer the client of this learner that waits for a sync: all that was proposed before it is applied."""
 
     def serialize(self) -> Iterator[bytes]:
@@ -102,7 +102,7 @@ class StateMachine(Protocol):
         It is of the moment of this call, whatever is applied while the pieces are taken.
         """
 
-    def deserialize(self, cursor: Cursor, zxid: int) -> None:
+    def deserialize(self, cursor: JuteReader, zxid: int) -> None:
         """Become what `serialize` wrote, as of ``zxid``; moves the cursor right behind it."""
 
 
@@ -122,7 +122,7 @@ class Replication(Protocol):
         """The id of this server, the highest byte of the sessions that it creates."""
 
     @property
-    def latest(self) -> int:
+    def last_seen_zxid(self) -> int:
         """The zxid of the last transaction that this server knows of, applied or not."""
 
     def is_serving(self) -> bool:
@@ -131,10 +131,10 @@ class Replication(Protocol):
     def submit(self, request: Request) -> None:
         """Bring a write, or a learner's sync, into the order; the answer is a later call of `StateMachine`."""
 
-    def touch(self, session: int, timeout: int) -> None:
+    def touch_session(self, session: int, timeout: int) -> None:
         """Tell the leader that a client was heard of; the time-out is in milliseconds."""
 
-    def revalidate(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
+    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
         """Ask the leader whether a session is alive; it then belongs to this server.
 
         There is no answer if there is no leader any more: the server then has stopped to serve.

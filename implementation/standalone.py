@@ -11,7 +11,7 @@ from collections import deque
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import number, zxid
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.implementation.clients.client_port import ClientPort
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.disk.disk_thread import DiskThread, SyncRequestProcessor
@@ -23,11 +23,11 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.implementation.configuration import Configuration
+    from zabcheck.implementation.configuration import ServerConfiguration
     from zabcheck.implementation.replication import Request
 
 
-class Standalone:
+class StandaloneServer:
     """The `replication.Replication` of a server without others; `run` is its whole life.
 
     One task takes calls from a queue, as in a peer. It owns the order, and all that waits for the disk or for an
@@ -38,9 +38,9 @@ class Standalone:
     epoch = 0
     server_id = 0
 
-    def __init__(self, configuration: Configuration, release: str = FIXED) -> None:
+    def __init__(self, configuration: ServerConfiguration, release: str = FIXED) -> None:
         self.configuration = configuration
-        self.database = Database(tick=configuration.tick, release=release)
+        self.database = Database(tick=configuration.tick_ms, release=release)
         self._inbox: asyncio.Queue[Callable[[], None]] = asyncio.Queue()
         self._serving = False
         self._zxid = 0
@@ -48,7 +48,7 @@ class Standalone:
         self._stop = asyncio.Event()
 
     @property
-    def latest(self) -> int:
+    def last_seen_zxid(self) -> int:
         """The zxid of the last transaction, applied or not."""
         return self._zxid
 
@@ -58,51 +58,52 @@ class Standalone:
 
     def submit(self, request: Request) -> None:
         """Ask for a write."""
-        self._inbox.put_nowait(partial(self._order, request))
+        self._inbox.put_nowait(partial(self._prepare_and_enqueue, request))
 
-    def touch(self, session: int, timeout: int) -> None:
+    def touch_session(self, session: int, timeout: int) -> None:
         """Note that a client was heard of."""
-        self.database.touch(session, timeout)
+        self.database.touch_session(session, timeout)
 
-    def revalidate(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
+    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
         """Answer whether a session is alive."""
-        answer(self.database.touch(session, timeout))
+        answer(self.database.touch_session(session, timeout))
 
     def stop(self) -> None:
         """End `run`; to be called in its loop."""
         self._stop.set()
 
-    async def run(self, told: Callable[[str], None] = lambda _: None) -> None:
+    async def run(self, log: Callable[[str], None] = lambda _: None) -> None:
         """Start, serve until `stop`, and end; ``told`` hears when clients may come, and of the end."""
-        thread = DiskThread(Storage(self.configuration, announces_epoch=False), self.database)
+        thread = DiskThread(Storage(self.configuration, uses_epoch_marker=False), self.database)
         try:
-            self._load(thread)
-            await self._serve(thread, told)
+            self._load_database(thread)
+            await self._serve(thread, log)
         finally:
             thread.close()
-        told(f"stopped at zxid 0x{self.database.last_zxid:x}")
+        log(f"stopped at zxid 0x{self.database.last_zxid:x}")
 
-    def _load(self, thread: DiskThread) -> None:
+    def _load_database(self, thread: DiskThread) -> None:
         try:
             thread.storage.restore(self.database, keep=1)
         except OSError as error:
             raise ServerError(f"cannot read {error.filename}: {error.strerror}") from error
         self._zxid = self.database.last_zxid
-        thread.unsaved = thread.storage.replayed
-        self.database.lead()
+        thread.txns_since_snapshot = thread.storage.replayed_count
+        self.database.start_leading()
 
     async def _serve(self, thread: DiskThread, told: Callable[[str], None]) -> None:
         clients = self.configuration.clients
         port = ClientPort(self.database, self, clients)
-        port.told = told
+        port.log = told
         self._serving = True
         number = await port.start()
         tasks = [
-            asyncio.create_task(task) for task in (self._process(thread), self._tick(), self._stop.wait())
+            asyncio.create_task(task)
+            for task in (self._process_requests(thread), self._run_expiry_loop(), self._stop.wait())
         ]
         told(
             f"serving clients on {clients.host}:{number}, standalone, zxid 0x{self._zxid:x}, "
-            f"{thread.storage.replayed} transactions replayed"
+            f"{thread.storage.replayed_count} transactions replayed"
         )
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -116,35 +117,35 @@ class Standalone:
             if (failure := task.exception()) is not None:
                 raise ServerError(f"the server stopped: {failure}") from failure
 
-    async def _process(self, thread: DiskThread) -> None:
+    async def _process_requests(self, thread: DiskThread) -> None:
         """Let requests pass through Prep, Sync and Final."""
         sync = SyncRequestProcessor(
             lambda: self._to_log,
             thread.append,
             thread,
-            self.configuration.snapshot_after,
-            lambda txns: self._inbox.put_nowait(partial(sync.flushed, txns, self._final)),
+            self.configuration.snap_count,
+            lambda txns: self._inbox.put_nowait(partial(sync.finish_flush, txns, self._apply_logged)),
         )
         while True:
             (await self._inbox.get())()
             while not self._inbox.empty():
                 self._inbox.get_nowait()()
-            sync.save_if_due(zxid(self.database.last_zxid))
-            sync.flush()
+            sync.maybe_start_snapshot(unpack_zxid(self.database.last_zxid))
+            sync.start_flush()
 
-    def _order(self, request: Request) -> None:
+    def _prepare_and_enqueue(self, request: Request) -> None:
         """Let a transaction be the next."""
         entry = self.database.prepare(request)
         self._zxid += 1
-        self._to_log.append(Txn(zxid(self._zxid), entry))
+        self._to_log.append(Txn(unpack_zxid(self._zxid), entry))
 
-    def _final(self, txn: Txn) -> None:
+    def _apply_logged(self, txn: Txn) -> None:
         """Apply the next transaction, and so answer (``FinalRequestProcessor``)."""
         self._to_log.popleft()
-        self.database.apply(number(txn.zxid), txn.value)
+        self.database.apply(pack_zxid(txn.zxid), txn.value)
 
-    async def _tick(self) -> None:
+    async def _run_expiry_loop(self) -> None:
         while True:
-            await asyncio.sleep(self.configuration.tick / 1000)
-            for request in self.database.due():
+            await asyncio.sleep(self.configuration.tick_ms / 1000)
+            for request in self.database.collect_expiry_requests():
                 self.submit(request)

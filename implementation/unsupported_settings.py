@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.config.zoo_cfg import MEMBERSHIP
+from zabcheck.formats.config.zoo_cfg import MEMBERSHIP_PREFIXES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from zabcheck.formats.config.java_properties import JavaProperty
 
-FOLLOWED = frozenset(
+SUPPORTED_KEYS = frozenset(
     {
         "4lw.commands.whitelist",
         "DigestAuthenticationProvider.superDigest",
@@ -38,7 +38,7 @@ FOLLOWED = frozenset(
     }
 )
 """The settings that our servers read."""
-ANYWAY = {
+FIXED_VALUES = {
     "admin.enableServer": "false",
     "electionAlg": "3",
     "extendedTypesEnabled": "false",
@@ -57,17 +57,17 @@ ANYWAY = {
     "syncEnabled": "true",
 }
 """Other settings, with the value that says what our servers do anyway."""
-ROLE = ("peerType", "version")
+REDUNDANT_KEYS = ("peerType", "version")
 """Settings that say again what the lines of the servers say, or nothing to a server."""
 
 
-def unsupported(properties: Iterable[JavaProperty]) -> list[JavaProperty]:
+def find_unsupported_settings(properties: Iterable[JavaProperty]) -> list[JavaProperty]:
     """The lines whose effect a server of ours does not have."""
     return [
         line
         for line in properties
-        if line.key not in FOLLOWED
-        and line.key not in ROLE
-        and not line.key.startswith(MEMBERSHIP)
-        and ANYWAY.get(line.key) != line.trimmed.lower()
+        if line.key not in SUPPORTED_KEYS
+        and line.key not in REDUNDANT_KEYS
+        and not line.key.startswith(MEMBERSHIP_PREFIXES)
+        and FIXED_VALUES.get(line.key) != line.trimmed.lower()
     ]

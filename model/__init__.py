@@ -37,7 +37,7 @@ RECIPES = (
 PRESETS = ("failover", "fle")
 """Presets of the model `zookeeper`, in its package."""
 
-OF_ZOOKEEPER = ("zab", "zookeeper", *PRESETS, *RECIPES)
+ZOOKEEPER_MODELS = ("zab", "zookeeper", *PRESETS, *RECIPES)
 """Models whose properties are in the catalogue."""
 
 EXAMPLES = (
@@ -54,7 +54,7 @@ EXAMPLES = (
 )
 """Protocols that others published, the easiest first, in the package `examples`."""
 
-NAMES = (*OF_ZOOKEEPER, *EXAMPLES)
+MODEL_NAMES = (*ZOOKEEPER_MODELS, *EXAMPLES)
 """The models that come with the package, by the name that one types."""
 
 
@@ -69,4 +69,4 @@ def shipped(name: str) -> Model[Any]:
 
 def models() -> dict[str, Model[Any]]:
     """The models of ZooKeeper's protocols, by name."""
-    return {name: shipped(name) for name in OF_ZOOKEEPER}
+    return {name: shipped(name) for name in ZOOKEEPER_MODELS}

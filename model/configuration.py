@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.model.quorums import Group, Hierarchical, Majority
-from zabcheck.model.transaction import NONE, Zxid
+from zabcheck.model.transaction import ZERO_ZXID, Zxid
 
 if TYPE_CHECKING:
     from zabcheck.model.quorums import QuorumVerifier
@@ -19,7 +19,7 @@ class Configuration:
 
     quorums: QuorumVerifier
     observers: frozenset[int] = frozenset()
-    version: Zxid = NONE
+    version: Zxid = ZERO_ZXID
     """the zxid of the change that made it; `NONE` for a list that somebody wrote into zoo.cfg"""
     lines: tuple[tuple[int, str, str], ...] = ()
     """of real servers: each with its address for learners, and its whole line ``server.N``"""
@@ -34,11 +34,11 @@ class Configuration:
         """All members."""
         return self.voters | self.observers
 
-    def differs(self, other: Configuration) -> bool:
+    def differs_from(self, other: Configuration) -> bool:
         """True if two configurations differ in more than their versions (``QuorumVerifier.equals``)."""
         return (self.quorums, self.observers, self.lines) != (other.quorums, other.observers, other.lines)
 
-    def keeps(self, leader: int, before: Configuration) -> bool:
+    def keeps_leader(self, leader: int, before: Configuration) -> bool:
         """True if a server can go on leading: it votes here and ``before``, at one address."""
         addresses = {address for sid, address, _ in self.lines + before.lines if sid == leader}
         return leader in self.voters & before.voters and len(addresses) < 2
@@ -48,7 +48,7 @@ class Configuration:
         voters = (f"{sid}×{weight(sid)}" if weight(sid) != 1 else str(sid) for sid in sorted(self.voters))
         observers = (f"{sid} observes" for sid in sorted(self.observers))
         return f"{{{', '.join((*voters, *observers))}}}" + (
-            f" of {self.version}" if self.version != NONE else ""
+            f" of {self.version}" if self.version != ZERO_ZXID else ""
         )
 
 
@@ -62,12 +62,12 @@ class Reconfig:
         return f"reconfig {self.configuration}"
 
 
-def configuration_in(txn: Txn) -> Configuration | None:
+def get_proposed_configuration(txn: Txn) -> Configuration | None:
     """The configuration that a transaction proposes, if any; a real server's record has it as a `Reconfig` does."""
     return getattr(txn.value, "configuration", None)
 
 
-KINDS = ("add", "remove", "replace", "role", "weight")
+CHANGE_KINDS = ("add", "remove", "replace", "role", "weight")
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ class Change:
     joiner: int = 0
     """the server that takes its place"""
 
-    def of(self, old: Configuration) -> Configuration | None:
+    def apply_to(self, old: Configuration) -> Configuration | None:
         """The configuration after the change, without a version; ``None`` where it makes no sense."""
         voters, observers, one = old.voters, old.observers, {self.sid}
         match self.kind:

@@ -342,7 +342,7 @@ PROPERTIES = {
     )
 }
 
-OF_MODELS = Glossary(
+MODEL_GLOSSARY = Glossary(
     PROPERTIES,
     former={
         "AcceptedEpochMonotone": "EpochsMonotone",
@@ -359,7 +359,7 @@ OF_MODELS = Glossary(
 )
 """The names by which one asks a model."""
 
-OF_RECORDINGS = Glossary(
+RECORDING_GLOSSARY = Glossary(
     PROPERTIES,
     former={
         "ActivationQuorum": "ActivationSupport",

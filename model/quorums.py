@@ -83,9 +83,9 @@ class Hierarchical(QuorumVerifier):
     def is_quorum(self, inside: Mapping[int, Any]) -> Any:
         """More than half of the groups that have a weight are won."""
         counting = sum(self.group_weight(group) != 0 for group in self.groups)
-        return sum(self._is_won(group, inside) for group in self.groups) > counting // 2
+        return sum(self._has_group_majority(group, inside) for group in self.groups) > counting // 2
 
-    def _is_won(self, group: Group, inside: Mapping[int, Any]) -> Any:
+    def _has_group_majority(self, group: Group, inside: Mapping[int, Any]) -> Any:
         """True, or the formula for it, if the set has members of the group with more than half of its weight."""
         voters = group.sids & self.voters
         present = sum(inside[sid] for sid in voters)

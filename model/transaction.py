@@ -16,18 +16,18 @@ class Zxid(NamedTuple):
         return f"{self.epoch}.{self.counter}"
 
 
-NONE = Zxid(0, 0)
+ZERO_ZXID = Zxid(0, 0)
 """The zxid that stands for "no transaction"."""
 
 
-def successor(last: Zxid, epoch: int) -> Zxid:
+def next_zxid(last: Zxid, epoch: int) -> Zxid:
     """The zxid after ``last`` in ``epoch``: the next number, or the first where ``last`` is of another epoch."""
     return Zxid(epoch, last.counter + 1 if epoch == last.epoch else 1)
 
 
-def follows(last: Zxid, zxid: Zxid) -> bool:
+def is_next_zxid(last: Zxid, zxid: Zxid) -> bool:
     """True if ``zxid`` is the successor of ``last``, in its epoch or as the first of a later one."""
-    return zxid == successor(last, zxid.epoch) and zxid > last
+    return zxid == next_zxid(last, zxid.epoch) and zxid > last
 
 
 @dataclass(frozen=True, order=True)

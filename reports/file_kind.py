@@ -88,7 +88,7 @@ _DATA_NAME = re.compile(
 """Names of files that matter even when empty: a running server may be about to append to its log."""
 
 
-def classify(path: Path) -> FileKind:
+def classify_file(path: Path) -> FileKind:
     """Identify a regular file by its content, or by its name if it is empty.
 
     Raises:

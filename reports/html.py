@@ -5,28 +5,32 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.commands.check_summary import claim_of, known_in, what_becomes
+from zabcheck.reports.commands.check_summary import (
+    describe_trace_ending,
+    describe_verdict,
+    list_known_bug_remarks,
+)
 from zabcheck.reports.commands.guarantees import describe_vacuous, list_context
-from zabcheck.reports.commands.refine import brief_of_refinement
-from zabcheck.reports.commands.validate import resemblance
-from zabcheck.reports.diagram.charts import charts_of, facts_of
-from zabcheck.reports.diagram.from_recording import of_outcome
-from zabcheck.reports.diagram.from_trace import of_performance, of_trace
+from zabcheck.reports.commands.refine import summarize_refinement
+from zabcheck.reports.commands.validate import describe_matching_bug
+from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
+from zabcheck.reports.diagram.from_recording import build_outcome_diagram
+from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
 from zabcheck.reports.diagram.page import Page, Table
-from zabcheck.reports.text.humanize import count
-from zabcheck.reports.text.incident import answer
-from zabcheck.reports.text.sanitize import bounded
-from zabcheck.traces.results.finding import gathered
+from zabcheck.reports.text.humanize import format_count
+from zabcheck.reports.text.incident import describe_incident
+from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.traces.results.finding import merge_duplicate_findings
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from zabcheck.checker.proof.result import RefinementResult
-    from zabcheck.checker.result import CheckResult, Performance
+    from zabcheck.checker.result import CheckResult, ScenarioResult
     from zabcheck.traces.results.outcome import Outcome
 
 
-def page_of(result: CheckResult) -> Page:
+def build_check_page(result: CheckResult) -> Page:
     """The page of a search or simulation."""
     properties = Table(
         "Properties",
@@ -39,55 +43,61 @@ def page_of(result: CheckResult) -> Page:
     transitions = Table(
         "Transitions",
         ("transition", "fired", "meaning"),
-        tuple((name, count(c.fired), c.sentence) for name, c in result.transitions.items()),
+        tuple((name, format_count(c.fired), c.sentence) for name, c in result.transitions.items()),
     )
-    search = Table("The search", ("number", "value"), facts_of(result))
+    search = Table("The search", ("number", "value"), list_search_statistics(result))
     trace, diagram = result.counterexample or result.witness, None
     if trace:
-        diagram = of_trace(trace, result.properties[trace.property].sentence, what_becomes(trace, result))
+        diagram = build_trace_diagram(
+            trace, result.properties[trace.property].sentence, describe_trace_ending(trace, result)
+        )
     if trace and diagram and result.counterexample:
         diagram = replace(
             diagram,
-            headline=bounded(claim_of(result)),
-            known=tuple(map(bounded, known_in(result))),
-            clause=diagram.clause if trace.since is not None else bounded(trace.clause) or diagram.clause,
+            headline=sanitize_line(describe_verdict(result)),
+            known=tuple(map(sanitize_line, list_known_bug_remarks(result))),
+            clause=diagram.clause
+            if trace.since is not None
+            else sanitize_line(trace.clause) or diagram.clause,
         )
     return Page(
         verdict=result.verdict,
-        question=result.title,
+        query=result.title,
         diagram=diagram,
         title=f"{result.model}: {result.verdict}{describe_vacuous(result.vacuous)}",
         summary=result.reason or "every reachable state within these bounds was explored",
-        remarks=tuple(remark for remark in list_context(result) if remark not in known_in(result)),
+        remarks=tuple(
+            remark for remark in list_context(result) if remark not in list_known_bug_remarks(result)
+        ),
         tables=(properties, transitions, search),
-        charts=charts_of(result),
+        charts=build_search_charts(result),
     )
 
 
-def page_of_refinement(result: RefinementResult) -> Page:
+def build_refinement_page(result: RefinementResult) -> Page:
     """The page of a model that was followed with the abstract protocol."""
-    claim, diagram = brief_of_refinement(result).claim, None
+    claim, diagram = summarize_refinement(result).headline, None
     if result.misstep:
-        diagram = replace(of_trace(result.misstep.trace), headline=bounded(claim))
+        diagram = replace(build_trace_diagram(result.misstep.trace), headline=sanitize_line(claim))
     return Page(
         verdict=result.verdict,
-        question=f"refine {result.model}",
+        query=f"refine {result.model}",
         diagram=diagram,
         title=claim,
         summary=result.reason or "every step within these bounds was followed",
     )
 
 
-def page_of_performance(performance: Performance) -> Page:
+def build_scenario_page(performance: ScenarioResult) -> Page:
     """The page of a worked example."""
     return Page(
         verdict="holds" if performance.holds else "violated",
-        question=f"demo {performance.name}",
-        diagram=of_performance(performance),
+        query=f"demo {performance.name}",
+        diagram=build_scenario_diagram(performance),
     )
 
 
-def page_of_outcome(outcome: Outcome, names: Sequence[str]) -> Page:
+def build_validation_page(outcome: Outcome, names: Sequence[str]) -> Page:
     """The page of a validation: one story of all findings, the cause first."""
     rows = {(event.track, event.seq): str(number) for number, (_, event) in enumerate(outcome.shown, 1)}
     findings = Table(
@@ -101,7 +111,7 @@ def page_of_outcome(outcome: Outcome, names: Sequence[str]) -> Page:
                 f.allowed,
                 f.guard,
             )
-            for f in gathered(outcome.findings)
+            for f in merge_duplicate_findings(outcome.findings)
         ),
     )
     anomalies = Table(
@@ -111,16 +121,20 @@ def page_of_outcome(outcome: Outcome, names: Sequence[str]) -> Page:
         "Properties",
         ("verdict", "property", "places", "meaning"),
         tuple(
-            (j.verdict, j.property.name, count(j.checked), j.property.sentence) for j in outcome.properties
+            (j.verdict, j.property.name, format_count(j.checked), j.property.sentence)
+            for j in outcome.properties
         ),
     )
     notes = Table("Notes", ("not understood, or lacking",), tuple((note,) for note in outcome.notes))
-    said, diagram = tuple(map(bounded, answer(outcome))), of_outcome(outcome) if outcome.shown else None
+    said, diagram = (
+        tuple(map(sanitize_line, describe_incident(outcome))),
+        build_outcome_diagram(outcome) if outcome.shown else None,
+    )
     if diagram and said:
-        diagram = replace(diagram, headline=said[0], known=(*said[1:], *resemblance(outcome)))
+        diagram = replace(diagram, headline=said[0], known=(*said[1:], *describe_matching_bug(outcome)))
     return Page(
         verdict=outcome.verdict,
-        question=" ".join(names),
+        query=" ".join(names),
         diagram=diagram,
         title=f"The recording {outcome.verdict}" if outcome.verdict != "inconclusive" else "Not decided",
         summary=": ".join((outcome.reason, *outcome.remarks)),

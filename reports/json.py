@@ -10,10 +10,10 @@ from zabcheck.format_versions import RESULT
 from zabcheck.reports.property_aliases import derive_outcome, find_aliases
 
 if TYPE_CHECKING:
-    from zabcheck.checker.result import CheckResult, Performance, Step, Trace
+    from zabcheck.checker.result import CheckResult, ScenarioResult, Step, Trace
 
 
-def document(result: CheckResult, simulation: dict[str, int] | None = None) -> dict[str, Any]:
+def serialize_check_result(result: CheckResult, simulation: dict[str, int] | None = None) -> dict[str, Any]:
     """``result`` as plain JSON values; ``simulation`` are the numbers of the random walks that it comes from."""
     aliases = find_aliases(result)
     properties = {
@@ -32,38 +32,38 @@ def document(result: CheckResult, simulation: dict[str, int] | None = None) -> d
         "properties": {name: outcome.verdict for name, outcome in properties.items()},
         "property_details": {name: asdict(outcome) for name, outcome in properties.items()},
         "property_aliases": aliases,
-        "counterexample": trace_document(result.counterexample),
-        "witness": trace_document(result.witness),
-        "other_violations": [trace_document(run) for run in result.other_violations],
+        "counterexample": serialize_trace(result.counterexample),
+        "witness": serialize_trace(result.witness),
+        "other_violations": [serialize_trace(run) for run in result.other_violations],
     }
 
 
-def trace_document(trace: Trace | None) -> dict[str, Any] | None:
+def serialize_trace(trace: Trace | None) -> dict[str, Any] | None:
     """A run as plain JSON values."""
     if trace is None:
         return None
     return asdict(trace) | {
         "evidence": dict(trace.evidence),
         "initial": dict(trace.initial),
-        "steps": _steps(trace.steps),
+        "steps": _serialize_steps(trace.steps),
     }
 
 
-def _steps(steps: tuple[Step, ...]) -> list[dict[str, Any]]:
+def _serialize_steps(steps: tuple[Step, ...]) -> list[dict[str, Any]]:
     """Steps without their sentences, which ``coverage`` has once for each transition."""
     return [{name: value for name, value in asdict(step).items() if name != "sentence"} for step in steps]
 
 
-def performance_document(performance: Performance) -> dict[str, Any]:
+def serialize_scenario(performance: ScenarioResult) -> dict[str, Any]:
     """A script as it was played, as plain JSON values."""
     return asdict(performance) | {
         "holds": performance.holds,
         "initial": dict(performance.initial),
-        "acts": [{"remark": act.remark, "steps": _steps(act.steps)} for act in performance.acts],
+        "acts": [{"remark": act.remark, "steps": _serialize_steps(act.steps)} for act in performance.acts],
     }
 
 
-def encode(document: object) -> bytes:
+def encode_with_versions(document: object) -> bytes:
     """Encode a command's result with the format and tool versions; in a list, each entry carries them."""
     return encode_verbatim(_add_versions(document))
 

@@ -7,19 +7,19 @@ from typing import TYPE_CHECKING, Annotated
 
 import msgspec
 
-from zabcheck.checker.counterexample.lifecycle import Followed  # noqa: TC001 - read by msgspec
+from zabcheck.checker.counterexample.lifecycle import Lifecycle  # noqa: TC001 - read by msgspec
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.result import Step, Trace
 from zabcheck.format_versions import RESULT, FormatVersionError
-from zabcheck.reports.commands.check_summary import wrong
+from zabcheck.reports.commands.check_summary import describe_violation
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-Count = Annotated[int, msgspec.Meta(ge=0)]
+NonNegativeInt = Annotated[int, msgspec.Meta(ge=0)]
 
 
-class WrittenTrace(msgspec.Struct):
+class StoredTrace(msgspec.Struct):
     """A run as `reports.json` writes it: a `Trace` whose fields of the state are objects."""
 
     property: str
@@ -28,34 +28,34 @@ class WrittenTrace(msgspec.Struct):
     evidence: dict[str, str]
     initial: dict[str, str]
     steps: tuple[Step, ...]
-    since: Count | None = None
-    cycle_from: Count | None = None
+    since: NonNegativeInt | None = None
+    cycle_from: NonNegativeInt | None = None
     when: str = ""
-    followed: Followed | None = None
+    followed: Lifecycle | None = None
 
-    def trace(self) -> Trace:
+    def to_trace(self) -> Trace:
         """The run, without its messages."""
         fields = msgspec.structs.asdict(self)
         fields.update((name, tuple(fields[name].items())) for name in ("evidence", "initial"))
         return Trace(**fields)
 
 
-class WrittenProperty(msgspec.Struct):
+class StoredProperty(msgspec.Struct):
     """A property that was asked."""
 
     sentence: str = ""
     fault: str = ""
 
 
-class WrittenDifference(msgspec.Struct):
+class StoredDivergence(msgspec.Struct):
     """A run that real servers took another way, in ``conform --json``."""
 
     scope: dict[str, int | str]
-    trace: WrittenTrace
+    trace: StoredTrace
     seed: int
 
 
-class WrittenSimulation(msgspec.Struct):
+class StoredSimulation(msgspec.Struct):
     """The parameters of the random walks that produced a result."""
 
     seed: int
@@ -63,44 +63,44 @@ class WrittenSimulation(msgspec.Struct):
     length: int
 
 
-class WrittenResult(msgspec.Struct):
+class StoredResult(msgspec.Struct):
     """The question that a result answers, and the runs that it shows."""
 
     model: str
     scope: dict[str, int | str]
     variants: tuple[str, ...]
-    counterexample: WrittenTrace | None
-    witness: WrittenTrace | None = None
+    counterexample: StoredTrace | None
+    witness: StoredTrace | None = None
     subject: str = ""
-    property_details: dict[str, WrittenProperty] = {}
-    differences: tuple[WrittenDifference, ...] = ()
+    property_details: dict[str, StoredProperty] = {}
+    differences: tuple[StoredDivergence, ...] = ()
     properties: dict[str, str] = {}
-    simulation: WrittenSimulation | None = None
+    simulation: StoredSimulation | None = None
     store: str = "fingerprint"
     symmetric_states: int | None = None
 
     @property
-    def claim(self) -> str:
+    def violation_summary(self) -> str:
         """The fault in a sentence; empty if the run shows that something is possible."""
         if self.counterexample is None:
             return ""
         name = self.counterexample.property
-        broken = self.property_details.get(name, WrittenProperty())
-        return f"{self.subject or self.model} {wrong(name, broken.fault, broken.sentence)}"
+        broken = self.property_details.get(name, StoredProperty())
+        return f"{self.subject or self.model} {describe_violation(name, broken.fault, broken.sentence)}"
 
 
-class _Versioned(msgspec.Struct):
+class _VersionHeader(msgspec.Struct):
     """Decoded first, because a newer format may not match `WrittenResult`."""
 
     format_version: object = None
 
 
-def read_result(path: Path) -> WrittenResult:
+def read_result(path: Path) -> StoredResult:
     """The result in a file; a `UsageError` where there is none, or no run in it."""
     try:
         content = path.read_bytes().removeprefix(BOM_UTF8)
-        RESULT.require_supported(msgspec.json.decode(content, type=_Versioned).format_version)
-        read = msgspec.json.decode(content, type=WrittenResult)
+        RESULT.require_supported(msgspec.json.decode(content, type=_VersionHeader).format_version)
+        read = msgspec.json.decode(content, type=StoredResult)
     except FormatVersionError as error:
         raise UsageError(f"{path}: {error}") from error
     except OSError as error:

@@ -7,7 +7,7 @@ import os
 import pytest
 from hypothesis import HealthCheck, settings
 
-from zabcheck.implementation.local.layout import PORTS, PORTS_VARIABLE
+from zabcheck.implementation.local.layout import DEFAULT_PORT_RANGE, PORTS_VARIABLE
 
 # Hypothesis measures deadlines and `too_slow` in wall-clock time.
 settings.register_profile(
@@ -29,8 +29,8 @@ def pytest_configure():
 
 def partition_ports(index, count):
     """Return the port range of one of ``count`` xdist workers, as ``FIRST-LAST``."""
-    size = len(range(*PORTS)) // count
-    first = PORTS[0] + index * size
+    size = len(range(*DEFAULT_PORT_RANGE)) // count
+    first = DEFAULT_PORT_RANGE[0] + index * size
     return f"{first}-{first + size - 1}"
 
 
@@ -47,7 +47,7 @@ def isolated_environment(tmp_path_factory, pytestconfig):
         patch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("shared-cache")))
         patch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
         # Otherwise a loaded machine adds progress lines to the stderr that tests compare.
-        patch.setattr("zabcheck.reports.tty.progress.INTERVAL", math.inf)
+        patch.setattr("zabcheck.reports.tty.progress.LOG_INTERVAL_SECONDS", math.inf)
         if worker := getattr(pytestconfig, "workerinput", None):
             count = worker["workercount"]
             index = int(worker["workerid"].removeprefix("gw")) % count  # a restarted worker gets a new number

@@ -21,7 +21,7 @@ from zabcheck.checker.dsl.primitives import Cell
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.checker.dsl.model import Fair
+    from zabcheck.checker.dsl.model import FairnessSetting
 
 IDS = tuple(Id(name) for name in ("p", "q", "r"))
 
@@ -281,7 +281,7 @@ class Rule:
     guards: tuple[Condition, ...]
     body: tuple[Statement, ...]
     fault: bool = False
-    fair: Fair = True
+    fair: FairnessSetting = True
 
 
 @dataclass(frozen=True)

@@ -13,10 +13,10 @@ import zabcheck
 from zabcheck.checker import check
 from zabcheck.cli.main import main
 from zabcheck.format_versions import RESULT
-from zabcheck.model_loader import load
-from zabcheck.reports.json import document
-from zabcheck.testing.check_fixture import Check
-from zabcheck.testing.recording_fixture import Recording
+from zabcheck.model_loader import load_model
+from zabcheck.reports.json import serialize_check_result
+from zabcheck.testing.check_fixture import CheckFixture
+from zabcheck.testing.recording_fixture import RecordingFixture
 
 if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
@@ -86,7 +86,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def said(result: CheckResult | dict[str, Any]) -> dict[str, Any]:
     """The answer, without how long it took; the file of a quorum by its name, which may have a folder."""
-    found = result if isinstance(result, dict) else json.loads(json.dumps(document(result)))
+    found = result if isinstance(result, dict) else json.loads(json.dumps(serialize_check_result(result)))
     answer = {key: value for key, value in found.items() if key not in TOOK}
     without_folder: dict[str, Any] = json.loads(json.dumps(answer).replace(f"{Path.cwd()}/", ""))
     return without_folder
@@ -106,13 +106,13 @@ def test_a_question(row: Row, here: Path, request: pytest.FixtureRequest) -> Non
     assert main(["check", row.model, *words, "--json", "result.json", "--quiet"]) in (0, 1, 3)
     assert said(json.loads(Path("result.json").read_bytes())) == expected | RESULT.fields
 
-    claims = Check(here, request.node)(
+    claims = CheckFixture(here, request.node)(
         row.model, **{name.replace("-", "_"): v for name, v in row.words.items()}
     )
-    assert said(claims._search()[1]) == expected  # noqa: SLF001 - a claim shows its result only when it is met
+    assert said(claims._run_query()[1]) == expected  # noqa: SLF001 - a claim shows its result only when it is met
 
     if "quorum" not in row.scope:
-        model = load(row.model)
+        model = load_model(row.model)
         plain = said(check(model, model.scope(**row.scope), options, variant=row.variant))
         assert {**plain, **{name: expected[name] for name in OF_THE_FRONT_DOOR}} == expected
         assert (plain["counterexample"] or {}).get("steps") == (expected["counterexample"] or {}).get("steps")
@@ -147,7 +147,7 @@ def test_a_recording() -> None:
     assert outcome.verdict == "conforms"
     assert main(["validate", str(RECORDING), "--json", "result.json", "--quiet"]) == 0
     written = json.loads(Path("result.json").read_bytes())
-    again = Recording(RECORDING, {}).conforms()
+    again = RecordingFixture(RECORDING, {}).conforms()
     for one in (outcome, again):
         aliases = {name: alias.verdict for j in one.properties for name, alias in j.derive_aliases().items()}
         assert written["properties"] == {j.property.name: j.verdict for j in one.properties} | aliases

@@ -9,15 +9,15 @@ from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces import event as e
-from zabcheck.traces.results.outcome import Covered
+from zabcheck.traces.results.outcome import ModelCoverage
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.traces.rules.base import Handlers
+    from zabcheck.traces.rules.base import EventHandlers
 
 
-SHOWN: dict[type[e.Base], tuple[str, ...]] = {
+TRANSITIONS_BY_EVENT: dict[type[e.Base], tuple[str, ...]] = {
     e.Started: ("restart",),
     e.Notified: ("process_notification",),
     e.Ballot: ("process_notification",),
@@ -37,13 +37,13 @@ SHOWN: dict[type[e.Base], tuple[str, ...]] = {
     e.Applied: ("commit_thread_apply",),
 }
 """The transitions that an event of a kind is the trace of."""
-DECIDED = {
+TRANSITIONS_BY_ROLE = {
     "leading": ("finalize_election", "elect"),
     "following": ("process_notification", "join"),
     "observing": ("join",),
 }
-SYNCHRONIZED = {mode: f"learner_process_{mode}" for mode in ("diff", "trunc", "snap")}
-PACKETS = {
+TRANSITION_BY_SYNC_MODE = {mode: f"learner_process_{mode}" for mode in ("diff", "trunc", "snap")}
+TRANSITION_BY_PACKET = {
     "FOLLOWERINFO": "leader_process_followerinfo",
     "OBSERVERINFO": "leader_process_followerinfo",
     "LEADERINFO": "learner_process_leaderinfo",
@@ -61,61 +61,61 @@ PACKETS = {
 
 
 @dataclass
-class Coverage:
+class CoverageTracker:
     """The parts of the model that were seen so far; two of them add up."""
 
     transitions: set[str] = field(default_factory=set)
     phases: set[tuple[str, str]] = field(default_factory=set)
     _roles: dict[int, str] = field(default_factory=dict)
 
-    def handlers(self) -> Handlers:
+    def get_handlers(self) -> EventHandlers:
         """Every kind of event that shows a transition."""
         shown: dict[type[e.Base], Callable[[Any], None]] = {
             kind: lambda _, names=names: self.transitions.update(names)  # type: ignore[misc]
-            for kind, names in SHOWN.items()
+            for kind, names in TRANSITIONS_BY_EVENT.items()
         }
         return {
             **shown,
-            e.RoleTaken: self._role,
-            e.PhaseEntered: self._phase,
-            e.SyncReceived: lambda event: self.transitions.add(SYNCHRONIZED[event.mode]),
-            e.Left: self._left,
+            e.RoleTaken: self._on_role_taken,
+            e.PhaseEntered: self._on_phase_entered,
+            e.SyncReceived: lambda event: self.transitions.add(TRANSITION_BY_SYNC_MODE[event.mode]),
+            e.Left: self._on_role_left,
             e.Sent: lambda event: self.transitions.update(
-                {PACKETS[event.type]} if event.type in PACKETS else ()
+                {TRANSITION_BY_PACKET[event.type]} if event.type in TRANSITION_BY_PACKET else ()
             ),
             e.Step: lambda event: self.transitions.update({event.transition} if event.transition else ()),
         }
 
-    def _role(self, event: e.RoleTaken) -> None:
-        self.transitions.update(DECIDED.get(event.role, ()))
+    def _on_role_taken(self, event: e.RoleTaken) -> None:
+        self.transitions.update(TRANSITIONS_BY_ROLE.get(event.role, ()))
         self._roles[event.server or 0] = event.role
         self.phases.add((event.role, "discovery"))
 
-    def _phase(self, event: e.PhaseEntered) -> None:
+    def _on_phase_entered(self, event: e.PhaseEntered) -> None:
         role = event.role or self._roles.get(event.server or 0)
         if role:
             self.phases.add((role, event.phase))
 
-    def _left(self, event: e.Left) -> None:
+    def _on_role_left(self, event: e.Left) -> None:
         self.transitions.add("leader_lose_quorum" if event.role == "leading" else "learner_notice_end")
         self.phases.add(("looking", "election"))
 
-    def add(self, other: Covered) -> None:
+    def merge(self, other: ModelCoverage) -> None:
         """Count what another recording shows as well."""
         self.transitions.update(other.seen)
         self.phases.update(other.phases)
 
-    def covered(self) -> Covered:
+    def summarize(self) -> ModelCoverage:
         """The parts of the model that were seen, and those that were not."""
-        return Covered(
+        return ModelCoverage(
             seen=tuple(name for name in model.transitions if name in self.transitions),
             never=tuple(name for name in model.transitions if name not in self.transitions),
-            phases=tuple(pair for pair in PHASES if pair in self.phases),
-            never_in=tuple(pair for pair in PHASES if pair not in self.phases),
+            phases=tuple(pair for pair in ROLE_PHASES if pair in self.phases),
+            never_in=tuple(pair for pair in ROLE_PHASES if pair not in self.phases),
         )
 
 
-PHASES = (
+ROLE_PHASES = (
     (Role.LOOKING.value, Phase.ELECTION.value),
     *(
         (role.value, phase.value)

@@ -18,17 +18,17 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
 
-LONGEST = 1 << 24
+MAX_LINE_BYTES = 1 << 24
 """Bytes of a line; no event is near that long."""
 
 
-def _from_json(kind: type[Any], value: Any) -> Any:
+def _decode_hex(kind: type[Any], value: Any) -> Any:
     if kind is Hex and isinstance(value, str) and value.startswith(("0x", "-0x")):
         return Hex(value, 16)
     raise ValueError(f"expected a hexadecimal number such as '0x100000003', got {value!r}")
 
 
-_decoder = msgspec.json.Decoder(Event, dec_hook=_from_json)
+_decoder = msgspec.json.Decoder(Event, dec_hook=_decode_hex)
 _encoder = msgspec.json.Encoder(enc_hook=hex)
 
 
@@ -38,16 +38,16 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
     Of a file that is still being written the last line may be cut off: that is no event, and no error.
     """
     number = 0
-    while line := stream.readline(LONGEST):
+    while line := stream.readline(MAX_LINE_BYTES):
         number += 1
         if not line.endswith(b"\n"):
-            if len(line) == LONGEST:
+            if len(line) == MAX_LINE_BYTES:
                 raise UnreadableError(name, f"line {number}", "the line is too long for an event")
             return
         if line.isspace():
             continue
         try:
-            event = _decode(line.removeprefix(BOM_UTF8))
+            event = _decode_event(line.removeprefix(BOM_UTF8))
         except FormatVersionError as error:
             raise UnreadableError(name, f"line {number}", str(error)) from None
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
@@ -57,7 +57,7 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
         yield event
 
 
-def _decode(line: bytes) -> Base:
+def _decode_event(line: bytes) -> Base:
     try:
         event: Base = _decoder.decode(line)
     except msgspec.ValidationError:

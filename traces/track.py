@@ -12,17 +12,17 @@ if TYPE_CHECKING:
 E = TypeVar("E", bound="Base")
 
 
-_LOG = re.compile(r"s(\d+)/(?:(\d+)/)?log")
+_LOG_TRACK_PATTERN = re.compile(r"s(\d+)/(?:(\d+)/)?log")
 
 
-def log_track(sid: int, number: int) -> str:
+def format_log_track(sid: int, number: int) -> str:
     """The track of a server's log; ``number`` counts its logs from 1."""
     return f"s{sid}/log" if number == 1 else f"s{sid}/{number}/log"
 
 
-def log_of(track: str) -> tuple[int, int] | None:
+def parse_log_track(track: str) -> tuple[int, int] | None:
     """The server and the number of the log that a track is; ``None`` if it is something else."""
-    found = _LOG.fullmatch(track)
+    found = _LOG_TRACK_PATTERN.fullmatch(track)
     return (int(found[1]), int(found[2] or 1)) if found else None
 
 
@@ -34,7 +34,7 @@ class Track:
     server: int | None = None
     length: int = 0
 
-    def event(self, kind: type[E], at: str, **fields: Any) -> E:
+    def create_event(self, kind: type[E], at: str, **fields: Any) -> E:
         """The next event of the track, of class ``kind``, found ``at`` this place."""
         fields.setdefault("server", self.server)
         made = kind(track=self.name, seq=self.length, at=at, **fields)

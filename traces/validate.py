@@ -6,34 +6,34 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.exploration.problem import Limits, Stop, current_memory
+from zabcheck.checker.exploration.problem import Limits, StopSearch, read_current_memory
 from zabcheck.checker.suggestions import require_known
 from zabcheck.formats import zxids
-from zabcheck.model import NAMES, shipped
-from zabcheck.model.transaction import NONE
-from zabcheck.traces.diagnosis.root_cause import with_events, with_story
-from zabcheck.traces.diagnosis.shrink import minimised
-from zabcheck.traces.rule_engine import Validator, combined
-from zabcheck.traces.step_matching.adapter import refined
+from zabcheck.model import MODEL_NAMES, shipped
+from zabcheck.model.transaction import ZERO_ZXID
+from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
+from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.rule_engine import Validator, merge_outcomes
+from zabcheck.traces.step_matching.adapter import validate_step_recording
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.traces.event import Base
-    from zabcheck.traces.ingest.recording import Whole
-    from zabcheck.traces.membership.config_history import Succession
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.membership.config_history import ConfigHistory
     from zabcheck.traces.results.outcome import Outcome
 
-STATES = 1_000_000
+DEFAULT_MAX_STATES = 1_000_000
 """States that the search for a run of the model may visit, if no limit is given."""
-SHOWN = 3
+MAX_LISTED_CONFIGS = 3
 """Configurations that are named."""
-CHECKED = 4096
+LIMIT_CHECK_INTERVAL = 4096
 """Events between two looks at the limits."""
 
 
-def judge(
-    whole: Whole, limits: Limits | None = None, listener: Callable[[int, Base], None] | None = None
+def validate_recording(
+    whole: OpenRecording, limits: Limits | None = None, listener: Callable[[int, Base], None] | None = None
 ) -> Outcome:
     """The outcome of all views of a recording.
 
@@ -45,77 +45,84 @@ def judge(
             validation with what was found.
     """
     limits = limits or Limits()
-    if whole.steps_of is not None:
-        require_known(whole.steps_of, NAMES, "model", "zabcheck")
-        states = STATES if limits.states is None else limits.states
-        return refined(shipped(whole.steps_of), list(whole.events()), replace(limits, states=states))
+    if whole.model_name is not None:
+        require_known(whole.model_name, MODEL_NAMES, "model", "zabcheck")
+        states = DEFAULT_MAX_STATES if limits.states is None else limits.states
+        return validate_step_recording(
+            shipped(whole.model_name), list(whole.read_events()), replace(limits, states=states)
+        )
     begun, outcomes, unfinished = time.monotonic(), [], None
-    for view in range(whole.views):
-        validator, unfinished = Validator(whole.members, changed=whole.changed), None
+    for view in range(whole.view_count):
+        validator, unfinished = (
+            Validator(whole.members, unknown_membership_reason=whole.membership_conflict),
+            None,
+        )
         try:
-            validator.feed(_limited(whole.events(view), limits, begun, listener))
-            if (learned := validator.learned) != whole.members:
+            validator.feed(_iter_within_limits(whole.read_events(view), limits, begun, listener))
+            if (learned := validator.discovered_members) != whole.members:
                 whole = replace(whole, members=learned)
-                validator = Validator(learned, changed=whole.changed)
-                validator.feed(_limited(whole.events(view), limits, begun, listener))
-        except Stop as stop:
+                validator = Validator(learned, unknown_membership_reason=whole.membership_conflict)
+                validator.feed(_iter_within_limits(whole.read_events(view), limits, begun, listener))
+        except StopSearch as stop:
             unfinished = stop.reason
-        outcomes.append(minimised(validator, validator.outcome(unfinished)))
+        outcomes.append(shrink_findings(validator, validator.build_outcome(unfinished)))
         if unfinished:
             break
-    outcome = combined(outcomes)
-    return remarked(whole, with_events(outcome) if unfinished else with_story(outcome, whole))
+    outcome = merge_outcomes(outcomes)
+    return add_ingest_remarks(
+        whole, add_finding_events(outcome) if unfinished else add_root_cause(outcome, whole)
+    )
 
 
-def remarked(whole: Whole, outcome: Outcome) -> Outcome:
+def add_ingest_remarks(whole: OpenRecording, outcome: Outcome) -> Outcome:
     """The outcome with what was noted when the recording was opened. What could not be read may change the verdict."""
-    if whole.unread and outcome.verdict == "conforms":
+    if whole.read_errors and outcome.verdict == "conforms":
         outcome = replace(outcome, verdict="inconclusive", reason="what can be judged conforms")
     return replace(
         outcome,
         remarks=(
-            *(why for why in whole.unread if why != whole.changed),
+            *(why for why in whole.read_errors if why != whole.membership_conflict),
             *outcome.remarks,
-            *_changes(whole.members.succession),
+            *_describe_config_history(whole.members.config_history),
             *whole.notes,
         ),
     )
 
 
-def _changes(succession: Succession | None) -> Iterator[str]:
+def _describe_config_history(succession: ConfigHistory | None) -> Iterator[str]:
     """The configurations that the recording was judged by, if it has several: the last few."""
-    if succession and len(succession.known) > 1:
+    if succession and len(succession.configurations) > 1:
         told = (
-            f"{replace(each, version=NONE)} from {zxids.number(each.version):#x}"
-            + " (proposed)" * (each.version not in succession.committed)
-            for each in succession.known[-SHOWN:]
+            f"{replace(each, version=ZERO_ZXID)} from {zxids.pack_zxid(each.version):#x}"
+            + " (proposed)" * (each.version not in succession.committed_versions)
+            for each in succession.configurations[-MAX_LISTED_CONFIGS:]
         )
-        number = len(succession.known)
-        yield f"judged by {number} configurations: {'…, ' * (number > SHOWN)}{', '.join(told)}"
+        number = len(succession.configurations)
+        yield f"judged by {number} configurations: {'…, ' * (number > MAX_LISTED_CONFIGS)}{', '.join(told)}"
 
 
-def judge_part(whole: Whole, events: Iterable[Base], unfinished: str) -> Outcome:
+def validate_partial(whole: OpenRecording, events: Iterable[Base], unfinished: str) -> Outcome:
     """The outcome of some events of a recording; ``unfinished`` says which."""
-    validator = Validator(whole.members, changed=whole.changed)
+    validator = Validator(whole.members, unknown_membership_reason=whole.membership_conflict)
     validator.feed(events)
-    return validator.outcome(unfinished)
+    return validator.build_outcome(unfinished)
 
 
-def _limited(
+def _iter_within_limits(
     events: Iterator[Base], limits: Limits, begun: float, listener: Callable[[int, Base], None] | None
 ) -> Iterator[Base]:
     """The events, until a limit is reached."""
     for number, event in enumerate(events):
-        if number % CHECKED == 0:
-            heed(limits, begun)
+        if number % LIMIT_CHECK_INTERVAL == 0:
+            check_limits(limits, begun)
             if listener is not None:
                 listener(number, event)
         yield event
 
 
-def heed(limits: Limits, begun: float) -> None:
+def check_limits(limits: Limits, begun: float) -> None:
     """Raise `Stop` when the seconds since ``begun`` or the memory have reached their limit."""
     if limits.seconds is not None and time.monotonic() - begun > limits.seconds:
-        raise Stop(f"{limits.seconds:g} seconds were over")
-    if limits.memory is not None and current_memory() > limits.memory:
-        raise Stop(f"the limit of {limits.memory:,} bytes of memory was reached")
+        raise StopSearch(f"{limits.seconds:g} seconds were over")
+    if limits.memory is not None and read_current_memory() > limits.memory:
+        raise StopSearch(f"the limit of {limits.memory:,} bytes of memory was reached")

@@ -10,18 +10,18 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from zabcheck.checker.counterexample.builder import Unfulfilled
+    from zabcheck.checker.counterexample.builder import LivenessViolation
     from zabcheck.checker.dsl.model import Model
-    from zabcheck.checker.evaluation.evaluator import Evaluator, State, Taken
+    from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
     from zabcheck.checker.evaluation.selection import Selection
-    from zabcheck.checker.exploration.liveness import Graph
+    from zabcheck.checker.exploration.liveness import LivenessGraph
 
-Steps = list[tuple[int, int]]
+GraphPath = list[tuple[int, int]]
 """For each step the instance that is taken, and the state that it leads to."""
 
 
@@ -32,7 +32,7 @@ class Fairness:
     fair: frozenset[int]
     strong: frozenset[int]
 
-    def neglected(self, enabled: Iterable[set[int]], taken: set[int]) -> set[int]:
+    def find_starved(self, enabled: Iterable[set[int]], taken: set[int]) -> set[int]:
         """The instances to which it is unfair to go through states for ever, given what is enabled in each of them."""
         always, ever = set(self.fair), set[int]()
         for here in enabled:
@@ -41,7 +41,7 @@ class Fairness:
         return (always | ever) - taken
 
 
-def fairness(model: Model[Any], selection: Selection) -> Fairness:
+def collect_fairness(model: Model[Any], selection: Selection) -> Fairness:
     """The fairness that ``model`` declares. Faults have none: the graph is without them."""
     declared = [model.transitions[instance.name] for instance in selection.transitions]
     fair = {number: each.fair for number, each in enumerate(declared) if each.fair and not each.fault}
@@ -52,25 +52,25 @@ def fairness(model: Model[Any], selection: Selection) -> Fairness:
 class Lasso:
     """Steps from a state, and how many of them come before the cycle. The cycle may be empty: the run stops there."""
 
-    steps: Steps
+    steps: GraphPath
     cycle_from: int
 
 
-def lasso_from(graph: Graph, start: int, fairness: Fairness) -> Lasso:
+def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Lasso:
     """A short fair lasso from ``start`` that avoids the goals of the demand that the graph was asked last."""
 
-    def walk(state: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]) -> Steps:
+    def walk(state: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]) -> GraphPath:
         """The shortest way through allowed states whose last step, given as instance and state, is wanted."""
         came: dict[int, tuple[int, int]] = {}
         frontier = [state]
         while frontier:
             following = []
             for source in frontier:
-                for instance, target in graph.steps(source):
+                for instance, target in graph.list_edges(source):
                     if not allowed(target):
                         continue
                     if wanted(instance, target):
-                        return [*_back(came, state, source), (instance, target)]
+                        return [*_trace_back(came, state, source), (instance, target)]
                     if target not in came and target != state:
                         came[target] = (source, instance)
                         following.append(target)
@@ -78,24 +78,26 @@ def lasso_from(graph: Graph, start: int, fairness: Fairness) -> Lasso:
         raise AssertionError("a component that is said to be fair is not")
 
     def enabled(state: int) -> set[int]:
-        return {instance for instance, _ in graph.steps(state)} & fairness.fair
+        return {instance for instance, _ in graph.list_edges(state)} & fairness.fair
 
     def in_component(state: int) -> bool:
-        return graph.component(state) == component
+        return graph.get_fair_component(state) == component
 
     def serving(neglected: set[int]) -> Callable[[int, int], bool]:
         weak = neglected - fairness.strong
         return lambda instance, state: instance in neglected or not weak <= enabled(state)
 
-    steps: Steps = []
+    steps: GraphPath = []
     entry = start
-    if graph.component(start) is None:
-        steps = walk(start, graph.avoids, lambda _, state: graph.component(state) is not None)
+    if graph.get_fair_component(start) is None:
+        steps = walk(
+            start, graph.can_avoid_goal, lambda _, state: graph.get_fair_component(state) is not None
+        )
         entry = steps[-1][1]
-    component = graph.component(entry)
-    at, cycle = entry, Steps()
+    component = graph.get_fair_component(entry)
+    at, cycle = entry, GraphPath()
     while (
-        neglected := fairness.neglected(
+        neglected := fairness.find_starved(
             map(enabled, (entry, *(state for _, state in cycle))), {instance for instance, _ in cycle}
         )
     ) or at != entry:
@@ -107,7 +109,7 @@ def lasso_from(graph: Graph, start: int, fairness: Fairness) -> Lasso:
     return Lasso(steps + cycle, len(steps))
 
 
-def _back(came: dict[int, tuple[int, int]], start: int, state: int) -> Steps:
+def _trace_back(came: dict[int, tuple[int, int]], start: int, state: int) -> GraphPath:
     """The steps from ``start`` to a state that a walk came to."""
     steps = []
     while state != start:
@@ -117,19 +119,19 @@ def _back(came: dict[int, tuple[int, int]], start: int, state: int) -> Steps:
     return steps[::-1]
 
 
-def flaw(
-    evaluator: Evaluator, unfulfilled: Unfulfilled, states: Sequence[State], path: Sequence[Taken]
+def explain_invalid_lasso(
+    evaluator: Evaluator, unfulfilled: LivenessViolation, states: Sequence[State], path: Sequence[PathStep]
 ) -> str:
     """The reason why a run does not show a demand unfulfilled, judged by plain Python; empty if it does."""
-    demand, since = unfulfilled.demand, unfulfilled.since
+    demand, since = unfulfilled.liveness, unfulfilled.since
     predicates = evaluator.selection.predicates
-    if demand.when is not None and not evaluator.holds(states[since], *predicates[demand.when]):
+    if demand.when is not None and not evaluator.evaluate(states[since], *predicates[demand.when]):
         return f"it is not demanded after step {since}"
-    if any(evaluator.holds(state, *predicates[demand.goal]) for state in states[since:]):
+    if any(evaluator.evaluate(state, *predicates[demand.goal]) for state in states[since:]):
         return "it becomes true"
     if any(map(evaluator.is_at_bound, states[since:])):
         return "the run reaches a bound"
-    if demand.prop.kind is Kind.RECOVERY:
+    if demand.prop.kind is PropertyKind.RECOVERY:
         return ""
     transitions = evaluator.model.transitions
     if any(transitions[taken.instance.name].fault for taken in path[since:]):

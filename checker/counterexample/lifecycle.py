@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from zabcheck.checker.dsl.model import Follows
+    from zabcheck.checker.dsl.model import LifecycleSpec
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.result import Trace
 
@@ -38,7 +38,7 @@ class Standing:
 
 
 @dataclass(frozen=True)
-class Moment:
+class LifecycleEvent:
     """A step, or an event of a recording, after which something is another than before."""
 
     number: int
@@ -54,13 +54,13 @@ class Moment:
 
 
 @dataclass(frozen=True)
-class Followed:
+class Lifecycle:
     """The course of one thing through a run, or only the parts that everybody plays where ``subject`` is empty."""
 
     subject: str
     """such as ``transaction 2.1``"""
     lanes: tuple[str, ...]
-    moments: tuple[Moment, ...]
+    moments: tuple[LifecycleEvent, ...]
     """the first is how it began"""
     meaning: str = ""
     """the subject explained to who meets its name for the first time"""
@@ -73,65 +73,69 @@ class Followed:
     clock: str = ""
     """the date and the zone of the times, in a recording, such as ``2026-11-22, UTC``"""
 
-    def turning_at(self, number: int, happening: str, reason: str, expected: str) -> Followed:
+    def with_turning_point(self, number: int, happening: str, reason: str, expected: str) -> Lifecycle:
         """The same course with its turning point, at which often nothing is lost yet: then it is one more moment."""
         moments = list(self.moments)
         place = next((i for i, moment in enumerate(moments) if moment.number >= number), len(moments))
         if moments and (place == len(moments) or moments[place].number != number):
             before = moments[place - 1]
-            moments.insert(place, Moment(number, happening, before.standings, before.status))
+            moments.insert(place, LifecycleEvent(number, happening, before.standings, before.status))
         return dataclasses.replace(
             self, moments=tuple(moments), turning_point=number, reason=reason, expected=expected
         )
 
 
-def followed(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> Followed | None:
+def build_lifecycle(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> Lifecycle | None:
     """The course of what ``trace`` is about through ``states``; ``None`` if its model does not say what to follow.
 
     A thing that is where it was in every state has no course: then it is told who did what.
     """
-    declared = evaluator.model.follows
+    declared = evaluator.model.lifecycle_spec
     if declared is None:
         return None
-    name, thing = _subject(declared.among, evaluator, states, trace)
-    moments = _moments(evaluator, declared, states, trace, () if name is None else (thing,))
+    name, thing = _choose_subject(declared.list_subjects, evaluator, states, trace)
+    moments = _collect_events(evaluator, declared, states, trace, () if name is None else (thing,))
     if name is None or len({(tuple(s.place for s in m.standings), m.status) for m in moments}) == 1:
-        return Followed("", trace.lanes, _moments(evaluator, declared, states, trace, ()))
-    meaning = declared.meaning(thing) if declared.meaning else ""
-    return Followed(f"{declared.what} {name}".strip(), trace.lanes, moments, meaning)
+        return Lifecycle("", trace.lanes, _collect_events(evaluator, declared, states, trace, ()))
+    meaning = declared.explain_subject(thing) if declared.explain_subject else ""
+    return Lifecycle(f"{declared.subject_kind} {name}".strip(), trace.lanes, moments, meaning)
 
 
-def _moments(
-    evaluator: Evaluator, declared: Follows, states: Sequence[State], trace: Trace, given: tuple[Any, ...]
-) -> tuple[Moment, ...]:
+def _collect_events(
+    evaluator: Evaluator,
+    declared: LifecycleSpec,
+    states: Sequence[State],
+    trace: Trace,
+    given: tuple[Any, ...],
+) -> tuple[LifecycleEvent, ...]:
     """The states in which somebody stands otherwise than before; ``given`` has the thing, if one is followed."""
-    from zabcheck.checker.counterexample.message_flow import actors  # noqa: PLC0415 - models import this module, and it needs theirs
+    from zabcheck.checker.counterexample.message_flow import list_actors  # noqa: PLC0415 - models import this module, and it needs theirs
 
-    everybody = actors(evaluator)
-    moments: list[Moment] = []
+    everybody = list_actors(evaluator)
+    moments: list[LifecycleEvent] = []
     for number, state in enumerate(states):
-        view = evaluator.view(state)
+        view = evaluator.load_proxy(state)
         standings = tuple(
             dataclasses.replace(
-                declared.standing(view, one, *given), down=not evaluator.is_running(state, one)
+                declared.get_standing(view, one, *given), down=not evaluator.is_running(state, one)
             )
             for one in everybody
         )
-        status = declared.status(view, *given) if given and declared.status else ""
+        status = declared.get_status(view, *given) if given and declared.get_status else ""
         step = trace.steps[number - 1] if number else None
         same = moments and (standings, status) == (moments[-1].standings, moments[-1].status)
         if not same or (step and step.fault):
-            moments.append(Moment(number, step.words if step else "", standings, status))
+            moments.append(LifecycleEvent(number, step.words if step else "", standings, status))
     return tuple(moments)
 
 
-def _subject(
+def _choose_subject(
     among: Any, evaluator: Evaluator, states: Sequence[State], trace: Trace
 ) -> tuple[str | None, Any]:
     """The thing that the verdict names, else the one that came last, with its name; no name if there is none."""
     known: dict[str, Any] = {}
     for state in states if among else ():
-        for name, thing in among(evaluator.view(state)).items():
+        for name, thing in among(evaluator.load_proxy(state)).items():
             known.setdefault(name, thing)
     said = " ".join((trace.clause, *trace.arguments.values()))
     named = [name for name in known if re.search(rf"(?<![\w.]){re.escape(name)}(?![\w.])", said)]

@@ -9,7 +9,7 @@ from functools import cache, reduce
 from typing import Any, TypeVar
 
 from zabcheck.checker.dsl.primitives import Cell
-from zabcheck.checker.dsl.values import canonical, field_names
+from zabcheck.checker.dsl.values import encode_canonical, get_field_names
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -30,7 +30,7 @@ class Kept:
         return f"{self.kind.rpartition(':')[2]}({', '.join(f'{name}={value}' for name, value in self.parts)})"
 
 
-def _kind(items: Items, key: Any) -> str | None:
+def _get_record_class_name(items: Items, key: Any) -> str | None:
     """The class of the record under a key, "" if there is another value, and ``None`` if there is nothing."""
     for known, value in items:
         if known == key:
@@ -42,55 +42,55 @@ def _get(items: Items, key: Any) -> Any:
     return next((value for known, value in items if known == key), None)
 
 
-def _drop(items: Items, key: Any) -> Items:
+def _remove(items: Items, key: Any) -> Items:
     return frozenset(item for item in items if item[0] != key)
 
 
 def _put(items: Items, key: Any, value: Any) -> Items:
-    return _drop(items, key) | {(key, value)}
+    return _remove(items, key) | {(key, value)}
 
 
-def _part(items: Items, key: Any, name: str) -> Any:
+def _get_field(items: Items, key: Any, name: str) -> Any:
     return dict(_get(items, key).parts)[name]
 
 
-def _put_part(items: Items, key: Any, name: str, value: Any) -> Items:
+def _put_field(items: Items, key: Any, name: str, value: Any) -> Items:
     kept = _get(items, key)
     return _put(items, key, Kept(kept.kind, tuple((n, value if n == name else v) for n, v in kept.parts)))
 
 
-def _keys(items: Items) -> frozenset[Any]:
+def _list_keys(items: Items) -> frozenset[Any]:
     return frozenset(key for key, _ in items)
 
 
-_classes: dict[str, type] = {}
+_record_classes: dict[str, type] = {}
 """The classes of records that were put under a key, by their names."""
 
 
-def _frozen(value: Any) -> Any:
+def _freeze(value: Any) -> Any:
     """A value as it is kept: an ordinary dataclass by its fields."""
     parameters = getattr(type(value), "__dataclass_params__", None)
     if parameters is None or parameters.frozen:
         return value
     kind = f"{value.__class__.__module__}:{value.__class__.__qualname__}"
-    _classes[kind] = value.__class__
-    return Kept(kind, tuple((name, getattr(value, name)) for name in field_names(value.__class__)))
+    _record_classes[kind] = value.__class__
+    return Kept(kind, tuple((name, getattr(value, name)) for name in get_field_names(value.__class__)))
 
 
 @cache
-def _record(kind: str) -> Callable[[DictOf[Any, Any], Any], Any]:
+def _make_proxy_factory(kind: str) -> Callable[[DictOf[Any, Any], Any], Any]:
     """A function that makes an object with the attributes of a record, which are those under a key of a dict."""
     module, _, name = kind.partition(":")
-    cls: Any = _classes.get(kind)  # it may have been put there by another run, whose tables are used
+    cls: Any = _record_classes.get(kind)  # it may have been put there by another run, whose tables are used
     cls = cls or reduce(getattr, name.split("."), sys.modules[module])
 
     def attribute(name: str) -> property:
         return property(
-            lambda self: vars(self)["cell"].view(_part, vars(self)["key"], name),
-            lambda self, value: vars(self)["cell"].apply(_put_part, vars(self)["key"], name, value),
+            lambda self: vars(self)["cell"].view(_get_field, vars(self)["key"], name),
+            lambda self, value: vars(self)["cell"].apply(_put_field, vars(self)["key"], name, value),
         )
 
-    names = field_names(cls)
+    names = get_field_names(cls)
 
     def equal(self: Any, other: object) -> bool:
         return isinstance(other, cls) and all(getattr(self, n) == getattr(other, n) for n in names)
@@ -114,12 +114,12 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
     kept field by field, and can be changed in place.
     """
 
-    by_member = frozenset({_kind, _get, _put, _drop, _part, _put_part})
-    by_part = frozenset({_keys})
+    by_member = frozenset({_get_record_class_name, _get, _put, _remove, _get_field, _put_field})
+    by_part = frozenset({_list_keys})
     takes = (dict,)
 
     def __init__(self, value: Mapping[K, V] | None = None) -> None:
-        super().__init__(frozenset((key, _frozen(given)) for key, given in (value or {}).items()))
+        super().__init__(frozenset((key, _freeze(given)) for key, given in (value or {}).items()))
 
     @staticmethod
     def member_of(item: Any) -> Any:
@@ -127,29 +127,29 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
         return item[0]
 
     def __getitem__(self, key: K) -> V:
-        kind = self.view(_kind, key)
+        kind = self.view(_get_record_class_name, key)
         if kind is None:
             raise KeyError(key)
-        found: V = _record(kind)(self, key) if kind else self.view(_get, key)
+        found: V = _make_proxy_factory(kind)(self, key) if kind else self.view(_get, key)
         return found
 
     def __contains__(self, key: object) -> bool:
-        return self.view(_kind, key) is not None
+        return self.view(_get_record_class_name, key) is not None
 
     def __setitem__(self, key: K, value: V) -> None:
-        self.apply(_put, key, _frozen(value))
+        self.apply(_put, key, _freeze(value))
 
     def __delitem__(self, key: K) -> None:
         if key not in self:
             raise KeyError(key)
-        self.apply(_drop, key)
+        self.apply(_remove, key)
 
     def __iter__(self) -> Iterator[K]:
         """The keys, in the same order whenever they are the same."""
-        return iter(sorted(self.view(_keys), key=canonical))
+        return iter(sorted(self.view(_list_keys), key=encode_canonical))
 
     def __len__(self) -> int:
-        return len(self.view(_keys))
+        return len(self.view(_list_keys))
 
     def clear(self) -> None:
         """Take all keys out."""

@@ -12,23 +12,30 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from types import CodeType
 
-ENDS = ("RETURN_VALUE", "RETURN_CONST", "RAISE_VARARGS", "RERAISE", "JUMP_FORWARD", "JUMP_BACKWARD")
+NO_FALLTHROUGH_OPS = (
+    "RETURN_VALUE",
+    "RETURN_CONST",
+    "RAISE_VARARGS",
+    "RERAISE",
+    "JUMP_FORWARD",
+    "JUMP_BACKWARD",
+)
 """Instructions after which the next one is not run, unless something jumps there; these, and what begins like them."""
 
-LOADS = ("LOAD_FAST", "DEREF", "LOAD_CLOSURE")
+LOAD_OPS = ("LOAD_FAST", "DEREF", "LOAD_CLOSURE")
 """Parts of the names of instructions that read variables; some read one and write another."""
 
-STORES = ("STORE_FAST", "DELETE_FAST", "STORE_DEREF")
+STORE_OPS = ("STORE_FAST", "DELETE_FAST", "STORE_DEREF")
 
 
 @cache
-def live_variables(code: CodeType) -> dict[int, frozenset[str]]:
+def compute_live_variables(code: CodeType) -> dict[int, frozenset[str]]:
     """For each instruction, by its offset, the names that may be read after it (liveness analysis, backwards)."""
     instructions = list(dis.get_instructions(code))
     places = {instruction.offset: n for n, instruction in enumerate(instructions)}
     nexts: list[list[int]] = []
     for n, one in enumerate(instructions):
-        falls = n + 1 < len(instructions) and not one.opname.startswith(ENDS)
+        falls = n + 1 < len(instructions) and not one.opname.startswith(NO_FALLTHROUGH_OPS)
         jumps = one.opcode in dis.hasjrel or one.opcode in dis.hasjabs
         nexts.append([*([n + 1] if falls else []), *([places[one.argval]] if jumps else [])])
     for entry in dis.Bytecode(code).exception_entries:  # type: ignore[attr-defined]
@@ -44,9 +51,9 @@ def live_variables(code: CodeType) -> dict[int, frozenset[str]]:
             after[n] = frozenset[str]().union(*(before[k] for k in nexts[n]))
             names = instructions[n].argval
             touched = frozenset(names if isinstance(names, tuple) else (names,))
-            if instructions[n].opname in STORES:
+            if instructions[n].opname in STORE_OPS:
                 live = after[n] - touched
-            elif any(word in instructions[n].opname for word in LOADS):
+            elif any(word in instructions[n].opname for word in LOAD_OPS):
                 live = after[n] | touched
             else:
                 live = after[n]

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypedDict, T
 
 from zabcheck.checker.dsl.primitives import Assertion
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, Glossary
-from zabcheck.checker.dsl.scope import find_unmet, options
+from zabcheck.checker.dsl.scope import find_unmet, list_options
 from zabcheck.checker.dsl.values import Exact
-from zabcheck.checker.errors import ContractError, line_of
+from zabcheck.checker.errors import ContractError, locate_function
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
@@ -33,11 +33,11 @@ P = TypeVar("P")
 F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
 
-Fair: TypeAlias = bool | Literal["strongly"]
+FairnessSetting: TypeAlias = bool | Literal["strongly"]
 """Weak fairness, none, or strong fairness."""
 
 
-class Kind(Enum):
+class PropertyKind(Enum):
     """The kinds of properties, by the states, steps or runs in which they must be true."""
 
     INVARIANT = "invariant"
@@ -56,7 +56,7 @@ class Kind(Enum):
     """becomes true on every fair run without faults, from every reachable state"""
 
 
-LIVENESS = (Kind.RECOVERY, Kind.EVENTUALLY)
+LIVENESS_KINDS = (PropertyKind.RECOVERY, PropertyKind.EVENTUALLY)
 """The kinds that are about whole runs, decided on the graph of all states once the search is over."""
 
 
@@ -80,7 +80,7 @@ class Instance:
 
 
 @dataclass(frozen=True)
-class Declared:
+class Declaration:
     """A function registered with a model, with the domain of its parameters."""
 
     name: str
@@ -96,9 +96,9 @@ class Declared:
     @property
     def where(self) -> str:
         """``file:line`` of the function."""
-        return line_of(inspect.unwrap(self.function))
+        return locate_function(inspect.unwrap(self.function))
 
-    def instances(self, scope: object) -> list[Instance]:
+    def instantiate(self, scope: object) -> list[Instance]:
         """The function for each member of its domain; a member that is not a tuple is the only argument."""
         domain = [()] if self.over is None else self.over(scope)
         return [
@@ -108,35 +108,35 @@ class Declared:
 
 
 @dataclass(frozen=True)
-class Transition(Declared):
+class Transition(Declaration):
     """A transition: whether it is a fault, and whether a run that leaves it out for ever is unfair to it (`Fair`).
 
     Its first argument takes the step, unless it belongs to the ``environment``.
     """
 
     fault: bool = False
-    fair: Fair = True
+    fair: FairnessSetting = True
     environment: bool = False
     is_constraint: bool = False
     """true if it is the end of the search in states in which its function is false"""
 
-    def actor(self, instance: Instance) -> Any:
+    def get_actor(self, instance: Instance) -> Any:
         """The argument that takes the step, the first one; ``None`` if nobody in particular does."""
         return None if self.environment or not instance.arguments else instance.arguments[0]
 
 
 @dataclass(frozen=True)
-class Property(Declared):
+class Property(Declaration):
     """A property: what it says, of what kind it is, and where it comes from.
 
     ``needs`` are scope options (name and value) without which it cannot be evaluated, such as the one that adds
     ghost variables. ``when`` says in which states liveness is demanded; in all where it is missing.
     """
 
-    kind: Kind
+    kind: PropertyKind
     source: str = ""
     needs: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
-    text: str = ""
+    explicit_sentence: str = ""
     when: Callable[..., Any] | None = None
     declared_at: str = ""
     """``file:line`` of what was declared without a function of its own"""
@@ -157,9 +157,9 @@ class Property(Declared):
     @property
     def sentence(self) -> str:
         """One sentence a person can read."""
-        return self.text or super().sentence
+        return self.explicit_sentence or super().sentence
 
-    def applies(self, scope: object) -> bool:
+    def is_applicable(self, scope: object) -> bool:
         """True if ``scope`` has the options that the property needs."""
         return not find_unmet(scope, self.needs)
 
@@ -184,27 +184,27 @@ class Variant:
 
 
 @dataclass(frozen=True)
-class Follows:
+class LifecycleSpec:
     """The things that can be followed through a run of a model, as `Model.follow` declares them."""
 
-    what: str
-    standing: Callable[..., Standing]
-    among: Callable[[Any], Mapping[str, Any]] | None
-    status: Callable[[Any, Any], str] | None
-    meaning: Callable[[Any], str] | None
+    subject_kind: str
+    get_standing: Callable[..., Standing]
+    list_subjects: Callable[[Any], Mapping[str, Any]] | None
+    get_status: Callable[[Any, Any], str] | None
+    explain_subject: Callable[[Any], str] | None
 
 
 @dataclass(frozen=True)
-class Violated(Generic[C]):
+class ViolationContext(Generic[C]):
     """A property that a search found violated, and whether the same run violates it in another scope too."""
 
     property: str
-    also_in: Callable[[C], bool]
+    reproduces_in: Callable[[C], bool]
     variants: tuple[str, ...] = ()
     """the variants that were asked for"""
 
 
-class About(TypedDict, Generic[C], total=False):
+class PropertyOptions(TypedDict, Generic[C], total=False):
     """The arguments that every declaration of a property takes."""
 
     over: Callable[[C], Iterable[Any]]
@@ -247,12 +247,12 @@ class Model(Generic[C]):
         self.variants: dict[str, Variant] = {}
         self._initial: Callable[[C], Any] | None = None
         self._identities: list[Callable[[C], tuple[Id, ...]]] = []
-        self._called: Callable[[C], str] | None = None
-        self.told = frozenset[str]()
-        self._runs: Callable[[Any, Any], bool] | None = None
-        self._remarks: Callable[[C, Violated[C] | None], Iterable[str | KnownBug]] | None = None
-        self._flawless: Callable[[C], C] | None = None
-        self.follows: Follows | None = None
+        self._describe_subject: Callable[[C], str] | None = None
+        self.options_in_subject = frozenset[str]()
+        self._is_running: Callable[[Any, Any], bool] | None = None
+        self._remarks: Callable[[C, ViolationContext[C] | None], Iterable[str | KnownBug]] | None = None
+        self._remove_bugs: Callable[[C], C] | None = None
+        self.lifecycle_spec: LifecycleSpec | None = None
         self.base: Model[Any] = self
         """the model that this one is a preset of; otherwise the model itself"""
         self.guarantees: dict[str, str] = {}
@@ -286,14 +286,14 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
-            self._called, self.told = function, frozenset(told)
+            self._describe_subject, self.options_in_subject = function, frozenset(told)
             return function
 
         return register
 
     def runs(self, function: F) -> F:
         """Register the predicate of a state and of who acts that says whether that one runs, for drawings of a run."""
-        self._runs = function
+        self._is_running = function
         return function
 
     def follow(
@@ -317,14 +317,14 @@ class Model(Generic[C]):
         """
 
         def register(function: F) -> F:
-            self.follows = Follows(what, function, among, status, meaning)
+            self.lifecycle_spec = LifecycleSpec(what, function, among, status, meaning)
             return function
 
         return register
 
     def flawless(self, function: F) -> F:
         """Register the function from a scope to the same without any known bug: what a violation is compared with."""
-        self._flawless = function
+        self._remove_bugs = function
         return function
 
     def remarks(self, function: F) -> F:
@@ -343,7 +343,7 @@ class Model(Generic[C]):
         over: Callable[[C], Iterable[Any]] | None = None,
         name: str | None = None,
         fault: bool = False,
-        fair: Fair = True,
+        fair: FairnessSetting = True,
         environment: bool = False,
     ) -> Callable[[F], F]:
         """Register a transition: a function of the state and of one member of ``over(scope)``.
@@ -362,13 +362,13 @@ class Model(Generic[C]):
                     where=declared.where,
                     remedy='use True for weak fairness, "strongly" for strong fairness, or False for none',
                 )
-            self._claim(self.transitions, declared)
+            self._register(self.transitions, declared)
             return function
 
         return register
 
-    def _property(
-        self, kind: Kind, when: Callable[..., Any] | None = None, **about: Unpack[About[C]]
+    def _declare_property(
+        self, kind: PropertyKind, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
     ) -> Callable[[F], F]:
         def register(function: F) -> F:
             name = about.get("name") or function.__name__
@@ -386,46 +386,46 @@ class Model(Generic[C]):
                 exercised_by=about.get("exercised_by") or "",
                 reached_with=about.get("reached_with") or {},
             )
-            self._claim(self.properties, declared)
+            self._register(self.properties, declared)
             return function
 
         return register
 
-    def invariant(self, **about: Unpack[About[C]]) -> Callable[[F], F]:
+    def invariant(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate that must be true in every reachable state, for each member of ``over(scope)``."""
-        return self._property(Kind.INVARIANT, **about)
+        return self._declare_property(PropertyKind.INVARIANT, **about)
 
-    def step_property(self, **about: Unpack[About[C]]) -> Callable[[F], F]:
+    def step_property(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate of ``(before, after)`` that must be true of every step.
 
         It must be true of a step that changes nothing it reads (stuttering).
         """
-        return self._property(Kind.STEP, **about)
+        return self._declare_property(PropertyKind.STEP, **about)
 
-    def goal(self, **about: Unpack[About[C]]) -> Callable[[F], F]:
+    def goal(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate that must be true in some reachable state (for some member of ``over(scope)``)."""
-        return self._property(Kind.GOAL, **about)
+        return self._declare_property(PropertyKind.GOAL, **about)
 
     def recoverable(
-        self, *, when: Callable[..., Any] | None = None, **about: Unpack[About[C]]
+        self, *, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
     ) -> Callable[[F], F]:
         """Register a predicate that can become true again: from every reachable state, by steps that are no faults.
 
         ``when``, a predicate with the same parameters, restricts from which states that is demanded.
         """
-        return self._property(Kind.RECOVERY, when, **about)
+        return self._declare_property(PropertyKind.RECOVERY, when, **about)
 
     def eventually(
-        self, *, when: Callable[..., Any] | None = None, **about: Unpack[About[C]]
+        self, *, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
     ) -> Callable[[F], F]:
         """Register a predicate that becomes true on every fair run without faults, from every reachable state.
 
         ``when``, a predicate with the same parameters, restricts from which states that is demanded: see `leads_to`.
         """
-        return self._property(Kind.EVENTUALLY, when, **about)
+        return self._declare_property(PropertyKind.EVENTUALLY, when, **about)
 
     def leads_to(
-        self, condition: Callable[..., Any], goal: Callable[..., Any], **about: Unpack[About[C]]
+        self, condition: Callable[..., Any], goal: Callable[..., Any], **about: Unpack[PropertyOptions[C]]
     ) -> None:
         """Declare that ``condition`` leads to ``goal``: when it is true, ``goal`` is then or later, on every fair run.
 
@@ -446,32 +446,40 @@ class Model(Generic[C]):
             specification: another model.
             scope: from a scope to that of the specification; by default, options of one name have one value.
         """
-        from zabcheck.checker.exploration.refinement_mapping import Refines  # noqa: PLC0415 - it evaluates models
+        from zabcheck.checker.exploration.refinement_mapping import RefinementProperty  # noqa: PLC0415 - it evaluates models
 
         def register(mapping: F) -> F:
             for kind, suffix, text in (
-                (Kind.INVARIANT, "_initially", f"Every initial state is one of {specification.name}."),
-                (Kind.STEP, "", f"Every step is one of {specification.name}, or changes nothing there."),
+                (
+                    PropertyKind.INVARIANT,
+                    "_initially",
+                    f"Every initial state is one of {specification.name}.",
+                ),
+                (
+                    PropertyKind.STEP,
+                    "",
+                    f"Every step is one of {specification.name}, or changes nothing there.",
+                ),
             ):
                 name = mapping.__name__ + suffix
-                half = Refines(
+                half = RefinementProperty(
                     name,
                     mapping,
                     None,
                     kind,
-                    text=text,
+                    explicit_sentence=text,
                     model=self,
                     specification=specification,
-                    scope_of=scope,
+                    map_scope=scope,
                 )
-                self._claim(self.properties, half)
+                self._register(self.properties, half)
             return mapping
 
         return register
 
     def final(self, function: F) -> F:
         """Register the predicate that says which states may have no successor. Any other such state is a deadlock."""
-        return self._property(Kind.FINAL, name="Deadlock")(function)
+        return self._declare_property(PropertyKind.FINAL, name="Deadlock")(function)
 
     def assertion(
         self, name: str, sentence: str = "", source: str = "", *, unreachable: bool = False
@@ -489,13 +497,13 @@ class Model(Generic[C]):
             name,
             Assertion.check,
             None,
-            Kind.ASSERTION,
+            PropertyKind.ASSERTION,
             source,
-            text=sentence,
+            explicit_sentence=sentence,
             declared_at=f"{caller.f_code.co_filename}:{caller.f_lineno}" if caller else "",
             unreachable=unreachable,
         )
-        self._claim(self.properties, declared)
+        self._register(self.properties, declared)
         return assertion
 
     def constraint(self, function: F) -> F:
@@ -506,7 +514,7 @@ class Model(Generic[C]):
         declared = Transition(
             function.__name__, function, None, fault=True, fair=False, environment=True, is_constraint=True
         )
-        self._claim(self.transitions, declared)
+        self._register(self.transitions, declared)
         return function
 
     def variant(
@@ -530,7 +538,7 @@ class Model(Generic[C]):
 
         return register
 
-    def _claim(self, table: dict[str, Any], declared: Declared) -> None:
+    def _register(self, table: dict[str, Any], declared: Declaration) -> None:
         if declared.name in table:
             raise ContractError(
                 f"{declared.name} is declared twice",
@@ -573,9 +581,9 @@ class Model(Generic[C]):
 
     def subject_in(self, scope: C) -> str:
         """The name of what is modelled within ``scope``, for sentences; by default that of the model."""
-        return self._called(scope) if self._called else self.name
+        return self._describe_subject(scope) if self._describe_subject else self.name
 
-    def remarks_on(self, scope: C, violated: Violated[C] | None = None) -> tuple[str | KnownBug, ...]:
+    def remarks_on(self, scope: C, violated: ViolationContext[C] | None = None) -> tuple[str | KnownBug, ...]:
         """Remarks on a verdict within ``scope``: the known bug that was found, others that its bounds hide."""
         return tuple(self._remarks(scope, violated)) if self._remarks else ()
 
@@ -587,24 +595,24 @@ class Model(Generic[C]):
         """Return the goal that exercises the property ``name``, if it declares one."""
         prop = self.properties[name]
         goal = self.properties.get(prop.exercised_by)
-        if prop.exercised_by and (goal is None or goal.kind is not Kind.GOAL):
+        if prop.exercised_by and (goal is None or goal.kind is not PropertyKind.GOAL):
             raise ContractError(
                 f"{name} is exercised by {prop.exercised_by}, which is not a goal",
                 where=prop.where,
                 remedy="name a predicate that is declared with @model.goal",
             )
         for option in goal.reached_with if goal else ():
-            known = (f.name for f in options(self.scope))
+            known = (f.name for f in list_options(self.scope))
             require_known(option, known, "scope option", f"model {self.name}")
         return goal
 
     def without_bugs(self, scope: C) -> C:
         """``scope`` without any known bug; as it is, where the model says nothing about it."""
-        return self._flawless(scope) if self._flawless else scope
+        return self._remove_bugs(scope) if self._remove_bugs else scope
 
     def is_running(self, state: Any, actor: Any) -> bool:
         """True if ``actor`` runs in ``state``; always, where the model says nothing about it."""
-        return self._runs is None or bool(self._runs(state, actor))
+        return self._is_running is None or bool(self._is_running(state, actor))
 
     def __repr__(self) -> str:
         return f"Model({self.name!r})"

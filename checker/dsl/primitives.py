@@ -12,7 +12,7 @@ from collections.abc import MutableSet
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast
 
-from zabcheck.checker.dsl.values import canonical
+from zabcheck.checker.dsl.values import encode_canonical
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
@@ -43,7 +43,7 @@ def durable(*names: str) -> Callable[[type[T]], type[T]]:
 
     To the checker they are fields like any other; whoever draws a run marks the steps that write them.
     """
-    return _marking("durable", names)
+    return _mark_fields("durable", names)
 
 
 def ignored(*names: str) -> Callable[[type[T]], type[T]]:
@@ -51,10 +51,10 @@ def ignored(*names: str) -> Callable[[type[T]], type[T]]:
 
     Steps may assign them and add to them, and runs show them. A guard or property that reads one is refused.
     """
-    return _marking("ignored", names)
+    return _mark_fields("ignored", names)
 
 
-def _marking(mark: str, names: tuple[str, ...]) -> Callable[[type[T]], type[T]]:
+def _mark_fields(mark: str, names: tuple[str, ...]) -> Callable[[type[T]], type[T]]:
     def declare(cls: type[T]) -> type[T]:
         declared = {f.name for f in dataclasses.fields(cls)}  # type: ignore[arg-type]
         if unknown := [name for name in names if name not in declared]:
@@ -73,7 +73,7 @@ class BoundReached(NotEnabled):
     """Raised by `require_bound`: the real system could take the step, but the scope does not allow it."""
 
 
-class Run(Protocol):
+class StepContext(Protocol):
     """The engine that is evaluating a function, as `choose` and assertions speak to it."""
 
     def choose(self, count: int) -> int:
@@ -83,13 +83,13 @@ class Run(Protocol):
         """Note that the assertion ``name`` is false in the step under way."""
 
 
-_run: Run | None = None
+_step_context: StepContext | None = None
 
 
-def set_run(run: Run | None) -> Run | None:
+def set_step_context(run: StepContext | None) -> StepContext | None:
     """Make ``run`` the one that `choose` and assertions speak to; return the previous one."""
-    global _run
-    previous, _run = _run, run
+    global _step_context
+    previous, _step_context = _step_context, run
     return previous
 
 
@@ -114,29 +114,29 @@ def choose(options: Iterable[T]) -> T:
     if isinstance(options, (list, tuple, range)):
         listed = options
     else:
-        listed = _in_order(options) if isinstance(options, (set, frozenset)) else tuple(options)
+        listed = _sort_members(options) if isinstance(options, (set, frozenset)) else tuple(options)
     require(listed)
-    if _run is None:
+    if _step_context is None:
         raise RuntimeError("choose() was called outside a run of the checker")
-    return listed[_run.choose(len(listed))]
+    return listed[_step_context.choose(len(listed))]
 
 
-_ordered: dict[int, tuple[frozenset[Any], list[Any]]] = {}
+_sorted_sets: dict[int, tuple[frozenset[Any], list[Any]]] = {}
 """Sets that were chosen from lately, by identity, with their members in order: a step is run once for each."""
 
 
-def _in_order(options: set[T] | frozenset[T]) -> Sequence[T]:
-    if id(options) in _ordered:
-        return _ordered[id(options)][1]
-    listed = sorted(options, key=canonical)
+def _sort_members(options: set[T] | frozenset[T]) -> Sequence[T]:
+    if id(options) in _sorted_sets:
+        return _sorted_sets[id(options)][1]
+    listed = sorted(options, key=encode_canonical)
     if isinstance(options, frozenset):
-        if len(_ordered) == 16:
-            _ordered.clear()
-        _ordered[id(options)] = options, listed
+        if len(_sorted_sets) == 16:
+            _sorted_sets.clear()
+        _sorted_sets[id(options)] = options, listed
     return listed
 
 
-class _FirstOptions:
+class _FirstChoiceContext:
     """A `Run` that takes the first option of every choice and ignores failed assertions."""
 
     def choose(self, _count: int) -> int:
@@ -151,38 +151,38 @@ def try_step(transition: Callable[..., None], state: object, *arguments: object)
 
     Assertions are not checked. Writes that precede a false guard are not undone.
     """
-    previous = set_run(_FirstOptions())
+    previous = set_step_context(_FirstChoiceContext())
     try:
-        with aside():
+        with preserve_step_records():
             transition(state, *arguments)
     except NotEnabled:
         return False
     finally:
-        set_run(previous)
+        set_step_context(previous)
     return True
 
 
-checked: set[str] = set()
+checked_assertions: set[str] = set()
 """Names of the assertions that were checked, held or not. An engine clears it before each run of a step."""
 
 
-_listening: list[bool] = []
+_narration_enabled: list[bool] = []
 """Not empty while somebody listens."""
 
-_told: list[str] = []
+_narration: list[str] = []
 """The sentences of the step that was run last, for who listens."""
 
 
 @contextmanager
-def aside() -> Iterator[None]:
+def preserve_step_records() -> Iterator[None]:
     """While entered, steps of another model may be run: the step under way keeps what it has checked and told."""
-    names, sentences = set(checked), list(_told)
+    names, sentences = set(checked_assertions), list(_narration)
     try:
         yield
     finally:
-        checked.clear()
-        checked.update(names)
-        _told[:] = sentences
+        checked_assertions.clear()
+        checked_assertions.update(names)
+        _narration[:] = sentences
 
 
 def narrate(sentence: Callable[[], str]) -> None:
@@ -190,30 +190,30 @@ def narrate(sentence: Callable[[], str]) -> None:
 
     ``sentence`` is called then only, so it may look at whatever it likes: an exploration does not depend on it.
     """
-    if _listening:
-        _told.append(sentence())
+    if _narration_enabled:
+        _narration.append(sentence())
 
 
-def story(take: Callable[[], object]) -> str:
+def capture_narration(take: Callable[[], object]) -> str:
     """The sentences of a step that ``take`` runs, or runs last."""
-    _listening.append(True)
+    _narration_enabled.append(True)
     try:
         take()
-        return "; ".join(_told)
+        return "; ".join(_narration)
     finally:
-        _listening.clear()
-        _told.clear()
+        _narration_enabled.clear()
+        _narration.clear()
 
 
-_found: dict[str, str] = {}
+_assertion_details: dict[str, str] = {}
 """The findings of the assertions that a step broke, by their names, for who listens."""
 
 
-def found_by(name: str, take: Callable[[], object]) -> str:
+def capture_assertion_detail(name: str, take: Callable[[], object]) -> str:
     """The finding of the assertion ``name`` in a step that ``take`` runs and that breaks it; perhaps empty."""
-    _found.clear()
-    story(take)
-    return _found.get(name, "")
+    _assertion_details.clear()
+    capture_narration(take)
+    return _assertion_details.get(name, "")
 
 
 class Assertion:
@@ -230,13 +230,13 @@ class Assertion:
 
     def check(self, condition: object, found: Callable[[], str] | None = None) -> None:
         """Require ``condition`` of this step; like the sentence of `narrate`, ``found`` says what is there instead."""
-        checked.add(self.name)
+        checked_assertions.add(self.name)
         if not condition:
-            if _listening:
-                _found[self.name] = found() if found else ""
-            if _run is None:
+            if _narration_enabled:
+                _assertion_details[self.name] = found() if found else ""
+            if _step_context is None:
                 raise AssertionError(f"{self.name}: {self.sentence}")
-            _run.fail(self.name)
+            _step_context.fail(self.name)
 
 
 class because(str):  # noqa: N801 - reads as a word in `return because(...)`
@@ -318,7 +318,7 @@ def _tail(items: tuple[T, ...]) -> tuple[T, ...]:
     return items[1:]
 
 
-def _kind(items: tuple[Any, ...]) -> str | None:
+def _head_class_name(items: tuple[Any, ...]) -> str | None:
     return type(items[0]).__name__ if items else None
 
 
@@ -327,7 +327,7 @@ def append(items: tuple[T, ...], item: T) -> tuple[T, ...]:
     return (*items, item)
 
 
-def _empty(_items: tuple[T, ...]) -> tuple[T, ...]:
+def _clear(_items: tuple[T, ...]) -> tuple[T, ...]:
     return ()
 
 
@@ -365,11 +365,11 @@ class Channel(Cell[tuple[T, ...]]):
     @property
     def is_empty(self) -> bool:
         """True if there is no message."""
-        return self.view(_kind) is None
+        return self.view(_head_class_name) is None
 
     def next_is(self, *kinds: type[object]) -> bool:
         """True if the next message is of one of these classes; a step that asks depends on its class alone."""
-        kind = self.view(_kind)
+        kind = self.view(_head_class_name)
         return any(kind == wanted.__name__ for wanted in kinds)
 
     def take(self, kind: type[R]) -> R:
@@ -379,7 +379,7 @@ class Channel(Cell[tuple[T, ...]]):
 
     def clear(self) -> None:
         """Lose everything in transit."""
-        self.apply(_empty)
+        self.apply(_clear)
 
     def __len__(self) -> int:
         return self.view(len)
@@ -399,15 +399,15 @@ class Channel(Cell[tuple[T, ...]]):
     __hash__ = None
 
 
-def _with(items: frozenset[T], item: T) -> frozenset[T]:
+def _add_member(items: frozenset[T], item: T) -> frozenset[T]:
     return items | {item}
 
 
-def _without(items: frozenset[T], item: T) -> frozenset[T]:
+def _remove_member(items: frozenset[T], item: T) -> frozenset[T]:
     return items - {item}
 
 
-def _of(items: frozenset[T], kind: str, having: tuple[tuple[str, Any], ...]) -> frozenset[T]:
+def _filter_members(items: frozenset[T], kind: str, having: tuple[tuple[str, Any], ...]) -> frozenset[T]:
     return frozenset(
         item
         for item in items
@@ -418,8 +418,8 @@ def _of(items: frozenset[T], kind: str, having: tuple[tuple[str, Any], ...]) -> 
 class SetOf(Cell[frozenset[T]], MutableSet[T]):
     """A set. Adding and discarding depend on nothing, a membership test on that one member."""
 
-    by_member = frozenset({_contains, _with, _without})
-    by_part = frozenset({_of})
+    by_member = frozenset({_contains, _add_member, _remove_member})
+    by_part = frozenset({_filter_members})
     room = 8
     takes = (set, frozenset)
 
@@ -436,16 +436,16 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
 
     def of(self, kind: type[R], /, **having: object) -> tuple[R, ...]:
         """The members of class ``kind`` whose attributes are as given; a step that asks depends on these alone."""
-        found = self.view(_of, kind.__name__, tuple(having.items()))
-        return cast("tuple[R, ...]", tuple(_in_order(found)))
+        found = self.view(_filter_members, kind.__name__, tuple(having.items()))
+        return cast("tuple[R, ...]", tuple(_sort_members(found)))
 
     def add(self, item: T) -> None:
         """Put ``item`` in."""
-        self.apply(_with, item)
+        self.apply(_add_member, item)
 
     def discard(self, item: T) -> None:
         """Take ``item`` out, if it is in."""
-        self.apply(_without, item)
+        self.apply(_remove_member, item)
 
     def update(self, *several: Iterable[T]) -> None:
         """Put all items in."""
@@ -464,7 +464,7 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
 
     def __iter__(self) -> Iterator[T]:
         """The members in an order that is the same in every run."""
-        return iter(_in_order(self.value))
+        return iter(_sort_members(self.value))
 
     def __eq__(self, other: object) -> bool:
         return self.value == other if isinstance(other, (set, frozenset)) else super().__eq__(other)
@@ -472,7 +472,7 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
     __hash__ = None  # type: ignore[assignment]
 
 
-class Tree(Protocol):
+class StateAccessor(Protocol):
     """The engine's access to fields by their number, on which a view of the state rests."""
 
     def read(self, index: int) -> Any:
@@ -487,5 +487,5 @@ class Tree(Protocol):
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
         """Replace field ``index`` by ``function(value, *args)``."""
 
-    def past(self) -> Tree:
+    def snapshot(self) -> StateAccessor:
         """The fields as they are now, to be looked at later."""

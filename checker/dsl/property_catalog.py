@@ -50,7 +50,7 @@ class Glossary:
         return new if new is not None and new in known else name
 
 
-class ByName(dict[str, V]):
+class AliasedDict(dict[str, V]):
     """A table by names of properties, in which an old name finds the property as well."""
 
     def __init__(self, glossary: Glossary, found: Mapping[str, V]) -> None:

@@ -33,34 +33,34 @@ def option(
 
 def override_default(scope: type, name: str, default: int | str) -> Any:
     """Redeclare an option of ``scope`` with another default, in the scope class of a preset."""
-    (declared,) = (f for f in options(scope) if f.name == name)
+    (declared,) = (f for f in list_options(scope) if f.name == name)
     return dataclasses.field(default=default, metadata={**declared.metadata, "minor": False})
 
 
 def list_main_bounds(scope: object) -> dict[str, Any]:
     """Return the options of a scope by name, except minor ones that have their default."""
-    values = ((f, getattr(scope, f.name)) for f in options(type(scope)))
+    values = ((f, getattr(scope, f.name)) for f in list_options(type(scope)))
     return {f.name: value for f, value in values if value != f.default or not f.metadata.get("minor")}
 
 
-def options(scope: type) -> tuple[dataclasses.Field[Any], ...]:
+def list_options(scope: type) -> tuple[dataclasses.Field[Any], ...]:
     """The fields of a scope class that were declared with `option`."""
     return tuple(f for f in dataclasses.fields(scope) if "help" in f.metadata)
 
 
-def understood(scope: type, given: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
+def resolve_choice_aliases(scope: type, given: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
     """Values of a scope with the choices that other words stand for, and the remarks on these."""
     meant, remarks = dict(given), []
-    for f in options(scope):
+    for f in list_options(scope):
         if f.metadata["known"] and isinstance(word := given.get(f.name), str):
             meant[f.name], remark = f.metadata["known"](word)
             remarks += [remark] if remark else []
     return meant, remarks
 
 
-def validate(scope: object) -> None:
+def validate_scope(scope: object) -> None:
     """Refuse a scope whose values make no sense, naming the option."""
-    for f in options(type(scope)):
+    for f in list_options(type(scope)):
         value, least, most = getattr(scope, f.name), f.metadata["minimum"], f.metadata["maximum"]
         if choices := f.metadata["choices"]:
             if value not in choices:
@@ -72,35 +72,35 @@ def validate(scope: object) -> None:
             raise UsageError(f"{f.name} must be at most {most}, not {value}")
 
 
-def meets(value: int | str, needed: int | str) -> bool:
+def meets_need(value: int | str, needed: int | str) -> bool:
     """True if an option's value is enough for a property: the word that is needed, or a number at least as large."""
     return value == needed if isinstance(needed, str) else value >= needed  # type: ignore[operator]
 
 
 def find_unmet(scope: object, needs: Mapping[str, int | str]) -> dict[str, int | str]:
     """Return the ``needs`` that ``scope`` does not meet."""
-    return {name: needed for name, needed in needs.items() if not meets(getattr(scope, name), needed)}
+    return {name: needed for name, needed in needs.items() if not meets_need(getattr(scope, name), needed)}
 
 
-def flag(name: str) -> str:
+def format_flag(name: str) -> str:
     """The option of a field: ``--write-failures`` for ``write_failures``."""
     return f"--{name.replace('_', '-')}"
 
 
-def typed(bounds: Mapping[str, object]) -> str:
+def format_flags(bounds: Mapping[str, object]) -> str:
     """Bounds as one types them: ``--servers 3 --epochs 2``."""
-    return " ".join(f"{flag(name)} {value}" for name, value in bounds.items())
+    return " ".join(f"{format_flag(name)} {value}" for name, value in bounds.items())
 
 
-def subject(name: str, chosen: Mapping[str, object], variants: Iterable[str]) -> str:
+def format_subject(name: str, chosen: Mapping[str, object], variants: Iterable[str]) -> str:
     """The subject of a question, within a sentence: ``ZooKeeper 3.8.0 with --crashes 2``.
 
     ``chosen`` are the bounds that were asked for, without those that ``name`` tells already.
     """
-    also = " and ".join(filter(None, (*variants, typed(chosen))))
+    also = " and ".join(filter(None, (*variants, format_flags(chosen))))
     return f"{name} with {also}" if also else name
 
 
-def title(model: str, bounds: Mapping[str, object], variants: Iterable[str]) -> str:
+def format_title(model: str, bounds: Mapping[str, object], variants: Iterable[str]) -> str:
     """A question as one types it: model, bounds and variants."""
-    return " ".join(filter(None, (model, typed(bounds), *(f"--variant {name}" for name in variants))))
+    return " ".join(filter(None, (model, format_flags(bounds), *(f"--variant {name}" for name in variants))))

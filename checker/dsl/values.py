@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-SCALARS = (bool, int, str, bytes, type(None))
+SCALAR_TYPES = (bool, int, str, bytes, type(None))
 
 
 class Id:
@@ -55,10 +55,10 @@ class Id:
         return (Id, (self.name,))
 
 
-ATOMS = frozenset((*SCALARS, Id))
+ATOMIC_TYPES = frozenset((*SCALAR_TYPES, Id))
 """Types that are fit whatever they hold; subclasses, such as an ``IntEnum``, are not among them."""
 
-LEAVES = (*SCALARS, Id, Enum)
+LEAF_TYPES = (*SCALAR_TYPES, Id, Enum)
 """Types of values without parts."""
 
 
@@ -76,7 +76,7 @@ class Exact(tuple[Any, ...]):
             and len(self) == len(other)
             and (
                 all(map(is_, self, other))
-                or all(one is item or same(one, item) for one, item in zip(self, other, strict=True))
+                or all(one is item or is_same_value(one, item) for one, item in zip(self, other, strict=True))
             )
         )
 
@@ -86,7 +86,7 @@ class Exact(tuple[Any, ...]):
     __hash__ = tuple.__hash__
 
 
-def same(one: object, other: object) -> bool:
+def is_same_value(one: object, other: object) -> bool:
     """True if two values are one: equal and of the same type, and so are all their parts."""
     pairs: list[tuple[Any, Any]] = [(one, other)]
     while pairs:  # not by recursion: values may be nested deeper than calls
@@ -96,7 +96,7 @@ def same(one: object, other: object) -> bool:
         kind: Any = one.__class__
         if kind is not other.__class__:
             return False
-        parts = _parts(kind)
+        parts = _make_parts_getter(kind)
         if parts:
             ones, others = parts(one), parts(other)
             if len(ones) != len(others):
@@ -111,7 +111,7 @@ def same(one: object, other: object) -> bool:
 
 
 @cache
-def _parts(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
+def _make_parts_getter(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
     """A function that gives the parts of a value of this type in their order; ``None`` if it has none."""
     if issubclass(kind, Enum):
         return None
@@ -123,18 +123,18 @@ def _parts(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
     return attrgetter(*names) if len(names) > 1 else lambda value: tuple(getattr(value, n) for n in names)
 
 
-def field_names(cls: type) -> tuple[str, ...]:
+def get_field_names(cls: type) -> tuple[str, ...]:
     """The names of a dataclass's fields, in declaration order."""
-    names = _field_names.get(cls)
+    names = _field_name_cache.get(cls)
     if names is None:
-        names = _field_names[cls] = tuple(f.name for f in dataclasses.fields(cls))
+        names = _field_name_cache[cls] = tuple(f.name for f in dataclasses.fields(cls))
     return names
 
 
-_field_names: dict[type, tuple[str, ...]] = {}
+_field_name_cache: dict[type, tuple[str, ...]] = {}
 
 
-def absent(value: Any) -> frozenset[str]:
+def find_absent_fields(value: Any) -> frozenset[str]:
     """The names of the `optional` fields that a dataclass is without."""
     fields = dataclasses.fields(value)
     return frozenset(f.name for f in fields if f.metadata.get("optional") and getattr(value, f.name) is None)
@@ -146,25 +146,25 @@ def is_frozen_dataclass(value: object) -> bool:
     return parameters is not None and bool(parameters.frozen)
 
 
-def unfit(value: object, classes: dict[str, type] | None = None) -> str | None:
+def explain_invalid_value(value: object, classes: dict[str, type] | None = None) -> str | None:
     """The reason why ``value`` may not be held by a field, or ``None`` when it may.
 
     ``classes`` are those of the values so far, by name: two of one name could not be told apart by content.
     """
     kind = type(value)
-    if kind in ATOMS:
+    if kind in ATOMIC_TYPES:
         return None
-    if classes is not None and classes.setdefault(class_name(kind), kind) is not kind:
+    if classes is not None and classes.setdefault(get_stable_class_name(kind), kind) is not kind:
         return f"a {kind.__qualname__}, and another class of {kind.__module__} has that name too"
-    if isinstance(value, LEAVES):
+    if isinstance(value, LEAF_TYPES):
         return None
     if isinstance(value, (tuple, frozenset)):
-        return next((reason for item in value if (reason := unfit(item, classes))), None)
+        return next((reason for item in value if (reason := explain_invalid_value(item, classes))), None)
     if is_frozen_dataclass(value):
         if kind.__eq__ is object.__eq__:
             return f"a {kind.__name__}, which compares by identity"
-        for name in field_names(kind):
-            if reason := unfit(getattr(value, name), classes):
+        for name in get_field_names(kind):
+            if reason := explain_invalid_value(getattr(value, name), classes):
                 return f"{kind.__name__}.{name} is {reason}"
         return None
     if isinstance(value, (list, set, dict, bytearray)) or dataclasses.is_dataclass(kind):
@@ -172,52 +172,60 @@ def unfit(value: object, classes: dict[str, type] | None = None) -> str | None:
     return f"a {kind.__name__}, which is not a value the checker knows"
 
 
-def class_name(cls: type) -> str:
+def get_stable_class_name(cls: type) -> str:
     """Return the name that represents a class in fingerprints."""
     return find_stable_name(cls.__module__, cls.__qualname__)
 
 
-_PLAIN = ATOMS | {tuple, frozenset}
+_UNNAMED_TYPES = ATOMIC_TYPES | {tuple, frozenset}
 """Types that a letter stands for in canonical forms; any other is named."""
 
 
-class Remembered(dict[Any, Any]):
+class IdentityCache(dict[Any, Any]):
     """Results for objects that were asked about lately, by identity: large values share most of their parts."""
 
-    MOST = 50_000
+    MAX_ENTRIES = 50_000
 
-    def keep(self, key: Any, result: T, *alive: object) -> T:
+    def store(self, key: Any, result: T, *alive: object) -> T:
         """Remember a result; objects whose identity is in the key are kept ``alive``."""
-        if len(self) >= self.MOST:
+        if len(self) >= self.MAX_ENTRIES:
             self.clear()
         self[key] = result, alive
         return result
 
 
-_forms = Remembered()
-_images = Remembered()
+_encoding_cache = IdentityCache()
+_permutation_cache = IdentityCache()
 
 
-def canonical(value: object) -> bytes:
+def encode_canonical(value: object) -> bytes:
     """A byte string that is equal exactly for values that are one, in every process and on every machine."""
     if is_frozen_dataclass(value):
-        known = _forms.get(id(value))
-        return known[0] if known else _forms.keep(id(value), _canonical(value), value)
-    return _canonical(value)
+        known = _encoding_cache.get(id(value))
+        return known[0] if known else _encoding_cache.store(id(value), _encode_uncached(value), value)
+    return _encode_uncached(value)
 
 
-def _canonical(value: object) -> bytes:
+def _encode_uncached(value: object) -> bytes:
     kind: Any = type(value)
     if isinstance(value, Enum):
-        letter, body = "e", str(value.name).encode() + (b"" if unfit(value.value) else canonical(value.value))
+        letter, body = (
+            "e",
+            str(value.name).encode()
+            + (b"" if explain_invalid_value(value.value) else encode_canonical(value.value)),
+        )
     elif isinstance(value, Id):
         letter, body = "i", value.name.encode()
-    elif parts := _parts(kind):
-        letter, body = "t" if isinstance(value, tuple) else "d", b"".join(map(canonical, parts(value)))
-        for _ in takewhile(absent(value).__contains__, reversed(field_names(kind))) if letter == "d" else ():
-            body = body.removesuffix(canonical(None))  # as if its class did not have these fields
+    elif parts := _make_parts_getter(kind):
+        letter, body = "t" if isinstance(value, tuple) else "d", b"".join(map(encode_canonical, parts(value)))
+        for _ in (
+            takewhile(find_absent_fields(value).__contains__, reversed(get_field_names(kind)))
+            if letter == "d"
+            else ()
+        ):
+            body = body.removesuffix(encode_canonical(None))  # as if its class did not have these fields
     elif isinstance(value, frozenset):
-        letter, body = "f", b"".join(sorted(map(canonical, value)))
+        letter, body = "f", b"".join(sorted(map(encode_canonical, value)))
     elif isinstance(value, bool):
         letter, body = "l", str(int(value)).encode()
     elif isinstance(value, int):
@@ -229,18 +237,18 @@ def _canonical(value: object) -> bytes:
     elif value is None:
         letter, body = "0", b""
     else:
-        raise TypeError(f"{value!r} is {unfit(value)}")
-    tag = letter if kind in _PLAIN else letter + class_name(kind)
+        raise TypeError(f"{value!r} is {explain_invalid_value(value)}")
+    tag = letter if kind in _UNNAMED_TYPES else letter + get_stable_class_name(kind)
     return f"{tag}:{len(body)}:".encode() + body
 
 
-def content_hash(path: bytes, value: object) -> int:
+def hash_field(path: bytes, value: object) -> int:
     """128 bits that stand for "the field at ``path`` holds ``value``"; the path in canonical form.
 
     A state's fingerprint is the exclusive or of these over its fields, so it can be updated field by field and
     is the same in every engine, run and process.
     """
-    digest = blake2b(path + canonical(value), digest_size=16).digest()
+    digest = blake2b(path + encode_canonical(value), digest_size=16).digest()
     return int.from_bytes(digest, "little")
 
 
@@ -255,19 +263,21 @@ def permute(value: Any, mapping: Mapping[Id, Id]) -> Any:
         return make(permute(item, mapping) for item in value)
     if is_frozen_dataclass(value):
         key = id(value), id(mapping)
-        if known := _images.get(key):
+        if known := _permutation_cache.get(key):
             return known[0]
         image = dataclasses.replace(
-            value, **{name: permute(getattr(value, name), mapping) for name in field_names(type(value))}
+            value, **{name: permute(getattr(value, name), mapping) for name in get_field_names(type(value))}
         )
-        return _images.keep(key, image, value, mapping)
+        return _permutation_cache.store(key, image, value, mapping)
     return value
 
 
-def apart(values: Iterable[Any]) -> Callable[[Any], str]:
+def make_unique_renderer(values: Iterable[Any]) -> Callable[[Any], str]:
     """A function that gives ``values`` their names: as `render`, or with their types where two would look alike."""
     first: dict[str, Any] = {}
-    alike = {name for value in values if not same(first.setdefault(name := render(value), value), value)}
+    alike = {
+        name for value in values if not is_same_value(first.setdefault(name := render(value), value), value)
+    }
     return lambda value: repr(value) if (name := render(value)) in alike else name
 
 
@@ -278,12 +288,12 @@ def render(value: object) -> str:
     if isinstance(value, tuple) and type(value).__str__ is object.__str__:
         return "⟨" + ", ".join(map(render, value)) + "⟩"
     if isinstance(value, frozenset):
-        return "{" + ", ".join(render(item) for item in sorted(value, key=canonical)) + "}"
+        return "{" + ", ".join(render(item) for item in sorted(value, key=encode_canonical)) + "}"
     if is_frozen_dataclass(value) and type(value).__str__ is object.__str__:
-        without = absent(value)
+        without = find_absent_fields(value)
         body = ", ".join(
             f"{name}={render(getattr(value, name))}"
-            for name in field_names(type(value))
+            for name in get_field_names(type(value))
             if name not in without
         )
         return f"{type(value).__name__}({body})"

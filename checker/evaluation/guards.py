@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.dsl.primitives import NotEnabled, set_run
+from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
 from zabcheck.checker.dsl.values import render
-from zabcheck.checker.errors import HERE
-from zabcheck.checker.evaluation.evaluator import Choices, WatchedTree
+from zabcheck.checker.errors import CHECKER_DIR
+from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, ReadReportingAccessor
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Guard:
+class FalseGuard:
     """A guard that is false."""
 
     file: str
@@ -34,77 +34,77 @@ class Guard:
     """as written, on one line"""
     values: tuple[tuple[str, str], ...]
     """the fields that it looked at, with their values"""
-    within: str = ""
+    calling_statement: str = ""
     """the statement of the transition that led there, if the guard is not in the transition itself"""
 
     def __str__(self) -> str:
-        within = f" in {self.within}" if self.within else ""
+        within = f" in {self.calling_statement}" if self.calling_statement else ""
         looked = ", ".join(f"{field} = {value}" for field, value in self.values)
         return f"{self.source} ({Path(self.file).name}:{self.line}){within}" + (
             f", where {looked}" if looked else ""
         )
 
 
-def false_guard(evaluator: Evaluator, state: State, instance: Instance) -> Guard | None:
+def find_false_guard(evaluator: Evaluator, state: State, instance: Instance) -> FalseGuard | None:
     """The guard that keeps ``instance`` from being taken in ``state``; nothing if it can be taken.
 
     Where options lead to different ones it is the first.
     """
-    previous = set_run(Choices())
+    previous = set_step_context(ChoiceEnumerator())
     try:
-        place = _run(evaluator, state, instance, lambda _: None)
+        place = _run_until_false_guard(evaluator, state, instance, lambda _: None)
         if place is None:
             return None
         code, first, last, source, within = place
         fields: dict[int, None] = {}
 
         def note(index: int) -> None:
-            if any(f.f_code is code and first <= f.f_lineno <= last for f in _callers()):
+            if any(f.f_code is code and first <= f.f_lineno <= last for f in _walk_stack()):
                 fields[index] = None
 
-        set_run(Choices())
-        _run(evaluator, state, instance, note)
+        set_step_context(ChoiceEnumerator())
+        _run_until_false_guard(evaluator, state, instance, note)
     finally:
-        set_run(previous)
-    values = tuple((evaluator.shape.fields[i].label, render(state[i])) for i in fields)
-    return Guard(code.co_filename, first, source, values, within)
+        set_step_context(previous)
+    values = tuple((evaluator.schema.fields[i].label, render(state[i])) for i in fields)
+    return FalseGuard(code.co_filename, first, source, values, within)
 
 
-def _callers() -> Iterator[FrameType]:
+def _walk_stack() -> Iterator[FrameType]:
     frame = inspect.currentframe()
     while frame is not None:
         yield frame
         frame = frame.f_back
 
 
-def _run(
+def _run_until_false_guard(
     evaluator: Evaluator, state: State, instance: Instance, tell: Callable[[int], None]
 ) -> tuple[CodeType, int, int, str, str] | None:
     """The place of the guard that is false: its code, first and last line, text, and the statement that led there."""
     try:
-        watched = WatchedTree(evaluator.shape, tell)
+        watched = ReadReportingAccessor(evaluator.schema, tell)
         watched.values = list(state)
-        instance.function(evaluator.shape.view(watched), *instance.arguments)
+        instance.function(evaluator.schema.build_proxy(watched), *instance.arguments)
     except NotEnabled as refused:
         theirs = [
             entry
-            for entry in _entries(refused.__traceback__)
-            if not entry.tb_frame.f_code.co_filename.startswith(HERE)
+            for entry in _walk_traceback(refused.__traceback__)
+            if not entry.tb_frame.f_code.co_filename.startswith(CHECKER_DIR)
         ]
         code = theirs[-1].tb_frame.f_code
-        first, last, text = _statement(code, theirs[-1].tb_lineno)
-        within = _statement(theirs[0].tb_frame.f_code, theirs[0].tb_lineno)[2] if len(theirs) > 1 else ""
+        first, last, text = _find_statement(code, theirs[-1].tb_lineno)
+        within = _find_statement(theirs[0].tb_frame.f_code, theirs[0].tb_lineno)[2] if len(theirs) > 1 else ""
         return code, first, last, text, within
     return None
 
 
-def _entries(at: TracebackType | None) -> Iterator[TracebackType]:
+def _walk_traceback(at: TracebackType | None) -> Iterator[TracebackType]:
     while at is not None:
         yield at
         at = at.tb_next
 
 
-def _statement(code: CodeType, line: int) -> tuple[int, int, str]:
+def _find_statement(code: CodeType, line: int) -> tuple[int, int, str]:
     """First line, last line and text of the innermost statement at a line of a function."""
     found = (line, line, linecache.getline(code.co_filename, line).strip())
     with suppress(OSError, SyntaxError):

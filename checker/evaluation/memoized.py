@@ -10,17 +10,23 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.primitives import NotEnabled, set_run
+from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
 from zabcheck.checker.dsl.values import render
-from zabcheck.checker.evaluation.evaluator import Choices, ReadOnly, Taken, answer, perform
-from zabcheck.checker.evaluation.read_tracking import Numbering, TrackingTree
+from zabcheck.checker.evaluation.evaluator import (
+    ChoiceEnumerator,
+    PathStep,
+    ReadOnlyAccessor,
+    evaluate_property,
+    run_transition,
+)
+from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from zabcheck.checker.dsl.model import Instance, Property
     from zabcheck.checker.evaluation.evaluator import Evaluator
-    from zabcheck.checker.evaluation.read_tracking import Ids, Operation
+    from zabcheck.checker.evaluation.read_tracking import Operation, StateIds
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,149 +44,149 @@ class Footprint:
 
 
 @dataclass(frozen=True, slots=True)
-class Way:
+class Branch:
     """One way in which a step can be taken: the options it takes, and what it does to the fields."""
 
     choices: tuple[int, ...]
-    sets: tuple[tuple[int, int], ...]
+    assignments: tuple[tuple[int, int], ...]
     """fields with the number of their new value"""
-    applies: tuple[tuple[int, tuple[Operation, ...]], ...]
+    operations: tuple[tuple[int, tuple[Operation, ...]], ...]
     """fields with the operations on their old one"""
 
 
 @dataclass(frozen=True, slots=True)
-class Effects:
+class InstanceEffects:
     """The ways to take an instance wherever it reads the same, none if it is not enabled, and its footprint."""
 
     footprint: Footprint
-    ways: tuple[Way, ...]
+    branches: tuple[Branch, ...]
 
 
-class Remembering(Numbering):
+class MemoizedEvaluator(ValueInterner):
     """Evaluates instances on states given by the numbers of their values."""
 
     def __init__(self, evaluator: Evaluator) -> None:
-        super().__init__(evaluator.shape)
+        super().__init__(evaluator.schema)
         self.evaluator = evaluator
         self.evaluations = 0
-        self._fields = len(self.values)
-        self._effects: dict[Any, int] = {}
-        self._known: dict[Any, Any] = {}
-        self._shown: dict[tuple[int, int], str] = {}
-        self._tree = TrackingTree(self)
-        self._view = evaluator.shape.view(self._tree)
-        self._read_only = evaluator.shape.view(ReadOnly(self._tree))
+        self._field_count = len(self.values)
+        self._operation_results: dict[Any, int] = {}
+        self._decision_trees: dict[Any, Any] = {}
+        self._rendered: dict[tuple[int, int], str] = {}
+        self._accessor = TrackingAccessor(self)
+        self._proxy = evaluator.schema.build_proxy(self._accessor)
+        self._read_only_proxy = evaluator.schema.build_proxy(ReadOnlyAccessor(self._accessor))
 
-    def shown(self, ids: Ids, index: int) -> str:
+    def render_field(self, ids: StateIds, index: int) -> str:
         """The value of a field as people see it."""
         key = (index, ids[index])
-        if key not in self._shown:
-            self._shown[key] = render(self.values[index][ids[index]])
-        return self._shown[key]
+        if key not in self._rendered:
+            self._rendered[key] = render(self.values[index][ids[index]])
+        return self._rendered[key]
 
-    def _held(self, slot: int, ids: Ids) -> int:
+    def _read_slot(self, slot: int, ids: StateIds) -> int:
         """The number of what a slot holds in a state."""
-        if slot < self._fields:
+        if slot < self._field_count:
             return ids[slot]
-        index, function, args = self.viewed[slot]
-        known = self._results.get((slot, ids[index]))
+        index, function, args = self.projections[slot]
+        known = self._projection_results.get((slot, ids[index]))
         return self.project(index, function, args, ids[index])[1] if known is None else known
 
     # -- transitions --
 
-    def answer(self, instance: Instance, ids: Ids) -> Effects:
+    def get_effects(self, instance: Instance, ids: StateIds) -> InstanceEffects:
         """The ways in which ``instance`` can be taken in a state."""
-        known: Effects | None = self._recall(instance, ids)
+        known: InstanceEffects | None = self._look_up(instance, ids)
         if known is None:
-            path, known = self._run(instance, ids)
-            self._learn(instance, path, known)
+            path, known = self._run_transition(instance, ids)
+            self._memoize(instance, path, known)
         return known
 
-    def steps(self, ids: Ids) -> Iterator[tuple[Taken, Ids]]:
+    def successors(self, ids: StateIds) -> Iterator[tuple[PathStep, StateIds]]:
         """The steps from a state, each with the state that it leads to."""
         for instance in self.evaluator.selection.transitions:
-            for way in self.answer(instance, ids).ways:
-                yield Taken(instance, way.choices), self.after(ids, way)
+            for way in self.get_effects(instance, ids).branches:
+                yield PathStep(instance, way.choices), self.apply_branch(ids, way)
 
-    def after(self, ids: Ids, way: Way) -> Ids:
+    def apply_branch(self, ids: StateIds, way: Branch) -> StateIds:
         """The state that a step leads to."""
         changed = list(ids)
-        for index, identity in way.sets:
+        for index, identity in way.assignments:
             changed[index] = identity
-        for index, chain in way.applies:
+        for index, chain in way.operations:
             key = (index, ids[index], chain)
-            identity = self._effects.get(key, -1)
+            identity = self._operation_results.get(key, -1)
             if identity < 0:
-                value = self.effect_of(index, chain, self.values[index][ids[index]])
-                identity = self._effects[key] = self.number(index, value)
+                value = self.apply_operations(index, chain, self.values[index][ids[index]])
+                identity = self._operation_results[key] = self.intern(index, value)
             changed[index] = identity
         return tuple(changed)
 
-    def holds(self, prop: Property, instance: Instance, ids: Ids) -> object:
+    def evaluate(self, prop: Property, instance: Instance, ids: StateIds) -> object:
         """The answer of a predicate in a state."""
-        known = self._recall(instance, ids)
+        known = self._look_up(instance, ids)
         if known is None:
-            self._tree.begin(ids)
-            said = answer(prop, instance, self._read_only)
+            self._accessor.begin(ids)
+            said = evaluate_property(prop, instance, self._read_only_proxy)
             known = (said,)
-            self._learn(instance, self._tree.path, known)
+            self._memoize(instance, self._accessor.path, known)
         return known[0]
 
-    def _recall(self, instance: Instance, ids: Ids) -> Any:
+    def _look_up(self, instance: Instance, ids: StateIds) -> Any:
         """The answer that was given when the same was read, or nothing."""
-        node = self._known.get(id(instance))
+        node = self._decision_trees.get(id(instance))
         while node.__class__ is list:
             slot, children = node
-            node = children.get(self._held(slot, ids))
+            node = children.get(self._read_slot(slot, ids))
         return node
 
-    def _learn(self, instance: Instance, path: list[int], known: Any) -> None:
+    def _memoize(self, instance: Instance, path: list[int], known: Any) -> None:
         """Remember an answer under what was read on the way, which decides it."""
         self.evaluations += 1
-        where, key = self._known, id(instance)
-        for slot, identity in _once(path):
+        where, key = self._decision_trees, id(instance)
+        for slot, identity in _deduplicate_reads(path):
             node = where.get(key)
             if node is None:
                 node = where[key] = [slot, {}]
             where, key = node[1], identity
         where[key] = known
 
-    def _run(self, instance: Instance, ids: Ids) -> tuple[list[int], Effects]:
-        declared, tree = self.evaluator.model.transitions[instance.name], self._tree
+    def _run_transition(self, instance: Instance, ids: StateIds) -> tuple[list[int], InstanceEffects]:
+        declared, tree = self.evaluator.model.transitions[instance.name], self._accessor
         path: list[int] = []
-        ways: list[Way] = []
+        ways: list[Branch] = []
         writes = 0
-        choices = Choices()
-        previous = set_run(choices)
+        choices = ChoiceEnumerator()
+        previous = set_step_context(choices)
         try:
-            for _ in choices.paths():
+            for _ in choices.iterate_runs():
                 tree.begin(ids)
                 try:
                     constraints = self.evaluator.selection.constraints
-                    perform(constraints, declared, instance, self._view, self._read_only)
-                    ways.append(self._way(choices.taken))
-                    for index in (*tree.sets, *tree.applied):
+                    run_transition(constraints, declared, instance, self._proxy, self._read_only_proxy)
+                    ways.append(self._build_branch(choices.taken))
+                    for index in (*tree.assigned, *tree.applied):
                         writes |= 1 << index
                 except NotEnabled:
                     pass
                 path += tree.path
         finally:
-            set_run(previous)
+            set_step_context(previous)
         reads = 0
-        for slot, _ in _once(path):
-            reads |= 1 << (slot if slot < self._fields else self.viewed[slot][0])
-        return path, Effects(Footprint(reads, writes), tuple(ways))
+        for slot, _ in _deduplicate_reads(path):
+            reads |= 1 << (slot if slot < self._field_count else self.projections[slot][0])
+        return path, InstanceEffects(Footprint(reads, writes), tuple(ways))
 
-    def _way(self, choices: tuple[int, ...]) -> Way:
-        tree = self._tree
-        return Way(
+    def _build_branch(self, choices: tuple[int, ...]) -> Branch:
+        tree = self._accessor
+        return Branch(
             choices,
-            tuple((index, self.number(index, value)) for index, value in tree.sets.items()),
+            tuple((index, self.intern(index, value)) for index, value in tree.assigned.items()),
             tuple((index, tuple(chain)) for index, chain in tree.applied.items()),
         )
 
 
-def _once(path: list[int]) -> list[tuple[int, int]]:
+def _deduplicate_reads(path: list[int]) -> list[tuple[int, int]]:
     """The slots of a path with what they held, each where it is first; options are no slots."""
     read = dict(zip(path[::2], path[1::2], strict=True))
     return [(slot, identity) for slot, identity in read.items() if slot >= 0]

@@ -13,22 +13,32 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.dict_of import DictOf
 from zabcheck.checker.dsl.primitives import Cell
-from zabcheck.checker.dsl.values import ATOMS, Exact, Id, absent, canonical, field_names, permute, same, unfit
-from zabcheck.checker.errors import ContractError, calling_line, line_of
-from zabcheck.checker.evaluation.ignored_fields import Ignoring
-from zabcheck.checker.evaluation.state_proxies import CellPlace, FamilyPlace, Place, RecordPlace
+from zabcheck.checker.dsl.values import (
+    ATOMIC_TYPES,
+    Exact,
+    Id,
+    encode_canonical,
+    explain_invalid_value,
+    find_absent_fields,
+    get_field_names,
+    is_same_value,
+    permute,
+)
+from zabcheck.checker.errors import ContractError, locate_caller, locate_function
+from zabcheck.checker.evaluation.ignored_fields import IgnoringAccessor
+from zabcheck.checker.evaluation.state_proxies import CellNode, FixedMapNode, RecordNode, SchemaNode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from zabcheck.checker.dsl.primitives import Tree
+    from zabcheck.checker.dsl.primitives import StateAccessor
 
-FAILED = "failed assertions"
+FAILED_ASSERTIONS = "failed assertions"
 """The field that every state has besides the model's own: the names of the assertions that failed on the way."""
 
 
 @dataclasses.dataclass(frozen=True)
-class Field:
+class StateField:
     """One field of the state: its path from the root, for people and for permuting, and its block.
 
     A block is what belongs together: a record in a family, or all the single fields at the root. The native
@@ -45,7 +55,7 @@ class Field:
     @property
     def key(self) -> bytes:
         """The path in canonical form: different for different fields, and the same in every process."""
-        return canonical(self.path)
+        return encode_canonical(self.path)
 
     @property
     def label(self) -> str:
@@ -59,29 +69,31 @@ def _is_record(value: object) -> bool:
     return parameters is not None and not parameters.frozen
 
 
-def _is_inner(value: object) -> bool:
+def _is_inner_node(value: object) -> bool:
     """True if ``value`` is a record, a family or a cell: a node of the tree that is no plain field."""
     return _is_record(value) or isinstance(value, (dict, Cell))
 
 
-def _constants(record: Any) -> frozenset[str]:
+def _find_constant_fields(record: Any) -> frozenset[str]:
     """The names of the fields of a record that were declared with `constant`, or are `optional` and absent."""
-    return absent(record) | {f.name for f in dataclasses.fields(record) if f.metadata.get("constant")}
+    return find_absent_fields(record) | {
+        f.name for f in dataclasses.fields(record) if f.metadata.get("constant")
+    }
 
 
-class Shape:
+class StateSchema:
     """The numbering of the fields of one model's states in one scope."""
 
     def __init__(self, state: Any, scope: object, where: str, *, ignores: bool = True) -> None:
         self._where = where
         self._scope = scope
-        self.fields: list[Field] = []
+        self.fields: list[StateField] = []
         self._constants: dict[tuple[Any, ...], Any] = {}
         self._marked: dict[str, set[tuple[Any, ...]]] = {"durable": set(), "ignored": set()}
-        self._growing: set[tuple[Any, ...]] = set()
+        self._dynamic_dicts: set[tuple[Any, ...]] = set()
         self._classes: dict[str, type] = {}
-        self._values: dict[Exact, Any] = {}
-        self._identities: set[int] = set()
+        self._interned: dict[Exact, Any] = {}
+        self._interned_ids: set[int] = set()
         """of these values: most that are asked about are among them, and need not be hashed"""
         self._root = state
         if not _is_record(state):
@@ -90,59 +102,59 @@ class Shape:
                 where=where,
                 remedy="make it an instance of an ordinary (not frozen) dataclass",
             )
-        for path, block, node in self._walk(state, (), ()):
+        for path, block, node in self._walk_fields(state, (), ()):
             cell = type(node) if isinstance(node, Cell) else Cell
-            self.fields.append(Field(path, block, cell, self._is("durable", path)))
-        self.fields.append(Field((FAILED,), (FAILED,)))
-        self.failed = len(self.fields) - 1
+            self.fields.append(StateField(path, block, cell, self._is_marked("durable", path)))
+        self.fields.append(StateField((FAILED_ASSERTIONS,), (FAILED_ASSERTIONS,)))
+        self.failed_index = len(self.fields) - 1
         self.index = {f.path: i for i, f in enumerate(self.fields)}
         self.ignored = {
-            i: f.label for i, f in enumerate(self.fields) if ignores and self._is("ignored", f.path)
+            i: f.label for i, f in enumerate(self.fields) if ignores and self._is_marked("ignored", f.path)
         }
         """the labels of the fields that keep their first value in all states, by number"""
-        self._first: dict[int, Any] = {}
+        self._ignored_values: dict[int, Any] = {}
 
-    def _walk(
+    def _walk_fields(
         self, node: Any, path: tuple[Any, ...], block: tuple[Any, ...]
     ) -> Iterator[tuple[tuple[Any, ...], tuple[Any, ...], Any]]:
         """Every field below ``node``: path, block (the family member nearest the root), and the cell or value."""
         if _is_record(node):
-            constants = _constants(node)
+            constants = _find_constant_fields(node)
             for mark, paths in self._marked.items():
                 paths.update((*path, name) for name in getattr(type(node), f"__{mark}__", ()))
-            for name in field_names(type(node)):
+            for name in get_field_names(type(node)):
                 child = getattr(node, name)
                 if name in constants:
                     self._require_constant((*path, name), child)
                 elif child is not self._scope:
-                    yield from self._walk(child, (*path, name), block)
-        elif isinstance(node, dict) and self._grows(node, path):
+                    yield from self._walk_fields(child, (*path, name), block)
+        elif isinstance(node, dict) and self._is_dynamic_dict(node, path):
             yield path, block, DictOf(node)
         elif isinstance(node, dict):
             for key, child in node.items():
-                if reason := unfit(key, self._classes):
+                if reason := explain_invalid_value(key, self._classes):
                     raise ContractError(
-                        f"a key of {Field(path, ()).label} is {reason}",
+                        f"a key of {StateField(path, ()).label} is {reason}",
                         where=self._where,
                         remedy="use ints, strings, enum members or Ids as keys",
                     )
-                yield from self._walk(child, (*path, key), path if block else (*path, key))
+                yield from self._walk_fields(child, (*path, key), path if block else (*path, key))
         else:
             yield path, block, node
 
-    def _grows(self, family: dict[Any, Any], path: tuple[Any, ...]) -> bool:
+    def _is_dynamic_dict(self, family: dict[Any, Any], path: tuple[Any, ...]) -> bool:
         """True for a dict that is empty in the first initial state: it has no fields, so its keys come later."""
         if not family:
-            self._growing.add(path)
-        return path in self._growing
+            self._dynamic_dicts.add(path)
+        return path in self._dynamic_dicts
 
-    def _is(self, mark: str, path: tuple[Any, ...]) -> bool:
+    def _is_marked(self, mark: str, path: tuple[Any, ...]) -> bool:
         return any(path[: length + 1] in self._marked[mark] for length in range(len(path)))
 
     def _require_constant(self, path: tuple[Any, ...], value: Any) -> None:
-        if not same(self._constants.setdefault(path, value), value):
+        if not is_same_value(self._constants.setdefault(path, value), value):
             raise ContractError(
-                f"{Field(path, ()).label} is constant, but initial states differ in it",
+                f"{StateField(path, ()).label} is constant, but initial states differ in it",
                 where=self._where,
                 remedy="make it an ordinary field",
             )
@@ -152,111 +164,115 @@ class Shape:
         values: list[Any] = []
         expected = iter(self.fields[:-1])
         remedy = "all states of a scope must have the same fields and keys"
-        for path, _, node in self._walk(state, (), ()):
+        for path, _, node in self._walk_fields(state, (), ()):
             value = node.value if isinstance(node, Cell) else node
-            if not same(next(expected, Field((), ())).path, path):
-                place = Field(path, ()).label if path else "its root"
+            if not is_same_value(next(expected, StateField((), ())).path, path):
+                place = StateField(path, ()).label if path else "its root"
                 raise ContractError(f"{what} has another shape at {place}", where=self._where, remedy=remedy)
-            values.append(self.admit(len(values), value, self._where))
+            values.append(self.check_value(len(values), value, self._where))
         if next(expected, None):
             raise ContractError(f"{what} lacks fields", where=self._where, remedy=remedy)
         for index in self.ignored:
-            values[index] = self._first.setdefault(index, values[index])
+            values[index] = self._ignored_values.setdefault(index, values[index])
         return Exact((*values, frozenset()))
 
-    def admit(self, index: int, value: Any, where: str = "") -> Any:
+    def check_value(self, index: int, value: Any, where: str = "") -> Any:
         """``value``, or the one like it that was seen first; refuses what a field may not hold."""
         try:
-            return self._kept(value)
+            return self._intern_value(value)
         except ValueError as reason:
             raise ContractError(
                 f"{self.fields[index].label} was given {reason}",
-                where=where or calling_line(),
+                where=where or locate_caller(),
                 remedy="use ints, strings, enums, tuples, frozensets or frozen dataclasses of these",
             ) from None
 
-    def admit_all(self, index: int, args: tuple[Any, ...]) -> Exact:
+    def check_arguments(self, index: int, args: tuple[Any, ...]) -> Exact:
         """The arguments of an operation or view, which end up in the field, or in a table."""
-        return Exact([self.admit(index, argument) for argument in args])
+        return Exact([self.check_value(index, argument) for argument in args])
 
-    def admit_result(self, function: Callable[..., Any], result: Any) -> Any:
+    def check_result(self, function: Callable[..., Any], result: Any) -> Any:
         """The result of a view, or the value like it that was seen first; refuses what is no value."""
         try:
-            return self._kept(result)
+            return self._intern_value(result)
         except ValueError as reason:
             raise ContractError(
                 f"the view {function.__qualname__} returned {reason}",
-                where=line_of(function),
+                where=locate_function(function),
                 remedy="return an immutable value",
             ) from None
 
-    def operate(
+    def call_operation(
         self, function: Callable[..., Any], value: Any, args: tuple[Any, ...], where: str = ""
     ) -> Any:
         """``function(value, *args)``; refuses what Python would take for another member of a set."""
         if isinstance(value, frozenset):
             for argument in args:
-                if argument in value and not same(held := next(m for m in value if m == argument), argument):
+                if argument in value and not is_same_value(
+                    held := next(m for m in value if m == argument), argument
+                ):
                     raise ContractError(
                         f"a set holds {held!r}, and Python takes {argument!r} for it",
-                        where=where or calling_line(),
+                        where=where or locate_caller(),
                         remedy="use enum.Enum rather than IntEnum or StrEnum, or make them differ in something else",
                     )
         return function(value, *args)
 
-    def _kept(self, value: Any) -> Any:
+    def _intern_value(self, value: Any) -> Any:
         """The first value that was like this one; a `ValueError` with the reason if it is no value."""
-        if value.__class__ in ATOMS or id(value) in self._identities:
+        if value.__class__ in ATOMIC_TYPES or id(value) in self._interned_ids:
             return value
         try:
-            return self._values[Exact((value,))]
+            return self._interned[Exact((value,))]
         except (KeyError, TypeError):
-            if reason := unfit(value, self._classes):
+            if reason := explain_invalid_value(value, self._classes):
                 raise ValueError(reason) from None
-        self._values[Exact((value,))] = value
-        self._identities.add(id(value))
+        self._interned[Exact((value,))] = value
+        self._interned_ids.add(id(value))
         return value
 
-    def view(self, tree: Tree) -> Any:
+    def build_proxy(self, tree: StateAccessor) -> Any:
         """An object with the attributes of a state, backed by ``tree``."""
-        return self._place_of(self._root, ()).view(Ignoring(tree, self.ignored) if self.ignored else tree)
+        return self._build_node(self._root, ()).build_proxy(
+            IgnoringAccessor(tree, self.ignored) if self.ignored else tree
+        )
 
-    def _place_of(self, node: Any, path: tuple[Any, ...]) -> Place:
-        label = Field(path, ()).label if path else "the state"
+    def _build_node(self, node: Any, path: tuple[Any, ...]) -> SchemaNode:
+        label = StateField(path, ()).label if path else "the state"
         if _is_record(node):
             fields: dict[str, int] = {}
-            parts: dict[str, Place] = {}
+            parts: dict[str, SchemaNode] = {}
             constants: dict[str, Any] = {}
-            never = _constants(node)
-            for name in field_names(type(node)):
+            never = _find_constant_fields(node)
+            for name in get_field_names(type(node)):
                 child = getattr(node, name)
                 if child is self._scope or name in never:
                     constants[name] = child
-                elif _is_inner(child):
-                    parts[name] = self._place_of(child, (*path, name))
+                elif _is_inner_node(child):
+                    parts[name] = self._build_node(child, (*path, name))
                 else:
                     fields[name] = self.index[*path, name]
-            return RecordPlace(label, type(node), fields, parts, constants)
-        if isinstance(node, dict) and self._grows(node, path):
-            return CellPlace(label, DictOf, self.index[path], self.reach)
+            return RecordNode(label, type(node), fields, parts, constants)
+        if isinstance(node, dict) and self._is_dynamic_dict(node, path):
+            return CellNode(label, DictOf, self.index[path], self.wrap_cell_accessor)
         if isinstance(node, dict):
-            if len({_is_inner(child) for child in node.values()}) > 1:
+            if len({_is_inner_node(child) for child in node.values()}) > 1:
                 raise ContractError(
                     f"{label} mixes plain values with records, cells or families",
                     where=self._where,
                     remedy="make all members of a family of one kind",
                 )
-            if _is_inner(next(iter(node.values()), None)):
-                return FamilyPlace(
-                    label, {}, {key: self._place_of(child, (*path, key)) for key, child in node.items()}
+            if _is_inner_node(next(iter(node.values()), None)):
+                return FixedMapNode(
+                    label, {}, {key: self._build_node(child, (*path, key)) for key, child in node.items()}
                 )
-            return FamilyPlace(label, {key: self.index[*path, key] for key in node}, {})
-        return CellPlace(label, type(node), self.index[path], self.reach)
+            return FixedMapNode(label, {key: self.index[*path, key] for key in node}, {})
+        return CellNode(label, type(node), self.index[path], self.wrap_cell_accessor)
 
-    def reach(self, tree: Tree, _index: int) -> Tree:
+    def wrap_cell_accessor(self, tree: StateAccessor, _index: int) -> StateAccessor:
         """The tree through which a cell has its value as one field."""
         return tree
 
-    def permutation(self, mapping: Mapping[Id, Id]) -> list[int]:
+    def permute_fields(self, mapping: Mapping[Id, Id]) -> list[int]:
         """The field in whose place each comes when the ids in the paths are replaced through ``mapping``."""
         return [self.index[permute(f.path, mapping)] for f in self.fields]

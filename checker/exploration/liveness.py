@@ -12,26 +12,26 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
-from zabcheck.checker.counterexample.builder import ReplayError, Unfulfilled
-from zabcheck.checker.counterexample.lasso import Fairness, Lasso, fairness, lasso_from
-from zabcheck.checker.dsl.model import Kind
-from zabcheck.checker.evaluation.evaluator import Taken
-from zabcheck.checker.exploration.problem import Found, Problem, Stop, Tally
+from zabcheck.checker.counterexample.builder import LivenessViolation, ReplayError
+from zabcheck.checker.counterexample.lasso import Fairness, Lasso, collect_fairness, find_fair_lasso
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats, StopSearch
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from zabcheck.checker.evaluation.evaluator import State
-    from zabcheck.checker.evaluation.selection import Demand
+    from zabcheck.checker.evaluation.selection import LivenessInstance
 
 
-class Graph(Protocol):
+class LivenessGraph(Protocol):
     """The states of a search, numbered in the order in which they were found, and the steps between them."""
 
-    is_demanded: bool
+    is_triggered: bool
     """true if the goal that was asked for last is demanded in some state"""
 
-    def ask(self, demand: Demand, *, exempt_bounds: bool = False) -> int | None:
+    def find_violation(self, demand: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """The state that shows ``demand`` unfulfilled: of the first level with one, the least by fingerprint.
 
         For a recovery, a state in which it is demanded and from which no goal can be reached. For "eventually", one
@@ -42,108 +42,111 @@ class Graph(Protocol):
     def mark_bounds(self) -> bool:
         """Find the states in which a bound disables a step; return whether there may be any. Call `ask` first."""
 
-    def steps(self, state: int) -> list[tuple[int, int]]:
+    def list_edges(self, state: int) -> list[tuple[int, int]]:
         """The steps from a state: which instance, and the state it leads to."""
 
-    def avoids(self, state: int) -> bool:
+    def can_avoid_goal(self, state: int) -> bool:
         """True if a fair run from here avoids all goals."""
 
-    def component(self, state: int) -> int | None:
+    def get_fair_component(self, state: int) -> int | None:
         """The strongly connected component in which a fair run can avoid all goals for ever, if it has the state."""
 
-    def values(self, state: int) -> State:
+    def get_state(self, state: int) -> State:
         """The values of a state."""
 
-    def depth(self, state: int) -> int:
+    def get_depth(self, state: int) -> int:
         """The level at which a state was found; that of the initial states is 1."""
 
-    def path(self, state: int) -> Callable[[], tuple[State, list[Taken]]]:
+    def defer_path(self, state: int) -> Callable[[], tuple[State, list[PathStep]]]:
         """A function that makes the path to a state: that takes a search of its own."""
 
 
-def decide(problem: Problem, tally: Tally, build: Callable[[], Graph]) -> None:
+def check_liveness(problem: Problem, tally: SearchStats, build: Callable[[], LivenessGraph]) -> None:
     """Add to the tally of a search what becomes of the demands; ``build`` makes the graph.
 
     A search that left something out, for a limit or since it ended with a violation, decides none.
     """
-    left = list(problem.selection.demands)
-    if not left or tally.reason or problem.is_settled(tally.found):
+    left = list(problem.selection.liveness_instances)
+    if not left or tally.reason or problem.should_stop(tally.hits):
         return
     undecided: dict[str, str] = {}
     try:
         graph = build()
         while left:
             if (state := _find_violation(tally, graph, left[0])) is not None:
-                tally.note(left[0].prop.name, _found(problem, graph, left[0], state))
-            if graph.is_demanded:
-                tally.demanded.add(left[0].prop.name)
-            if why := _beyond(problem, tally, graph, left[0]):
+                tally.record_hit(left[0].prop.name, _build_hit(problem, graph, left[0], state))
+            if graph.is_triggered:
+                tally.triggered.add(left[0].prop.name)
+            if why := _explain_undecided(problem, tally, graph, left[0]):
                 undecided[left[0].prop.name] = why
             left.pop(0)
-    except Stop as why:
+    except StopSearch as why:
         undecided |= {demand.prop.name: why.reason for demand in left}
-    tally.undecided = {name: why for name, why in undecided.items() if name not in tally.found}
+    tally.undecided = {name: why for name, why in undecided.items() if name not in tally.hits}
 
 
-def _find_violation(tally: Tally, graph: Graph, demand: Demand) -> int | None:
+def _find_violation(tally: SearchStats, graph: LivenessGraph, demand: LivenessInstance) -> int | None:
     """Find a state that violates ``demand`` without reaching a bound. Bounds are examined only if they matter."""
-    state = graph.ask(demand)
+    state = graph.find_violation(demand)
     if state is not None and graph.mark_bounds():
-        state = graph.ask(demand, exempt_bounds=True)
+        state = graph.find_violation(demand, exempt_bounds=True)
         if state is None:
             tally.bounded.add(demand.prop.name)
     return state
 
 
-def _beyond(problem: Problem, tally: Tally, graph: Graph, demand: Demand) -> str:
+def _explain_undecided(
+    problem: Problem, tally: SearchStats, graph: LivenessGraph, demand: LivenessInstance
+) -> str:
     """The reason why a demand is not decided, if a constraint ends a run that may fulfil it later."""
-    ending = problem.ended(tally.fired)
-    if not ending or demand.within is None or demand.prop.name in tally.found:
+    ending = problem.count_constraint_hits(tally.fired)
+    if not ending or demand.strict_goal is None or demand.prop.name in tally.hits:
         return ""
-    if _find_violation(tally, graph, replace(demand, goal=demand.within)) is None:
+    if _find_violation(tally, graph, replace(demand, goal=demand.strict_goal)) is None:
         return ""
     return f"{' and '.join(ending)}, a constraint, ends runs on which {demand.prop.name} is still false"
 
 
-def _found(problem: Problem, graph: Graph, demand: Demand, state: int) -> Found:
-    depth, path = graph.depth(state), graph.path(state)
-    found = Found(depth, problem.fingerprint(graph.values(state)), path)
-    if demand.prop.kind is Kind.RECOVERY:
-        found.unfulfilled = Unfulfilled(demand, depth - 1)
+def _build_hit(problem: Problem, graph: LivenessGraph, demand: LivenessInstance, state: int) -> PropertyHit:
+    depth, path = graph.get_depth(state), graph.defer_path(state)
+    found = PropertyHit(depth, problem.fingerprint(graph.get_state(state)), path)
+    if demand.prop.kind is PropertyKind.RECOVERY:
+        found.liveness_violation = LivenessViolation(demand, depth - 1)
         return found
-    fair = fairness(problem.model, problem.selection)
-    lasso = lasso_from(graph, state, fair)
-    tail = _taken(problem, graph, state, lasso)
+    fair = collect_fairness(problem.model, problem.selection)
+    lasso = find_fair_lasso(graph, state, fair)
+    tail = _resolve_choices(problem, graph, state, lasso)
 
-    def whole() -> tuple[State, list[Taken]]:
+    def whole() -> tuple[State, list[PathStep]]:
         root, prefix = path()
         return root, prefix + tail
 
-    found.path = whole
+    found.build_path = whole
     overtaken = tuple(
-        str(problem.selection.transitions[i]) for i in sorted(_overtaken(graph, state, lasso, fair))
+        str(problem.selection.transitions[i])
+        for i in sorted(_find_starved_instances(graph, state, lasso, fair))
     )
-    found.unfulfilled = Unfulfilled(demand, depth - 1, depth - 1 + lasso.cycle_from, overtaken)
+    found.liveness_violation = LivenessViolation(demand, depth - 1, depth - 1 + lasso.cycle_from, overtaken)
     return found
 
 
-def _overtaken(graph: Graph, start: int, lasso: Lasso, fair: Fairness) -> set[int]:
+def _find_starved_instances(graph: LivenessGraph, start: int, lasso: Lasso, fair: Fairness) -> set[int]:
     """The fair instances that the cycle of a lasso enables in some state and never takes."""
     cycle = [start, *(state for _, state in lasso.steps)][lasso.cycle_from :]
-    possible = {instance for state in cycle for instance, _ in graph.steps(state)}
+    possible = {instance for state in cycle for instance, _ in graph.list_edges(state)}
     return possible & fair.fair - {instance for instance, _ in lasso.steps[lasso.cycle_from :]}
 
 
-def _taken(problem: Problem, graph: Graph, state: int, lasso: Lasso) -> list[Taken]:
+def _resolve_choices(problem: Problem, graph: LivenessGraph, state: int, lasso: Lasso) -> list[PathStep]:
     """The steps of a lasso with the options that they choose."""
     taken = []
-    before = graph.values(state)
+    before = graph.get_state(state)
     for number, target in lasso.steps:
-        instance, after = problem.selection.transitions[number], graph.values(target)
+        instance, after = problem.selection.transitions[number], graph.get_state(target)
         ways = problem.evaluator.successors(before, instance)
         choices = next((choices for choices, made in ways if made == after), None)
         if choices is None:
             raise ReplayError(f"{instance} does not lead where the graph says; please report this")
-        taken.append(Taken(instance, choices))
+        taken.append(PathStep(instance, choices))
         before = after
     return taken

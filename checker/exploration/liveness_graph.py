@@ -7,71 +7,79 @@ from typing import TYPE_CHECKING, Any
 
 import networkx as nx
 
-from zabcheck.checker.counterexample.lasso import fairness
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.counterexample.lasso import collect_fairness
+from zabcheck.checker.dsl.model import PropertyKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.checker.evaluation.evaluator import State, Taken
-    from zabcheck.checker.evaluation.selection import Demand
+    from zabcheck.checker.evaluation.evaluator import PathStep, State
+    from zabcheck.checker.evaluation.selection import LivenessInstance
     from zabcheck.checker.exploration.bfs import InterpretedSearch
 
-END = -1
+SINK = -1
 """A node beyond those that are looked for: what can reach one of them can reach it."""
 
 
-class PlainGraph:
+class InterpretedGraph:
     """All states of a finished search, with the steps between them that are no faults."""
 
     def __init__(self, search: InterpretedSearch) -> None:
         self._search = search
         self._problem = search.problem
         search.phase = "building the graph"
-        search.problem.report()
-        self._states = list(search.seen)
-        self._levels = [depth for depth, size in enumerate(search.levels, 1) for _ in range(size)]
+        search.problem.poll_now()
+        self._states = list(search.visited)
+        self._levels = [depth for depth, size in enumerate(search.level_sizes, 1) for _ in range(size)]
         transitions = self._problem.model.transitions
         instances = list(enumerate(self._problem.selection.transitions))
-        self._usual = [(n, i) for n, i in instances if not transitions[i.name].fault]
-        self._fairness = fairness(self._problem.model, self._problem.selection)
+        self._non_fault_instances = [(n, i) for n, i in instances if not transitions[i.name].fault]
+        self._fairness = collect_fairness(self._problem.model, self._problem.selection)
         numbers = {state: number for number, state in enumerate(self._states)}
-        self._steps = [self._expand(state, numbers) for state in self._states]
-        self.is_demanded = False
-        self.avoids: Callable[[int], bool] = bool
-        self.component: Callable[[int], int | None] = lambda _: None
+        self._edges = [self._expand(state, numbers) for state in self._states]
+        self.is_triggered = False
+        self.can_avoid_goal: Callable[[int], bool] = bool
+        self.get_fair_component: Callable[[int], int | None] = lambda _: None
 
     def _expand(self, state: State, numbers: dict[State, int]) -> list[tuple[int, int]]:
-        self._search.pause()
+        self._search.poll()
         return [
             (number, numbers[after])
-            for number, instance in self._usual
+            for number, instance in self._non_fault_instances
             for _, after in self._problem.evaluator.successors(state, instance)
             if after != state
         ]
 
-    def ask(self, demand: Demand, *, exempt_bounds: bool = False) -> int | None:
+    def find_violation(self, demand: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
         """The state that shows ``demand`` unfulfilled, or ``None``."""
-        goals = self._where(demand.goal).union(self._states_at_bound if exempt_bounds else ())
-        demanded = set(range(len(self._states))) if demand.when is None else self._where(demand.when)
-        self.is_demanded = bool(demanded)
-        graph: nx.DiGraph[Any] = nx.DiGraph()
-        graph.add_nodes_from([*range(len(self._states)), END])
-        graph.add_edges_from(
-            (source, target) for source in range(len(self._steps)) for _, target in self.steps(source)
+        goals = self._find_satisfying_states(demand.goal).union(
+            self._states_at_bound if exempt_bounds else ()
         )
-        if demand.prop.kind is Kind.RECOVERY:
-            graph.add_edges_from((goal, END) for goal in goals)
-            return self._least(demanded - nx.ancestors(graph, END))
-        graph.remove_nodes_from([*goals, END])
+        demanded = (
+            set(range(len(self._states)))
+            if demand.when is None
+            else self._find_satisfying_states(demand.when)
+        )
+        self.is_triggered = bool(demanded)
+        graph: nx.DiGraph[Any] = nx.DiGraph()
+        graph.add_nodes_from([*range(len(self._states)), SINK])
+        graph.add_edges_from(
+            (source, target) for source in range(len(self._edges)) for _, target in self.list_edges(source)
+        )
+        if demand.prop.kind is PropertyKind.RECOVERY:
+            graph.add_edges_from((goal, SINK) for goal in goals)
+            return self._pick_first(demanded - nx.ancestors(graph, SINK))
+        graph.remove_nodes_from([*goals, SINK])
         components = {
-            state: number for number, members in enumerate(self._fair_components(graph)) for state in members
+            state: number
+            for number, members in enumerate(self._find_fair_components(graph))
+            for state in members
         }
-        graph.add_node(END)
-        graph.add_edges_from((state, END) for state in components)
-        avoiding = nx.ancestors(graph, END)
-        self.avoids, self.component = avoiding.__contains__, components.get
-        return self._least(demanded & avoiding)
+        graph.add_node(SINK)
+        graph.add_edges_from((state, SINK) for state in components)
+        avoiding = nx.ancestors(graph, SINK)
+        self.can_avoid_goal, self.get_fair_component = avoiding.__contains__, components.get
+        return self._pick_first(demanded & avoiding)
 
     def mark_bounds(self) -> bool:
         """Find the states in which a bound disables a step, once; return whether there are any."""
@@ -82,51 +90,51 @@ class PlainGraph:
         is_at_bound = self._problem.evaluator.is_at_bound
         return [number for number, state in enumerate(self._states) if is_at_bound(state)]
 
-    def _where(self, predicate: int) -> set[int]:
+    def _find_satisfying_states(self, predicate: int) -> set[int]:
         prop, instance = self._problem.selection.predicates[predicate]
-        holds = self._problem.evaluator.holds
+        holds = self._problem.evaluator.evaluate
         numbers = set()
         for number, state in enumerate(self._states):
-            self._search.pause()
+            self._search.poll()
             if holds(state, prop, instance):
                 numbers.add(number)
         return numbers
 
-    def _fair_components(self, graph: nx.DiGraph[Any]) -> Iterator[set[int]]:
+    def _find_fair_components(self, graph: nx.DiGraph[Any]) -> Iterator[set[int]]:
         """The strongly connected parts of ``graph`` in which a fair run can stay.
 
         A component may neglect instances: then a fair run can stay at most where none of them is enabled.
         """
         for members in nx.strongly_connected_components(graph):
-            self._search.pause()
-            enabled = {state: {instance for instance, _ in self._steps[state]} for state in members}
-            taken = {i for state in members for i, target in self._steps[state] if target in members}
-            neglected = self._fairness.neglected(enabled.values(), taken)
+            self._search.poll()
+            enabled = {state: {instance for instance, _ in self._edges[state]} for state in members}
+            taken = {i for state in members for i, target in self._edges[state] if target in members}
+            neglected = self._fairness.find_starved(enabled.values(), taken)
             if not neglected:
                 yield members
             elif rest := [state for state in members if neglected.isdisjoint(enabled[state])]:
-                yield from self._fair_components(graph.subgraph(rest).copy())
+                yield from self._find_fair_components(graph.subgraph(rest).copy())
 
-    def _least(self, states: set[int]) -> int | None:
+    def _pick_first(self, states: set[int]) -> int | None:
         if not states:
             return None
         first = min(self._levels[state] for state in states)
         candidates = [state for state in states if self._levels[state] == first]
         return min(candidates, key=lambda state: self._problem.fingerprint(self._states[state]))
 
-    def steps(self, state: int) -> list[tuple[int, int]]:
+    def list_edges(self, state: int) -> list[tuple[int, int]]:
         """The steps from a state: which instance, and the state it leads to."""
-        self._search.pause()
-        return self._steps[state]
+        self._search.poll()
+        return self._edges[state]
 
-    def values(self, state: int) -> State:
+    def get_state(self, state: int) -> State:
         """The values of a state."""
         return self._states[state]
 
-    def depth(self, state: int) -> int:
+    def get_depth(self, state: int) -> int:
         """The level at which a state was found."""
         return self._levels[state]
 
-    def path(self, state: int) -> Callable[[], tuple[State, list[Taken]]]:
+    def defer_path(self, state: int) -> Callable[[], tuple[State, list[PathStep]]]:
         """A function that makes the path to a state."""
-        return lambda: self._search.path(self._states[state])
+        return lambda: self._search.trace_path(self._states[state])

@@ -14,27 +14,27 @@ from functools import wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import LIVENESS, Kind, Model, Property
-from zabcheck.checker.dsl.scope import validate
-from zabcheck.checker.dsl.values import content_hash
+from zabcheck.checker.dsl.model import LIVENESS_KINDS, Model, Property, PropertyKind
+from zabcheck.checker.dsl.scope import validate_scope
+from zabcheck.checker.dsl.values import hash_field
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, State
-from zabcheck.checker.evaluation.selection import Selection, select
+from zabcheck.checker.evaluation.selection import Selection, build_selection
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 
-    from zabcheck.checker.counterexample.builder import Unfulfilled
-    from zabcheck.checker.evaluation.evaluator import Taken
+    from zabcheck.checker.counterexample.builder import LivenessViolation
+    from zabcheck.checker.evaluation.evaluator import PathStep
     from zabcheck.checker.result import Progress
 
-REPORT_EVERY = 0.1
+POLL_INTERVAL = 0.1
 """Seconds between two looks at the clock, the listener and signals."""
 
-MOST_WORKERS = 1024
+MAX_WORKERS = 1024
 
 
-WHO_IS_WHO = "with --symmetry one cannot tell who is who along a run"
+UNDECIDED_UNDER_SYMMETRY = "with --symmetry one cannot tell who is who along a run"
 """The reason why symmetry leaves liveness undecided: to whom a run is fair, or for whom something becomes true."""
 
 
@@ -87,7 +87,7 @@ def _accept_former_positions(init: Callable[..., None]) -> Callable[..., None]:
 Options.__init__ = _accept_former_positions(Options.__init__)  # type: ignore[method-assign]
 
 
-class Stop(Exception):  # noqa: N818 - a request, not an error
+class StopSearch(Exception):  # noqa: N818 - a request, not an error
     """The end of a search with what it has: raised by a progress listener (Ctrl-C), or with the limit reached."""
 
     @property
@@ -97,22 +97,22 @@ class Stop(Exception):  # noqa: N818 - a request, not an error
 
 
 @dataclass
-class Found:
+class PropertyHit:
     """The state that decides a property, at the first level that has one: the least by fingerprint."""
 
     depth: int
     fingerprint: int
-    path: Callable[[], tuple[State, list[Taken]]]
+    build_path: Callable[[], tuple[State, list[PathStep]]]
     """makes the path to the state: its initial state and the steps; for liveness, perhaps on into a cycle"""
-    unfulfilled: Unfulfilled | None = None
+    liveness_violation: LivenessViolation | None = None
 
 
 def _validate_options(options: Options) -> None:
     """Refuse what no engine can do, in one line."""
     if options.workers < 1:
         raise UsageError(f"there must be at least 1 worker, not {options.workers}")
-    if options.workers > MOST_WORKERS:
-        raise UsageError(f"there may be at most {MOST_WORKERS} workers, not {options.workers}")
+    if options.workers > MAX_WORKERS:
+        raise UsageError(f"there may be at most {MAX_WORKERS} workers, not {options.workers}")
     if options.store not in ("fingerprint", "exact"):
         raise UsageError(f"unknown store {options.store}: choose fingerprint or exact")
     for name in ("depth", "states", "seconds", "memory"):
@@ -134,7 +134,7 @@ class Problem:
         walking: bool = False,
         coverage: bool = True,
     ) -> None:
-        validate(scope)
+        validate_scope(scope)
         _validate_options(options)
         self.model = model
         self.scope = scope
@@ -150,99 +150,103 @@ class Problem:
             goals = (model.find_coverage_goal(name) for name in selected)
             self.coverage_goals = tuple(goal.name for goal in goals if goal and goal.name not in selected)
             names = (*names, *self.coverage_goals)
-        self.walking = walking
+        self.is_simulation = walking
         self.started = time.monotonic()
-        self._progress: Callable[[], Progress] | None = None
-        self._next_report = self._soon()
-        selection = select(model, scope, names, self._out_of_reach)
+        self._get_progress: Callable[[], Progress] | None = None
+        self._next_poll = self._compute_next_poll()
+        selection = build_selection(model, scope, names, self._explain_exclusion)
         self.selection: Selection = replace(
-            selection, forgives=options.all_violations and bool(selection.steps or selection.assertions)
+            selection,
+            clears_failed_assertions=options.all_violations
+            and bool(selection.step_properties or selection.assertions),
         )
-        self.evaluator = Evaluator(model, scope, self.selection, self.pause)
-        self.shape = self.evaluator.shape
-        self._deciding = {
+        self.evaluator = Evaluator(model, scope, self.selection, self.poll)
+        self.schema = self.evaluator.schema
+        self._state_predicates = {
             at_end: [
                 (prop, instance)
                 for prop, instance in self.selection.predicates
-                if prop.kind not in LIVENESS and (prop.kind is Kind.FINAL) == at_end
+                if prop.kind not in LIVENESS_KINDS and (prop.kind is PropertyKind.FINAL) == at_end
             ]
             for at_end in (False, True)
         }
 
-    def _out_of_reach(self, prop: Property) -> str:
+    def _explain_exclusion(self, prop: Property) -> str:
         """The reason why a property cannot be decided in this way, or nothing."""
-        if prop.kind not in LIVENESS:
+        if prop.kind not in LIVENESS_KINDS:
             return ""
-        if self.walking:
+        if self.is_simulation:
             return "random walks say nothing about all runs"
         if not self.options.liveness:
             return "--no-liveness leaves it out"
-        is_about_one = prop.kind is Kind.EVENTUALLY or prop.over is not None
-        return WHO_IS_WHO if self.options.symmetry and is_about_one else ""
+        is_about_one = prop.kind is PropertyKind.EVENTUALLY or prop.over is not None
+        return UNDECIDED_UNDER_SYMMETRY if self.options.symmetry and is_about_one else ""
 
     def fingerprint(self, state: State) -> int:
         """The 128-bit content fingerprint of ``state``, the same in every engine and process."""
         result = 0
-        for f, value in zip(self.shape.fields, state, strict=True):
-            result ^= content_hash(f.key, value)
+        for f, value in zip(self.schema.fields, state, strict=True):
+            result ^= hash_field(f.key, value)
         return result
 
-    def decided_by(self, state: State, known: Container[str] = (), *, at_end: bool = False) -> Iterator[str]:
+    def find_decided(
+        self, state: State, known: Container[str] = (), *, at_end: bool = False
+    ) -> Iterator[str]:
         """The names of the properties that a state decides, except ``known`` ones: true goals, false others.
 
         Those that only a state without successors can decide are asked with ``at_end``, and alone.
         """
-        for prop, instance in self._deciding[at_end]:
+        for prop, instance in self._state_predicates[at_end]:
             if prop.name not in known:
-                self.pause()
-                holds = bool(self.evaluator.holds(state, prop, instance))
-                if holds == (prop.kind is Kind.GOAL):
+                self.poll()
+                holds = bool(self.evaluator.evaluate(state, prop, instance))
+                if holds == (prop.kind is PropertyKind.GOAL):
                     yield prop.name
         if not at_end:
-            yield from state[self.shape.failed]
+            yield from state[self.schema.failed_index]
 
-    def is_violated(self, decided: Iterable[str]) -> bool:
+    def has_violation(self, decided: Iterable[str]) -> bool:
         """True if one of the properties that were decided is no goal."""
-        return any(self.model.properties[name].kind is not Kind.GOAL for name in decided)
+        return any(self.model.properties[name].kind is not PropertyKind.GOAL for name in decided)
 
-    def is_settled(self, decided: Iterable[str]) -> bool:
+    def should_stop(self, decided: Iterable[str]) -> bool:
         """True if the search ends with what was decided: at the first violation, unless all are asked for."""
-        return not self.options.all_violations and self.is_violated(decided)
+        return not self.options.all_violations and self.has_violation(decided)
 
-    def ended(self, fired: Mapping[str, int]) -> dict[str, int]:
+    def count_constraint_hits(self, fired: Mapping[str, int]) -> dict[str, int]:
         """The constraints that are false somewhere, each with how often that ended the search, or held up a walk."""
         return {c.name: fired[c.name] for c in self.selection.constraints if fired.get(c.name)}
 
     @contextmanager
-    def watched(self, progress: Callable[[], Progress]) -> Iterator[None]:
+    def enable_polling(self, progress: Callable[[], Progress]) -> Iterator[None]:
         """While entered, `pause` keeps the limit on time and tells the listener of the ``progress``."""
-        self._progress = progress
+        self._get_progress = progress
         try:
             yield
         finally:
-            self._progress = None
+            self._get_progress = None
 
-    def pause(self) -> None:
+    def poll(self) -> None:
         """Let the listener and the clock speak, some ten times a second; called between any two evaluations.
 
         Raises:
             Stop: The listener said so, or time is up.
         """
-        if self._progress and time.monotonic() >= self._next_report:
-            self.report()
+        if self._get_progress and time.monotonic() >= self._next_poll:
+            self.poll_now()
 
-    def report(self) -> None:
+    def poll_now(self) -> None:
         """Do at once what `pause` does now and then."""
         limit, listener = self.options.limits.seconds, self.options.on_progress
-        if listener and self._progress:
-            listener(self._progress())
+        if listener and self._get_progress:
+            listener(self._get_progress())
         if limit is not None and self.seconds >= limit:
-            raise Stop(f"the limit of {limit:g} seconds was reached")
-        self._next_report = self._soon()
+            raise StopSearch(f"the limit of {limit:g} seconds was reached")
+        self._next_poll = self._compute_next_poll()
 
-    def _soon(self) -> float:
+    def _compute_next_poll(self) -> float:
         limit = self.options.limits.seconds
-        return min(time.monotonic() + REPORT_EVERY, self.started + (math.inf if limit is None else limit))
+        return min(time.monotonic() + POLL_INTERVAL, self.started + (math.inf if limit is None else limit))
 
     @property
     def seconds(self) -> float:
@@ -251,7 +255,7 @@ class Problem:
 
 
 @dataclass
-class Tally:
+class SearchStats:
     """The numbers of a search, while it runs and once it has ended."""
 
     engine: str
@@ -262,7 +266,7 @@ class Tally:
     fired: Counter[str] = field(default_factory=Counter)
     terminal: int = 0
     deadlocks: int = 0
-    found: dict[str, Found] = field(default_factory=dict)
+    hits: dict[str, PropertyHit] = field(default_factory=dict)
     reason: str = ""
     """the limit or the interruption that ended the search early; empty if it left out no state"""
     undecided: dict[str, str] = field(default_factory=dict)
@@ -273,29 +277,29 @@ class Tally:
     advice: dict[str, str] = field(default_factory=dict)
     symmetric_states: int | None = None
     notes: tuple[str, ...] = ()
-    moving: set[int] = field(default_factory=set)
+    varying_fields: set[int] = field(default_factory=set)
     """fields that do not have the same value in all states"""
-    checked: set[str] = field(default_factory=set)
+    checked_assertions: set[str] = field(default_factory=set)
     """assertions that some step has checked"""
-    demanded: set[str] = field(default_factory=set)
+    triggered: set[str] = field(default_factory=set)
     """liveness properties that are demanded in some state"""
     bounded: set[str] = field(default_factory=set)
     """liveness properties that some runs leave unfulfilled only because they reach a bound"""
 
-    def note(self, name: str, found: Found) -> None:
+    def record_hit(self, name: str, found: PropertyHit) -> None:
         """Keep the state that decides a property, if it is the first by level and then by fingerprint."""
-        known = self.found.get(name)
+        known = self.hits.get(name)
         if known is None or (found.depth, found.fingerprint) < (known.depth, known.fingerprint):
-            self.found[name] = found
+            self.hits[name] = found
 
 
-def processors() -> int:
+def count_usable_cpus() -> int:
     """The processors that this process may use, at most `MOST_WORKERS`."""
     usable = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
-    return min(usable, MOST_WORKERS)
+    return min(usable, MAX_WORKERS)
 
 
-def peak_memory() -> int:
+def read_peak_memory() -> int:
     """The largest resident size that this process has had, in bytes."""
     with suppress(
         OSError, ValueError, IndexError
@@ -306,10 +310,10 @@ def peak_memory() -> int:
     return peak if sys.platform == "darwin" else peak * 1024
 
 
-def current_memory() -> int:
+def read_current_memory() -> int:
     """The resident size of this process, in bytes."""
     try:
         pages = int(Path("/proc/self/statm").read_text(encoding="ascii").split()[1])
     except (OSError, ValueError, IndexError):
-        return peak_memory()
+        return read_peak_memory()
     return pages * resource.getpagesize()

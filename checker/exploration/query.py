@@ -7,9 +7,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.dsl.process import Process
-from zabcheck.checker.dsl.scope import meets, options, subject, title, typed, understood, validate
+from zabcheck.checker.dsl.scope import (
+    format_flags,
+    format_subject,
+    format_title,
+    list_options,
+    meets_need,
+    resolve_choice_aliases,
+    validate_scope,
+)
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.suggestions import require_known
@@ -22,7 +30,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Question:
+class Query:
     """A model in a scope, with variants, and the options of the search."""
 
     model: Model[Any]
@@ -38,42 +46,44 @@ class Question:
     """the fields of the scope that the caller set"""
     coverage: bool = True
     """whether the search includes the coverage goals of selected properties"""
-    earlier: tuple[Question, ...] = ()
+    earlier: tuple[Query, ...] = ()
     """with ``resume``: the narrower queries that earlier releases made of the same arguments"""
 
     @property
-    def varied(self) -> Any:
+    def varied_scope(self) -> Any:
         """The scope with the variants applied."""
         return self.model.varied(self.scope, self.variants)
 
     @property
     def title(self) -> str:
         """The question as one types it."""
-        return title(self.model.name, self.chosen, self.variants)
+        return format_title(self.model.name, self.chosen, self.variants)
 
     @property
     def chosen(self) -> dict[str, Any]:
         """The options of the scope that the caller set, each with its value."""
-        set_here = (f.name for f in options(self.model.scope) if f.name in self.given)
+        set_here = (f.name for f in list_options(self.model.scope) if f.name in self.given)
         return {name: getattr(self.scope, name) for name in set_here} | dict(self.files)
 
     @property
     def subject(self) -> str:
         """The subject of the question, within a sentence."""
-        chosen = {name: value for name, value in self.chosen.items() if name not in self.model.told}
-        return subject(self.model.subject_in(self.varied), chosen, self.variants)
+        chosen = {
+            name: value for name, value in self.chosen.items() if name not in self.model.options_in_subject
+        }
+        return format_subject(self.model.subject_in(self.varied_scope), chosen, self.variants)
 
-    def heard_by(self, listener: Callable[[Progress], None]) -> Question:
+    def with_progress_listener(self, listener: Callable[[Progress], None]) -> Query:
         """The question with a listener to the progress of the search."""
         return dataclasses.replace(self, options=dataclasses.replace(self.options, on_progress=listener))
 
 
-def question(
+def build_query(
     model: Model[Any],
     scope: Any = None,
     options: Options | None = None,
     variant: str | Sequence[str] | None = None,
-) -> Question:
+) -> Query:
     """The question that a caller puts, with the bounds that its variants and properties need.
 
     Args:
@@ -101,50 +111,50 @@ def question(
     for name in options.properties:
         require_known(name, [*model.properties, *aliases], "property", f"model {model.name}")
     if options.witness is not None:
-        goals = [p.name for p in model.properties.values() if p.kind is Kind.GOAL]
+        goals = [p.name for p in model.properties.values() if p.kind is PropertyKind.GOAL]
         require_known(options.witness, goals, "goal", f"model {model.name}")
-    given, remarks = understood(model.scope, values_set(model, scope))
-    unwidened = Question(
-        model, None, variants, options, tuple(remarks), given=frozenset(given), coverage=False
-    )
+    given, remarks = resolve_choice_aliases(model.scope, collect_explicit_values(model, scope))
+    unwidened = Query(model, None, variants, options, tuple(remarks), given=frozenset(given), coverage=False)
     of_variants, of_properties = (
         _list_variant_needs(model, variants),
         _list_property_needs(model, options, variants),
     )
-    query = _widen(unwidened, given, [*of_variants, *of_properties, *_list_coverage_needs(model, options)])
+    query = _widen_scope(
+        unwidened, given, [*of_variants, *of_properties, *_list_coverage_needs(model, options)]
+    )
     earlier = ([*of_variants, *of_properties], of_properties) if options.resume else ()
     return dataclasses.replace(
-        query, coverage=True, earlier=tuple(_widen(unwidened, given, needs) for needs in earlier)
+        query, coverage=True, earlier=tuple(_widen_scope(unwidened, given, needs) for needs in earlier)
     )
 
 
-def _widen(query: Question, values: Mapping[str, Any], all_needs: Iterable[_Need]) -> Question:
+def _widen_scope(query: Query, values: Mapping[str, Any], all_needs: Iterable[_Need]) -> Query:
     """Return ``query`` with a scope that has the caller's ``values``, and meets the needs in its other options."""
     model, chosen, given, remarks = query.model, query.given, dict(values), list(query.remarks)
-    made = _made(model, given)
+    made = _build_scope(model, given)
     for needs, why, is_asked, exactly, is_silent in all_needs:
         lacking = {
             name: needed
             for name, needed in needs.items()
-            if not meets(value := getattr(made, name), needed)
+            if not meets_need(value := getattr(made, name), needed)
             or (exactly and name not in given and value != needed)
         }
         free = {name: needed for name, needed in lacking.items() if name not in chosen}
         if free:
             given |= free
-            made = _made(model, given)
+            made = _build_scope(model, given)
             verb, pronoun = ("is", "it") if len(free) == 1 else ("are", "them")
-            remarks.append(f"{typed(free)} {verb} set, because {why(pronoun)}")
+            remarks.append(f"{format_flags(free)} {verb} set, because {why(pronoun)}")
         if not is_silent and (refused := {name: getattr(made, name) for name in lacking if name not in free}):
-            needed = typed({name: lacking[name] for name in refused})
-            conflict = f"{why(needed)}, but {typed(refused)} was asked for"
+            needed = format_flags({name: lacking[name] for name in refused})
+            conflict = f"{why(needed)}, but {format_flags(refused)} was asked for"
             if is_asked:
                 raise UsageError(conflict)
             remarks.append(conflict)
     return dataclasses.replace(query, scope=made, remarks=tuple(remarks))
 
 
-def values_set(model: Model[Any], scope: Any) -> dict[str, Any]:
+def collect_explicit_values(model: Model[Any], scope: Any) -> dict[str, Any]:
     """The values of a scope that its caller set: all of a mapping, else those that differ from their default."""
     if scope is None or isinstance(scope, Mapping):
         known = [f.name for f in dataclasses.fields(model.scope) if f.init]
@@ -157,13 +167,13 @@ def values_set(model: Model[Any], scope: Any) -> dict[str, Any]:
     return {f.name: value for f in fields if (value := getattr(scope, f.name)) != f.default}
 
 
-def _made(model: Model[Any], given: Mapping[str, Any]) -> Any:
+def _build_scope(model: Model[Any], given: Mapping[str, Any]) -> Any:
     """A scope with these values, and defaults for the rest."""
     for f in dataclasses.fields(model.scope):
         if f.init and f.default is f.default_factory is dataclasses.MISSING and f.name not in given:
             raise UsageError(f"{model.scope.__name__}.{f.name} needs a default: declare it with option(...)")
     made = model.scope(**given)
-    validate(made)
+    validate_scope(made)
     return made
 
 

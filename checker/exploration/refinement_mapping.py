@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.counterexample.builder import changes
-from zabcheck.checker.dsl.model import Instance, Kind, Model, Property
-from zabcheck.checker.dsl.primitives import aside, because
-from zabcheck.checker.dsl.scope import options
+from zabcheck.checker.counterexample.builder import diff_states
+from zabcheck.checker.dsl.model import Instance, Model, Property, PropertyKind
+from zabcheck.checker.dsl.primitives import because, preserve_step_records
+from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import Selection
 
@@ -21,73 +21,75 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.evaluation.evaluator import State
 
-REMEMBERED = 1 << 16
+SUCCESSOR_CACHE_SIZE = 1 << 16
 """States of the specification whose successors are kept."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class Refines(Property):
+class RefinementProperty(Property):
     """One half of a refinement; its function is the mapping."""
 
     model: Model[Any]
     specification: Model[Any]
-    scope_of: Callable[[Any], Any] | None
+    map_scope: Callable[[Any], Any] | None
 
-    def instances(self, scope: object) -> list[Instance]:
+    def instantiate(self, scope: object) -> list[Instance]:
         """The one predicate, made for this scope."""
-        mapped = _Mapped(self.specification, (self.scope_of or self._same_bounds)(scope), self.function)
-        if self.kind is Kind.STEP:
-            return [Instance(self.name, mapped.allows, ())]
-        strange = set(map(mapped.state, self.model.initial_states(scope))) - set(mapped.evaluator.initial)
-        return [Instance(self.name, lambda state: mapped.begins(state, strange), ())]
+        mapped = _MappedSpecification(
+            self.specification, (self.map_scope or self._copy_shared_options)(scope), self.function
+        )
+        if self.kind is PropertyKind.STEP:
+            return [Instance(self.name, mapped.check_step, ())]
+        strange = set(map(mapped.map_state, self.model.initial_states(scope))) - set(mapped.evaluator.initial)
+        return [Instance(self.name, lambda state: mapped.check_initial_state(state, strange), ())]
 
-    def _same_bounds(self, scope: object) -> Any:
-        names = (option.name for option in options(self.specification.scope))
+    def _copy_shared_options(self, scope: object) -> Any:
+        names = (option.name for option in list_options(self.specification.scope))
         return self.specification.scope(
             **{name: getattr(scope, name) for name in names if hasattr(scope, name)}
         )
 
 
-class _Mapped:
+class _MappedSpecification:
     """A specification in one scope, without its properties and constraints, and the mapping to its states."""
 
     def __init__(self, specification: Model[Any], scope: Any, mapping: Callable[..., Any]) -> None:
         steps = [
-            i for t in specification.transitions.values() if not t.is_constraint for i in t.instances(scope)
+            i for t in specification.transitions.values() if not t.is_constraint for i in t.instantiate(scope)
         ]
         self.evaluator = Evaluator(
             specification, scope, Selection(tuple(steps), (), (), (), frozenset(), (), {})
         )
         self._name, self._mapping = specification.name, mapping
-        self._next = lru_cache(REMEMBERED)(self._successors)
+        self._cached_successors = lru_cache(SUCCESSOR_CACHE_SIZE)(self._successors)
 
-    def state(self, concrete: Any) -> State:
+    def map_state(self, concrete: Any) -> State:
         """The state of the specification that a state stands for."""
         mapped = self._mapping(concrete, self.evaluator.scope)
-        return self.evaluator.shape.flatten(mapped, f"the result of {self._mapping.__name__}")
+        return self.evaluator.schema.flatten(mapped, f"the result of {self._mapping.__name__}")
 
-    def begins(self, concrete: Any, strange: set[State]) -> bool | because:
+    def check_initial_state(self, concrete: Any, strange: set[State]) -> bool | because:
         """True unless the state stands for one of those with which only the model begins."""
-        if (state := self.state(concrete)) not in strange:
+        if (state := self.map_state(concrete)) not in strange:
             return True
-        differing = changes(self.evaluator, self.evaluator.initial[0], state)
+        differing = diff_states(self.evaluator, self.evaluator.initial[0], state)
         return because(
             f"{self._name} does not begin with {', '.join(f'{c.field} = {c.after}' for c in differing)}"
         )
 
-    def allows(self, before: Any, after: Any) -> bool | because:
+    def check_step(self, before: Any, after: Any) -> bool | because:
         """True if a step is one of the specification, or changes nothing there."""
-        source, target = self.state(before), self.state(after)
-        if source == target or target in self._next(source):
+        source, target = self.map_state(before), self.map_state(after)
+        if source == target or target in self._cached_successors(source):
             return True
         made = ", ".join(
-            f"{c.field} from {c.before} to {c.after}" for c in changes(self.evaluator, source, target)
+            f"{c.field} from {c.before} to {c.after}" for c in diff_states(self.evaluator, source, target)
         )
         return because(f"here no step of {self._name} takes {made}")
 
     def _successors(self, state: State) -> set[State]:
         evaluator = self.evaluator
-        with aside():
+        with preserve_step_records():
             return {
                 after
                 for step in evaluator.selection.transitions

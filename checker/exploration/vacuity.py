@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.dsl.model import LIVENESS, Kind
-from zabcheck.checker.dsl.scope import find_unmet, typed
+from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
+from zabcheck.checker.dsl.scope import find_unmet, format_flags
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.result import CoverageGoal
 
@@ -13,23 +13,23 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Container, Mapping
 
     from zabcheck.checker.dsl.model import Instance, Property
-    from zabcheck.checker.exploration.problem import Problem, Tally
+    from zabcheck.checker.exploration.problem import Problem, SearchStats
     from zabcheck.checker.result import CheckResult
 
-SHOWN = 4
+MAX_NAMES_SHOWN = 4
 """Names in a remark; the others are counted."""
 
 
-def vacuous(problem: Problem, tally: Tally) -> dict[str, str]:
+def find_vacuous(problem: Problem, tally: SearchStats) -> dict[str, str]:
     """Return the properties that hold vacuously, each with the reason.
 
     ``tally`` is that of a search that left out no state and found none of these properties violated.
     """
     selection = problem.selection
     instances: dict[str, list[Instance]] = {}
-    demands = [(demand.prop, demand.instance) for demand in selection.demands]
-    others = [(prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS]
-    for prop, instance in (*others, *selection.steps, *demands):
+    demands = [(demand.prop, demand.instance) for demand in selection.liveness_instances]
+    others = [(prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS_KINDS]
+    for prop, instance in (*others, *selection.step_properties, *demands):
         instances.setdefault(prop.name, []).append(instance)
     evaluator = problem.evaluator
 
@@ -39,39 +39,43 @@ def vacuous(problem: Problem, tally: Tally) -> dict[str, str]:
         It is deterministic, so it looks at nothing else in any other state.
         """
         try:
-            return tally.moving.isdisjoint(evaluator.fields_read(evaluator.initial[0], prop, instance))
+            return tally.varying_fields.isdisjoint(
+                evaluator.list_fields_read(evaluator.initial[0], prop, instance)
+            )
         except ContractError:  # a step property need not bear a step that changes nothing
             return False
 
     def why(prop: Property) -> str:
         if (goal := describe_coverage(problem, tally, prop)) and not goal.reached:
-            hint = f"; try {typed(goal.unmet)}" if goal.unmet else ""
+            hint = f"; try {format_flags(goal.unmet)}" if goal.unmet else ""
             return f"vacuous (its coverage goal {goal.name} was not reached{hint})"
-        if prop.kind is Kind.ASSERTION:
-            is_tested = prop.unreachable or prop.name in tally.checked
+        if prop.kind is PropertyKind.ASSERTION:
+            is_tested = prop.unreachable or prop.name in tally.checked_assertions
             return "" if is_tested else "vacuous (no step evaluates it)"
         if prop.name not in instances:
             return "vacuous (its domain is empty in this scope)"
-        if prop.kind in LIVENESS and prop.name not in tally.demanded:
+        if prop.kind in LIVENESS_KINDS and prop.name not in tally.triggered:
             return "vacuous (its condition is never true)"
         if all(is_settled(prop, instance) for instance in instances[prop.name]):
             return "vacuous (no step changes the fields that it reads)"
         return ""
 
-    not_holding = tally.found.keys() | tally.undecided.keys()
+    not_holding = tally.hits.keys() | tally.undecided.keys()
     holding = [
-        p for p in selection.checked if p.kind not in (Kind.GOAL, Kind.FINAL) and p.name not in not_holding
+        p
+        for p in selection.checked
+        if p.kind not in (PropertyKind.GOAL, PropertyKind.FINAL) and p.name not in not_holding
     ]
     return {prop.name: reason for prop in holding if (reason := why(prop))}
 
 
-def describe_coverage(problem: Problem, tally: Tally, prop: Property) -> CoverageGoal | None:
+def describe_coverage(problem: Problem, tally: SearchStats, prop: Property) -> CoverageGoal | None:
     """Return the outcome of a property's coverage goal; ``None`` if it has none, or the search left the goal out."""
     goal, selection = problem.model.find_coverage_goal(prop.name), problem.selection
     if goal is None or (goal not in selection.checked and goal.name not in selection.unchecked):
         return None
     unmet = find_unmet(problem.scope, {**goal.needs, **goal.reached_with})
-    return CoverageGoal(goal.name, goal.sentence, goal.name in tally.found, unmet)
+    return CoverageGoal(goal.name, goal.sentence, goal.name in tally.hits, unmet)
 
 
 def select_prominent(
@@ -92,16 +96,16 @@ def select_prominent(
     )
 
 
-def grouped(reasons: Mapping[str, str]) -> tuple[str, ...]:
+def group_by_reason(reasons: Mapping[str, str]) -> tuple[str, ...]:
     """A line for each reason, with the names that have it."""
     names: dict[str, list[str]] = {}
     for name, reason in reasons.items():
         names.setdefault(reason, []).append(name)
-    return tuple(f"{reason}: {listed(having)}" for reason, having in names.items())
+    return tuple(f"{reason}: {abbreviate_names(having)}" for reason, having in names.items())
 
 
-def listed(names: list[str]) -> str:
+def abbreviate_names(names: list[str]) -> str:
     """Names in a line: the first of them, and how many more there are."""
-    if len(names) <= SHOWN + 1:
+    if len(names) <= MAX_NAMES_SHOWN + 1:
         return ", ".join(names)
-    return f"{', '.join(names[:SHOWN])} and {len(names) - SHOWN} more"
+    return f"{', '.join(names[:MAX_NAMES_SHOWN])} and {len(names) - MAX_NAMES_SHOWN} more"

@@ -11,23 +11,23 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
 from zabcheck.checker.errors import CheckpointError
-from zabcheck.checker.exploration.problem import peak_memory
+from zabcheck.checker.exploration.problem import read_peak_memory
 from zabcheck.checker.native_engine.memory_budget import NO_LIMIT
 from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.checker.evaluation.read_tracking import Ids
-    from zabcheck.checker.native_engine.mpi import World
+    from zabcheck.checker.evaluation.read_tracking import StateIds
+    from zabcheck.checker.native_engine.mpi import MpiWorld
 
-URGENCY = (_core.STOP_NONE, _core.STOP_TIME, _core.STOP_MISSES, _core.STOP_MEMORY)
+STOP_PRIORITY = (_core.STOP_NONE, _core.STOP_TIME, _core.STOP_MISSES, _core.STOP_MEMORY)
 """Reasons to stop; that of all ranks is the last that any has."""
-MARK = (1 << 64) - 1
+EDGE_LOG_KEY_MASK = (1 << 64) - 1
 """The part of a fingerprint by which the trail knows a state."""
 
 
-class Share(_core.Core):
+class Shard(_core.Core):
     """The core of one rank."""
 
     def __init__(self, comm: Any, *arguments: Any) -> None:
@@ -45,7 +45,7 @@ class Share(_core.Core):
                 for block, ids in enumerate(blocks):
                     self.receive_rows(sender, block, ids)
                 why.append(self.receive_states(sender, states))
-        return max(why, key=URGENCY.index)
+        return max(why, key=STOP_PRIORITY.index)
 
     def sources_within(self, firsts: list[int], ends: list[int], targets: bytes) -> set[int]:
         """The states with a step to one of ``targets``, in a part of the trail that is given for each rank."""
@@ -53,91 +53,91 @@ class Share(_core.Core):
 
     def peak_memory(self) -> int:
         """The most bytes that this process has had."""
-        return peak_memory()
+        return read_peak_memory()
 
     def save(self, path: Path, stamp: str) -> None:
         """Write this share beside a checkpoint; that of rank 0 is in the checkpoint itself."""
         if self._comm.rank:
-            write_checkpoint(self._file(path, stamp), {}, self, {"key": stamp})
+            write_checkpoint(self._shard_path(path, stamp), {}, self, {"key": stamp})
 
     def drop_earlier(self, path: Path, stamp: str) -> None:
         """Remove the shares that the checkpoint no longer names."""
-        for file in path.parent.glob(self._file(Path(glob.escape(path.name)), "?" * len(stamp)).name):
-            if file != self._file(path, stamp):
+        for file in path.parent.glob(self._shard_path(Path(glob.escape(path.name)), "?" * len(stamp)).name):
+            if file != self._shard_path(path, stamp):
                 file.unlink()
 
     def restore(self, path: Path, stamp: str, memory_limit: int) -> None:
         """Take up what `save` wrote."""
         if self._comm.rank:
-            share = Checkpoint(self._file(path, stamp))
+            share = Checkpoint(self._shard_path(path, stamp))
             if share.read_progress()["key"] != stamp:
                 raise CheckpointError(f"{share.path} belongs to another checkpoint than {path}")
             share.load_into(self, memory_limit)
 
-    def _file(self, path: Path, stamp: str) -> Path:
+    def _shard_path(self, path: Path, stamp: str) -> Path:
         return path.with_name(f"{path.name}.{stamp}.rank{self._comm.rank}")
 
 
-class SpreadCore:
+class DistributedCore:
     """The shares of all ranks, as rank 0 uses them in place of one `_core.Core`. Limits on memory are of each."""
 
-    def __init__(self, world: World, *arguments: Any) -> None:
-        self._world, self._number = world, next(world.numbers)
-        self.own: Share = world.tell(self._number, "open", arguments)
+    def __init__(self, world: MpiWorld, *arguments: Any) -> None:
+        self._world, self._core_id = world, next(world.core_ids)
+        self.local_shard: Shard = world.call_deferred(self._core_id, "open", arguments)
         self.ranks: int = world.comm.size
-        self.sample = self.own.sample
+        self.sample = self.local_shard.sample
         self._trail_ends: list[list[int]] = []
         """by level and rank, where the steps from that level begin"""
-        weakref.finalize(self, world.tell, self._number, "close", ())
+        weakref.finalize(self, world.call_deferred, self._core_id, "close", ())
 
     def __getattr__(self, method: str) -> Callable[..., Any]:
         """Any other method teaches: all ranks are taught the same, and answer alike."""
-        return lambda *arguments: self._world.tell(self._number, method, arguments)
+        return lambda *arguments: self._world.call_deferred(self._core_id, method, arguments)
 
-    def ask(self, method: str, *arguments: Any) -> list[Any]:
+    def call_all(self, method: str, *arguments: Any) -> list[Any]:
         """The answer of each `Share`."""
-        return self._world.ask(self._number, method, arguments)
+        return self._world.call_all(self._core_id, method, arguments)
 
     def start(self, expected: int, memory_limit: int, parents: bool) -> None:  # noqa: FBT001 - as in the core
         """Begin a search; with ``parents``, each rank keeps a trail of its steps on disk."""
         self._trail_ends = []
-        self.ask("start", expected // self.ranks, memory_limit, parents)
+        self.call_all("start", expected // self.ranks, memory_limit, parents)
 
     def run(self, seconds: float, state_limit: int, memory_limit: int) -> int:
         """Let all expand states for a while, and then exchange what they found."""
         if state_limit < NO_LIMIT and self.statistics()["states"] >= state_limit:
             return _core.STOP_STATES
-        why: list[int] = self.ask("run", seconds, NO_LIMIT, memory_limit) + self.ask("exchange")
-        return max(why, key=URGENCY.index)
+        why: list[int] = self.call_all("run", seconds, NO_LIMIT, memory_limit) + self.call_all("exchange")
+        return max(why, key=STOP_PRIORITY.index)
 
     def next_level(self) -> int:
         """Go on to the next level; returns its states."""
-        self._trail_ends.append(self.ask("trail_end"))
-        return sum(self.ask("next_level"))
+        self._trail_ends.append(self.call_all("trail_end"))
+        return sum(self.call_all("next_level"))
 
-    def next_miss(self) -> tuple[int, Ids] | None:
+    def next_miss(self) -> tuple[int, StateIds] | None:
         """The first thing that some rank does not know."""
-        return self.own.next_miss() or next(filter(None, self.ask("next_miss")), None)
+        return self.local_shard.next_miss() or next(filter(None, self.call_all("next_miss")), None)
 
-    def take_hits(self) -> list[tuple[int | None, Ids]]:
+    def take_hits(self) -> list[tuple[int | None, StateIds]]:
         """The states that decided a property, on any rank."""
-        return list(chain(*self.ask("take_hits")))
+        return list(chain(*self.call_all("take_hits")))
 
     def fired(self) -> list[int]:
         """The steps of each instance."""
-        return list(map(sum, zip(*self.ask("fired"), strict=True)))
+        return list(map(sum, zip(*self.call_all("fired"), strict=True)))
 
     def statistics(self) -> dict[str, int]:
         """The sums over all ranks, but for what each has of its own."""
-        each = self.ask("statistics")
+        each = self.call_all("statistics")
         return {
             name: (min if name in ("bits", "rows") else sum)(one[name] for one in each) for name in each[0]
         }
 
-    def ways_to(self, fingerprint: int) -> list[set[int]]:
+    def find_ancestors(self, fingerprint: int) -> list[set[int]]:
         """By level, the marks of the states on the shortest ways to one of the last level."""
-        ways = [{fingerprint & MARK}]
+        ways = [{fingerprint & EDGE_LOG_KEY_MASK}]
         for firsts, ends in reversed(list(pairwise(self._trail_ends))):
             targets = array("Q", sorted(ways[-1])).tobytes()
-            ways.append(set(chain(*self.ask("sources_within", firsts, ends, targets))))
+            ways.append(set(chain(*self.call_all("sources_within", firsts, ends, targets))))
         return ways[::-1]

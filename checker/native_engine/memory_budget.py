@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.exploration.problem import current_memory
+from zabcheck.checker.exploration.problem import read_current_memory
 
-PER_EVALUATION = 4096
+BYTES_PER_EVALUATION = 4096
 """Bytes of Python objects that one learned path may leave behind, generously."""
 
-RESERVE = 24 << 20
+RESERVE_BYTES = 24 << 20
 """Bytes kept free for what is allocated between two looks at the clock."""
 
-SMALLEST_CORE = 16 << 20
+MIN_CORE_BYTES = 16 << 20
 """Bytes without which the core cannot begin."""
 
 NO_LIMIT = 2**63
@@ -22,13 +22,13 @@ class MemoryBudget:
 
     def __init__(self, limit: int | None) -> None:
         self._limit = limit
-        self._baseline = current_memory()
-        if limit is not None and self.for_core(0) < SMALLEST_CORE:
-            least = (self._baseline + RESERVE + SMALLEST_CORE >> 20) + 1
+        self._baseline = read_current_memory()
+        if limit is not None and self.bytes_for_core(0) < MIN_CORE_BYTES:
+            least = (self._baseline + RESERVE_BYTES + MIN_CORE_BYTES >> 20) + 1
             raise UsageError(f"the memory limit is too small to begin: at least {least}M is needed")
 
-    def for_core(self, evaluations: int) -> int:
+    def bytes_for_core(self, evaluations: int) -> int:
         """The bytes left for the core once so many evaluations are learned."""
         if self._limit is None:
             return NO_LIMIT
-        return max(0, self._limit - self._baseline - RESERVE - evaluations * PER_EVALUATION)
+        return max(0, self._limit - self._baseline - RESERVE_BYTES - evaluations * BYTES_PER_EVALUATION)

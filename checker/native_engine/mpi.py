@@ -16,95 +16,95 @@ from zabcheck.checker.errors import CheckerError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-LAUNCHERS = ("OMPI_COMM_WORLD_RANK", "PMIX_RANK", "PMI_RANK")
+RANK_VARIABLES = ("OMPI_COMM_WORLD_RANK", "PMIX_RANK", "PMI_RANK")
 """Variables by which Open MPI, Slurm and MPICH tell a process its rank."""
-SIZES = ("OMPI_COMM_WORLD_SIZE", "PMI_SIZE", "SLURM_STEP_NUM_TASKS")
+SIZE_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "PMI_SIZE", "SLURM_STEP_NUM_TASKS")
 
-Order = tuple[int, str, tuple[Any, ...]]
+ShardCall = tuple[int, str, tuple[Any, ...]]
 """The number of a core, a method of its `Share`, and the arguments."""
 
 
-class World:
+class MpiWorld:
     """All ranks, as one of them sees it."""
 
-    current: World | None = None
+    current: MpiWorld | None = None
     """the one in which this process gives orders"""
 
     def __init__(self, comm: Any) -> None:
         self.comm = comm
-        self.numbers = count()
-        self.shares: dict[int, Any] = {}
-        self._waiting: list[Order] = []
+        self.core_ids = count()
+        self.shards: dict[int, Any] = {}
+        self._deferred_calls: list[ShardCall] = []
 
-    def tell(self, *order: Any) -> Any:
+    def call_deferred(self, *order: Any) -> Any:
         """Carry out an order here and now, and elsewhere before the next `ask`."""
-        answer = self._carry_out(*order)
-        self._waiting.append(order)
+        answer = self._execute(*order)
+        self._deferred_calls.append(order)
         return answer
 
-    def ask(self, *order: Any) -> list[Any]:
+    def call_all(self, *order: Any) -> list[Any]:
         """The answer of each rank to an order; an error of any is raised here."""
-        waiting, self._waiting = self._waiting, []
+        waiting, self._deferred_calls = self._deferred_calls, []
         self.comm.bcast((waiting, order))
-        answers: list[Any] = self._answer(order)
+        answers: list[Any] = self._execute_and_gather(order)
         for answer in answers:
             if isinstance(answer, Exception):
                 raise answer
         return answers
 
-    def obey(self) -> None:
+    def serve(self) -> None:
         """Carry out orders until rank 0 has finished."""
         while orders := self.comm.bcast(None):
             for order in orders[0]:
-                self._carry_out(*order)
-            self._answer(orders[1])
+                self._execute(*order)
+            self._execute_and_gather(orders[1])
 
-    def _answer(self, order: Order) -> Any:
+    def _execute_and_gather(self, order: ShardCall) -> Any:
         try:
-            answer = self._carry_out(*order)
+            answer = self._execute(*order)
         except (CheckerError, OSError, MemoryError) as error:
             if order[1] == "exchange":  # the others wait for this rank
                 self.comm.Abort(3)
             answer = error
         return self.comm.gather(answer)
 
-    def _carry_out(self, number: int, method: str, arguments: tuple[Any, ...]) -> Any:
+    def _execute(self, number: int, method: str, arguments: tuple[Any, ...]) -> Any:
         if method == "open":
-            from zabcheck.checker.native_engine.distributed_core import Share  # noqa: PLC0415 - needs the compiled core
+            from zabcheck.checker.native_engine.distributed_core import Shard  # noqa: PLC0415 - needs the compiled core
 
-            return self.shares.setdefault(number, Share(self.comm, *arguments))
+            return self.shards.setdefault(number, Shard(self.comm, *arguments))
         return (
-            self.shares.pop(number) if method == "close" else getattr(self.shares[number], method)(*arguments)
+            self.shards.pop(number) if method == "close" else getattr(self.shards[number], method)(*arguments)
         )
 
 
-def launched() -> int | None:
+def detect_rank() -> int | None:
     """The rank of this process, if it is one of several."""
-    if next((os.environ[name] for name in SIZES if name in os.environ), "") == "1":
+    if next((os.environ[name] for name in SIZE_VARIABLES if name in os.environ), "") == "1":
         return None
-    return next((int(os.environ[name]) for name in LAUNCHERS if name in os.environ), None)
+    return next((int(os.environ[name]) for name in RANK_VARIABLES if name in os.environ), None)
 
 
-def together(command: Callable[[], int]) -> int:
+def run_distributed(command: Callable[[], int]) -> int:
     """Run a command on rank 0, with its searches spread over all ranks; the exit status of this process."""
     try:
         from mpi4py import MPI  # noqa: PLC0415 - an extra, and importing it joins the job
     except (ImportError, RuntimeError) as error:
-        if launched():
+        if detect_rank():
             return 0
         raise UsageError("under mpirun, zabcheck needs mpi4py: pip install 'mpi4py>=4.1'") from error
-    world = World(MPI.COMM_WORLD)
+    world = MpiWorld(MPI.COMM_WORLD)
     if world.comm.rank:
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # rank 0 ends the search, and needs all for a checkpoint
         try:
-            world.obey()
+            world.serve()
         except Exception:  # noqa: BLE001 - to end in any other way would leave the others waiting
             traceback.print_exc()
             world.comm.Abort(3)
         return 0
-    World.current = world if world.comm.size > 1 else None
+    MpiWorld.current = world if world.comm.size > 1 else None
     try:
         return command()
     finally:
-        World.current = None
+        MpiWorld.current = None
         world.comm.bcast(None)

@@ -5,51 +5,51 @@ from __future__ import annotations
 from typing import Any
 
 from zabcheck.checker import _core
-from zabcheck.checker.exploration.problem import REPORT_EVERY, Stop
-from zabcheck.checker.exploration.simulation import Walks
-from zabcheck.checker.native_engine.session import TaughtCore
+from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
+from zabcheck.checker.exploration.simulation import RandomSimulation
+from zabcheck.checker.native_engine.session import NativeSession
 
 
-class NativeWalks(Walks):
+class NativeSimulation(RandomSimulation):
     """Random walks in C, with Python called for what is not known yet."""
 
     engine = "native"
 
-    def _walk(self) -> None:
-        taught, journal, states = TaughtCore(self.problem).recall()
-        while self._walk_by(taught, journal, states):
-            taught, journal = taught.anew(taught.teacher.outgrown()), []
-            self.tally.found.clear()
+    def _run_walks(self) -> None:
+        taught, journal, states = NativeSession(self.problem).load_cache()
+        while self._run_with_session(taught, journal, states):
+            taught, journal = taught.with_layout(taught.builder.required_layout()), []
+            self.stats.hits.clear()
 
-    def _walk_by(self, taught: TaughtCore, journal: list[tuple[Any, ...]], states: int) -> bool:
+    def _run_with_session(self, taught: NativeSession, journal: list[tuple[Any, ...]], states: int) -> bool:
         """Take all walks; true if they have to begin anew, with another layout."""
         core, simulation = taught.core, self.simulation
-        taught.begin(journal)
-        if taught.teacher.outgrown():
+        taught.initialize_tables(journal)
+        if taught.builder.required_layout():
             return True
         core.walks(simulation.seed, simulation.walks, simulation.length)
         try:
-            while (why := core.simulate(REPORT_EVERY)) != _core.WALK_DONE:
-                self._collect(taught)
-                if self.problem.is_violated(self.tally.found):
+            while (why := core.simulate(POLL_INTERVAL)) != _core.WALK_DONE:
+                self._collect_hits(taught)
+                if self.problem.has_violation(self.stats.hits):
                     break
                 if why == _core.WALK_MISS:
-                    taught.teacher.learn(*core.walk_miss())
-                    if taught.teacher.outgrown():
+                    taught.builder.memoize(*core.walk_miss())
+                    if taught.builder.required_layout():
                         return True
-                self.tally.generated = core.statistics()["generated"]
-                self.problem.pause()
-            self._collect(taught)
-            taught.teacher.recheck_samples()
-        except Stop as stop:
-            self.tally.reason = stop.reason
-        self.walks = core.walk()[0]
-        taught.count(self.tally)
-        taught.keep(states)
+                self.stats.generated = core.statistics()["generated"]
+                self.problem.poll()
+            self._collect_hits(taught)
+            taught.builder.recheck_samples()
+        except StopSearch as stop:
+            self.stats.reason = stop.reason
+        self.walk_count = core.walk()[0]
+        taught.copy_counters(self.stats)
+        taught.save_cache(states)
         return False
 
-    def _collect(self, taught: TaughtCore) -> None:
-        if decided := [name for name, _ in taught.decided()]:
+    def _collect_hits(self, taught: NativeSession) -> None:
+        if decided := [name for name, _ in taught.take_hits()]:
             _, _, first, steps, _ = taught.core.walk()
-            self._note(decided, *taught.path(first, steps))
-            taught.leave_out(self.tally.found)
+            self._record_hits(decided, *taught.decode_path(first, steps))
+            taught.deactivate_properties(self.stats.hits)

@@ -9,14 +9,14 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.proof.formula_compiler import places, predicate
+from zabcheck.checker.proof.formula_compiler import compile_predicate, compile_update
 from zabcheck.checker.proof.result import MutantRun
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from zabcheck.checker.proof.formula import Formula
-    from zabcheck.checker.proof.theory import Named, Theory, Transition, Update
+    from zabcheck.checker.proof.theory import NamedFormula, Theory, Transition, Update
 
 Tuples = frozenset[tuple[int, ...]]
 
@@ -42,7 +42,7 @@ class Structure:
 
     def holds(self, formula: Formula) -> bool:
         """True if a formula, which must have no free variables, is true in this state."""
-        return predicate(formula)(self.relations, self.domain.functions, self.domain.ranges())
+        return compile_predicate(formula)(self.relations, self.domain.functions, self.domain.ranges())
 
 
 @dataclass(frozen=True)
@@ -52,42 +52,42 @@ class TheoryStep:
     transition: Transition
     arguments: tuple[int, ...]
 
-    def shown(self, domain: Domain) -> str:
+    def format_call(self, domain: Domain) -> str:
         """The step as people read it."""
-        return f"{self.transition.name}({', '.join(self.named(domain).values())})"
+        return f"{self.transition.name}({', '.join(self.name_arguments(domain).values())})"
 
-    def named(self, domain: Domain) -> dict[str, str]:
+    def name_arguments(self, domain: Domain) -> dict[str, str]:
         """The names of the parameters with those of the individuals that are their arguments."""
         return {
             v.name: domain.names[v.sort.name][i]
             for v, i in zip(self.transition.parameters, self.arguments, strict=True)
         }
 
-    def false_in(self, structure: Structure, formulas: Iterable[Named]) -> list[str]:
+    def find_false(self, structure: Structure, formulas: Iterable[NamedFormula]) -> list[str]:
         """The names of those guards or assertions that are false."""
         domain = structure.domain
         ranges = domain.ranges()
         return [
             f.name
             for f in formulas
-            if not predicate(f.formula, self.transition.parameters)(
+            if not compile_predicate(f.formula, self.transition.parameters)(
                 structure.relations, domain.functions, ranges, *self.arguments
             )
         ]
 
-    def after(self, structure: Structure) -> Structure:
+    def apply_to(self, structure: Structure) -> Structure:
         """The state that the step leads to, whether or not it is enabled."""
         domain = structure.domain
         ranges = domain.ranges()
         values = dict(zip(self.transition.parameters, self.arguments, strict=True))
         changed = {}
         for relation, update in self.transition.updates.items():
-            new = places(update, self.transition.parameters)(
+            new = compile_update(update, self.transition.parameters)(
                 structure.relations, domain.functions, ranges, *self.arguments
             )
             fixed = [
                 (i, values[term])  # type: ignore[index]
-                for i, term in enumerate(update.place)
+                for i, term in enumerate(update.pattern)
                 if term not in update.free
             ]
             kept = {x for x in structure.relations[relation.name] if any(x[i] != v for i, v in fixed)}
@@ -95,12 +95,12 @@ class TheoryStep:
         return replace(structure, relations={**structure.relations, **changed})
 
 
-def initial(theory: Theory, domain: Domain, rigid: Mapping[str, Tuples]) -> Structure:
+def build_initial_structure(theory: Theory, domain: Domain, rigid: Mapping[str, Tuples]) -> Structure:
     """The initial state with these individuals and these relations that never change."""
     relations = {r.name: rigid.get(r.name, frozenset()) for r in theory.relations}
 
     def first(update: Update) -> Tuples:
-        return frozenset(places(update, ())(relations, domain.functions, domain.ranges()))
+        return frozenset(compile_update(update, ())(relations, domain.functions, domain.ranges()))
 
     structure = Structure(domain, relations | {u.relation.name: first(u) for u in theory.initially})
     for axiom in theory.axioms:
@@ -110,7 +110,7 @@ def initial(theory: Theory, domain: Domain, rigid: Mapping[str, Tuples]) -> Stru
 
 
 @dataclass(frozen=True)
-class Moment:
+class ExecutedStep:
     """A step of a run that was played, the state it led to, and the properties that it violated."""
 
     step: TheoryStep
@@ -118,35 +118,35 @@ class Moment:
     violated: tuple[str, ...]
 
 
-def play(theory: Theory, start: Structure, script: Iterable[tuple[str, ...]]) -> list[Moment]:
+def run_script(theory: Theory, start: Structure, script: Iterable[tuple[str, ...]]) -> list[ExecutedStep]:
     """Take the steps of a script, each a transition and the names of its arguments.
 
     Raises:
         UsageError: a step is not enabled; the message has the guards that are false.
     """
-    run: list[Moment] = []
+    run: list[ExecutedStep] = []
     structure = start
     for name, *arguments in script:
-        step = taken(theory, start.domain, name, arguments)
-        if closed := step.false_in(structure, step.transition.guards):
+        step = resolve_step(theory, start.domain, name, arguments)
+        if closed := step.find_false(structure, step.transition.guards):
             raise UsageError(
-                f"step {len(run) + 1}, {step.shown(start.domain)}, is not enabled: {', '.join(closed)}"
+                f"step {len(run) + 1}, {step.format_call(start.domain)}, is not enabled: {', '.join(closed)}"
             )
-        wrong = step.false_in(structure, step.transition.assertions)
-        structure = step.after(structure)
+        wrong = step.find_false(structure, step.transition.assertions)
+        structure = step.apply_to(structure)
         wrong += [claim.name for claim in theory.safety if not structure.holds(claim.formula)]
-        run.append(Moment(step, structure, tuple(wrong)))
+        run.append(ExecutedStep(step, structure, tuple(wrong)))
     return run
 
 
-def replayed(theory: Theory, start: Structure, script: Iterable[tuple[str, ...]]) -> MutantRun:
+def replay_until_violation(theory: Theory, start: Structure, script: Iterable[tuple[str, ...]]) -> MutantRun:
     """A run that was played, for people; it ends where something is violated."""
-    run = play(theory, start, script)
+    run = run_script(theory, start, script)
     end = next((i for i, moment in enumerate(run) if moment.violated), len(run) - 1)
-    return MutantRun(tuple(m.step.shown(start.domain) for m in run[: end + 1]), run[end].violated)
+    return MutantRun(tuple(m.step.format_call(start.domain) for m in run[: end + 1]), run[end].violated)
 
 
-def taken(theory: Theory, domain: Domain, name: str, arguments: Iterable[str]) -> TheoryStep:
+def resolve_step(theory: Theory, domain: Domain, name: str, arguments: Iterable[str]) -> TheoryStep:
     """A step by the names of its transition and its arguments."""
     transition = theory.transitions[name]
     numbers = []

@@ -87,7 +87,7 @@ class Apply(Term):
         return self.function.sort
 
     def __str__(self) -> str:
-        return listed(self.function.name, self.arguments)
+        return format_application(self.function.name, self.arguments)
 
 
 @dataclass(frozen=True)
@@ -95,10 +95,10 @@ class Formula:
     """A formula, which is true or false in a state."""
 
     def __and__(self, other: Formula) -> Formula:
-        return And((*parts_of(And, self), *parts_of(And, other)))
+        return And((*flatten(And, self), *flatten(And, other)))
 
     def __or__(self, other: Formula) -> Formula:
-        return Or((*parts_of(Or, self), *parts_of(Or, other)))
+        return Or((*flatten(Or, self), *flatten(Or, other)))
 
     def __invert__(self) -> Formula:
         return self.body if isinstance(self, Not) else Not(self)
@@ -133,7 +133,7 @@ class Atom(Formula):
     arguments: tuple[Term, ...]
 
     def __str__(self) -> str:
-        return listed(self.relation.name, self.arguments)
+        return format_application(self.relation.name, self.arguments)
 
 
 @dataclass(frozen=True)
@@ -165,7 +165,7 @@ class Not(Formula):
     body: Formula
 
     def __str__(self) -> str:
-        return f"¬{nested(self.body)}"
+        return f"¬{format_operand(self.body)}"
 
 
 @dataclass(frozen=True)
@@ -175,7 +175,7 @@ class And(Formula):
     parts: tuple[Formula, ...]
 
     def __str__(self) -> str:
-        return " ∧ ".join(map(nested, self.parts)) or "true"
+        return " ∧ ".join(map(format_operand, self.parts)) or "true"
 
 
 @dataclass(frozen=True)
@@ -185,7 +185,7 @@ class Or(Formula):
     parts: tuple[Formula, ...]
 
     def __str__(self) -> str:
-        return " ∨ ".join(map(nested, self.parts)) or "false"
+        return " ∨ ".join(map(format_operand, self.parts)) or "false"
 
 
 @dataclass(frozen=True)
@@ -196,7 +196,7 @@ class Implies(Formula):
     conclusion: Formula
 
     def __str__(self) -> str:
-        return f"{nested(self.premise)} → {nested(self.conclusion)}"
+        return f"{format_operand(self.premise)} → {format_operand(self.conclusion)}"
 
 
 @dataclass(frozen=True)
@@ -207,7 +207,7 @@ class Iff(Formula):
     right: Formula
 
     def __str__(self) -> str:
-        return f"{nested(self.left)} ↔ {nested(self.right)}"
+        return f"{format_operand(self.left)} ↔ {format_operand(self.right)}"
 
 
 @dataclass(frozen=True)
@@ -225,17 +225,17 @@ class Quantified(Formula):
 TRUE, FALSE = And(()), Or(())
 
 
-def parts_of(kind: type[And | Or], formula: Formula) -> tuple[Formula, ...]:
+def flatten(kind: type[And | Or], formula: Formula) -> tuple[Formula, ...]:
     """The parts of a conjunction or disjunction; any other formula is its own only part."""
     return formula.parts if isinstance(formula, kind) else (formula,)
 
 
-def listed(name: str, arguments: tuple[Term, ...]) -> str:
+def format_application(name: str, arguments: tuple[Term, ...]) -> str:
     """``name(a, b)``, or just the name."""
     return f"{name}({', '.join(map(str, arguments))})" if arguments else name
 
 
-def nested(formula: Formula) -> str:
+def format_operand(formula: Formula) -> str:
     """A formula as a part of another: in parentheses, unless it is none."""
     simple = isinstance(formula, (Atom, Not)) or formula in (TRUE, FALSE)
     return str(formula) if simple else f"({formula})"
@@ -269,16 +269,16 @@ def exists(variables: Variable | tuple[Variable, ...], body: Formula) -> Formula
     return Quantified(False, variables if isinstance(variables, tuple) else (variables,), body)
 
 
-def relations_of(formula: Formula) -> Iterator[Relation]:
+def find_relations(formula: Formula) -> Iterator[Relation]:
     """The relations that a formula speaks of, perhaps repeatedly."""
     match formula:
         case Atom(relation):
             yield relation
         case Not(body) | Quantified(_, _, body):
-            yield from relations_of(body)
+            yield from find_relations(body)
         case And(parts) | Or(parts):
             for part in parts:
-                yield from relations_of(part)
+                yield from find_relations(part)
         case Implies(left, right) | Iff(left, right):
-            yield from relations_of(left)
-            yield from relations_of(right)
+            yield from find_relations(left)
+            yield from find_relations(right)

@@ -30,66 +30,68 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.proof.theory import Update
 
-Bound = frozenset[Variable]
+BoundVariables = frozenset[Variable]
 
 
-def _term(term: Term) -> str:
+def _emit_term(term: Term) -> str:
     match term:
         case Variable(name):
             return name
         case Apply(function, ()):
             return f"F[{function.name!r}][()]"
         case Apply(function, arguments):
-            return f"F[{function.name!r}][{_tuple(arguments)}]"
+            return f"F[{function.name!r}][{_emit_tuple(arguments)}]"
     raise TypeError(term)
 
 
-def _tuple(terms: tuple[Term, ...]) -> str:
-    return f"({', '.join(map(_term, terms))},)"
+def _emit_tuple(terms: tuple[Term, ...]) -> str:
+    return f"({', '.join(map(_emit_term, terms))},)"
 
 
-def _source(formula: Formula, bound: Bound) -> str:
+def _emit_formula(formula: Formula, bound: BoundVariables) -> str:
     match formula:
         case Atom(relation, arguments):
-            return f"({_tuple(arguments)} in R[{relation.name!r}])"
+            return f"({_emit_tuple(arguments)} in R[{relation.name!r}])"
         case Equal(left, right):
-            return f"({_term(left)} == {_term(right)})"
+            return f"({_emit_term(left)} == {_emit_term(right)})"
         case AtMost(left, right):
-            return f"({_term(left)} <= {_term(right)})"
+            return f"({_emit_term(left)} <= {_emit_term(right)})"
         case Not(body):
-            return f"(not {_source(body, bound)})"
+            return f"(not {_emit_formula(body, bound)})"
         case And(parts):
-            return f"({' and '.join(_source(part, bound) for part in parts) or 'True'})"
+            return f"({' and '.join(_emit_formula(part, bound) for part in parts) or 'True'})"
         case Or(parts):
-            return f"({' or '.join(_source(part, bound) for part in parts) or 'False'})"
+            return f"({' or '.join(_emit_formula(part, bound) for part in parts) or 'False'})"
         case Implies(premise, conclusion):
-            return f"(not {_source(premise, bound)} or {_source(conclusion, bound)})"
+            return f"(not {_emit_formula(premise, bound)} or {_emit_formula(conclusion, bound)})"
         case Iff(left, right):
-            return f"({_source(left, bound)} == {_source(right, bound)})"
+            return f"({_emit_formula(left, bound)} == {_emit_formula(right, bound)})"
         case Quantified(True, variables, Implies(premise, conclusion)):
-            inner = _source(conclusion, bound | set(variables))
-            return f"all({inner} {_loops(variables, premise, bound)})"
+            inner = _emit_formula(conclusion, bound | set(variables))
+            return f"all({inner} {_emit_loops(variables, premise, bound)})"
         case Quantified(True, variables, body):
-            return f"all({_source(body, bound | set(variables))} {_loops(variables, And(()), bound)})"
+            return (
+                f"all({_emit_formula(body, bound | set(variables))} {_emit_loops(variables, And(()), bound)})"
+            )
         case Quantified(False, variables, body):
-            return f"any(True {_loops(variables, body, bound)})"
+            return f"any(True {_emit_loops(variables, body, bound)})"
     raise TypeError(formula)
 
 
-def _loops(variables: tuple[Variable, ...], condition: Formula, bound: Bound) -> str:
+def _emit_loops(variables: tuple[Variable, ...], condition: Formula, bound: BoundVariables) -> str:
     """``for`` and ``if`` clauses that give the variables all values with which the condition is true."""
     todo = list(condition.parts if isinstance(condition, And) else (condition,))
     open_, known, clauses = set(variables), set(bound) - set(variables), ""
     while todo or open_:
-        ready = [part for part in todo if not _free(part) & open_]
+        ready = [part for part in todo if not _free_variables(part) & open_]
         for part in ready:
             todo.remove(part)
-            clauses += f" if {_source(part, frozenset(known))}"
-        atoms = [part for part in todo if isinstance(part, Atom) and _binds(part, open_)]
+            clauses += f" if {_emit_formula(part, frozenset(known))}"
+        atoms = [part for part in todo if isinstance(part, Atom) and _can_bind(part, open_)]
         if atoms:
             best = max(atoms, key=lambda atom: len(set(atom.arguments) & known))
             todo.remove(best)
-            clauses += _scan(best, open_)
+            clauses += _emit_scan(best, open_)
             fresh = {v for v in open_ if v in best.arguments}
         elif open_:
             first = next(v for v in variables if v in open_)
@@ -102,14 +104,14 @@ def _loops(variables: tuple[Variable, ...], condition: Formula, bound: Bound) ->
     return clauses if clauses.startswith(" for") else f" for _ in (0,){clauses}"
 
 
-def _binds(atom: Atom, open_: set[Variable]) -> bool:
+def _can_bind(atom: Atom, open_: set[Variable]) -> bool:
     """True if going through the relation gives values to all open variables of an atom."""
     return bool(set(atom.arguments) & open_) and all(
-        argument in open_ or not _variables(argument) & open_ for argument in atom.arguments
+        argument in open_ or not _term_variables(argument) & open_ for argument in atom.arguments
     )
 
 
-def _scan(atom: Atom, open_: set[Variable]) -> str:
+def _emit_scan(atom: Atom, open_: set[Variable]) -> str:
     names, tests, seen = [], [], set()
     for position, argument in enumerate(atom.arguments):
         if isinstance(argument, Variable) and argument in open_ and argument not in seen:
@@ -117,60 +119,60 @@ def _scan(atom: Atom, open_: set[Variable]) -> str:
             names.append(argument.name)
         else:
             names.append(f"_{position}")
-            tests.append(f" if _{position} == {_term(argument)}")
+            tests.append(f" if _{position} == {_emit_term(argument)}")
     return f" for {', '.join(names)}, in R[{atom.relation.name!r}]{''.join(tests)}"
 
 
-def _variables(term: Term) -> set[Variable]:
+def _term_variables(term: Term) -> set[Variable]:
     match term:
         case Variable():
             return {term}
         case Apply(_, arguments):
-            return set().union(*map(_variables, arguments))
+            return set().union(*map(_term_variables, arguments))
     raise TypeError(term)
 
 
-def _free(formula: Formula) -> set[Variable]:
+def _free_variables(formula: Formula) -> set[Variable]:
     match formula:
         case Atom(_, arguments):
-            return set().union(*map(_variables, arguments))
+            return set().union(*map(_term_variables, arguments))
         case Equal(left, right) | AtMost(left, right):
-            return _variables(left) | _variables(right)
+            return _term_variables(left) | _term_variables(right)
         case Not(body):
-            return _free(body)
+            return _free_variables(body)
         case And(parts) | Or(parts):
-            return set().union(*map(_free, parts))
+            return set().union(*map(_free_variables, parts))
         case Implies(one, other) | Iff(one, other):
-            return _free(one) | _free(other)
+            return _free_variables(one) | _free_variables(other)
         case Quantified(_, variables, body):
-            return _free(body) - set(variables)
+            return _free_variables(body) - set(variables)
     raise TypeError(formula)
 
 
 @cache
-def predicate(formula: Formula, parameters: tuple[Variable, ...] = ()) -> Callable[..., bool]:
+def compile_predicate(formula: Formula, parameters: tuple[Variable, ...] = ()) -> Callable[..., bool]:
     """A function of relations, functions, domains and the parameters that says whether a formula is true."""
-    return _lambda(_source(formula, frozenset(parameters)), parameters)
+    return _compile_lambda(_emit_formula(formula, frozenset(parameters)), parameters)
 
 
 @cache
-def witness(formula: Formula) -> Callable[..., tuple[Any, ...] | None]:
+def compile_witness_search(formula: Formula) -> Callable[..., tuple[Any, ...] | None]:
     """A function that finds values for which a universal formula is false, or ``None``."""
     match formula:
         case Quantified(True, variables, body):
             names = f"({', '.join(v.name for v in variables)},)"
-            return _lambda(f"next(({names} {_loops(variables, ~body, frozenset())}), None)", ())
+            return _compile_lambda(f"next(({names} {_emit_loops(variables, ~body, frozenset())}), None)", ())
     return lambda *_: ()
 
 
 @cache
-def places(update: Update, parameters: tuple[Variable, ...]) -> Callable[..., set[tuple[int, ...]]]:
+def compile_update(update: Update, parameters: tuple[Variable, ...]) -> Callable[..., set[tuple[int, ...]]]:
     """A function that finds the tuples which an update puts into its relation."""
-    loops = _loops(update.free, update.value, frozenset(parameters))
-    return _lambda(f"{{{_tuple(update.place)} {loops}}}", parameters)
+    loops = _emit_loops(update.free, update.value, frozenset(parameters))
+    return _compile_lambda(f"{{{_emit_tuple(update.pattern)} {loops}}}", parameters)
 
 
-def _lambda(body: str, parameters: tuple[Variable, ...]) -> Callable[..., Any]:
+def _compile_lambda(body: str, parameters: tuple[Variable, ...]) -> Callable[..., Any]:
     names = "".join(f", {v.name}" for v in parameters)
     made: Callable[..., Any] = eval(f"lambda R, F, D{names}: {body}")  # noqa: S307 - source that was made here
     return made

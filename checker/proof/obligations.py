@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.checker.proof.theory import Named, Theory, Transition
+    from zabcheck.checker.proof.theory import NamedFormula, Theory, Transition
 
-INITIAL, IMPLIED = "initial state", "safety"
+INITIAL_STAGE, SAFETY_STAGE = "initial state", "safety"
 
 
 @dataclass(frozen=True)
@@ -22,9 +22,9 @@ class Obligation:
 
     stage: str
     """the name of a transition, `INITIAL` or `IMPLIED`"""
-    claim: Named
+    claim: NamedFormula
     transition: Transition | None = None
-    after: bool = False
+    in_post_state: bool = False
     """true if the claim is about the state that the transition leads to"""
 
     @property
@@ -33,14 +33,14 @@ class Obligation:
         return f"{self.stage}/{self.claim.name}"
 
 
-def obligations(theory: Theory) -> Iterator[Obligation]:
+def generate_obligations(theory: Theory) -> Iterator[Obligation]:
     """The obligations of a theory: the invariant holds initially and is kept, and it implies the safety."""
     for conjunct in theory.invariant:
-        yield Obligation(INITIAL, conjunct)
+        yield Obligation(INITIAL_STAGE, conjunct)
     for step in theory.transitions.values():
         for assertion in step.assertions:
             yield Obligation(step.name, assertion, step)
         for conjunct in theory.invariant:
-            yield Obligation(step.name, conjunct, step, after=True)
+            yield Obligation(step.name, conjunct, step, in_post_state=True)
     for claim in theory.safety:
-        yield Obligation(IMPLIED, claim)
+        yield Obligation(SAFETY_STAGE, claim)

@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 
     IsQuorum = Callable[[Mapping[int, Any]], Any]
 
-MOST_LOSSES = 200
+MAX_LOSSES = 200
 """Losses that are listed; a majority of 9 has 126, one of 11 has 462."""
 
 
-def analyse(
+def analyse_quorum_system(
     members: Iterable[int],
     is_quorum: IsQuorum,
     seconds: float | None = None,
@@ -41,15 +41,15 @@ def analyse(
     looked for ``between`` two other systems, if these are given.
     """
     started = time.monotonic()
-    search = _Questions(sorted(members), is_quorum, None if seconds is None else started + seconds)
+    search = _QuorumSolver(sorted(members), is_quorum, None if seconds is None else started + seconds)
     found = QuorumAnalysis(verdict="incomplete")
     try:
-        if disjoint := search.disjoint_quorums(*(between or (is_quorum, is_quorum))):
+        if disjoint := search.find_disjoint_quorums(*(between or (is_quorum, is_quorum))):
             found = replace(found, verdict="violated", disjoint=disjoint)
-        smallest = search.smallest_quorum()
+        smallest = search.find_smallest_quorum()
         intersecting = disjoint is None and smallest is not None
         found = replace(found, verdict="holds" if intersecting else "violated", smallest=smallest)
-        for loss in islice(losses := search.losses(), MOST_LOSSES):
+        for loss in islice(losses := search.find_minimal_losses(), MAX_LOSSES):
             found = replace(found, losses=(*found.losses, loss))
         found = replace(found, losses_complete=next(losses, None) is None)
     except _UndecidedError as error:
@@ -65,7 +65,7 @@ class _UndecidedError(Exception):
     """z3 gave up; the text says why."""
 
 
-class _Unknown:
+class _SymbolicSet:
     """A set that z3 is to find: it has 0 or 1 of each member."""
 
     def __init__(self, name: str, members: list[int]) -> None:
@@ -74,19 +74,19 @@ class _Unknown:
         self.size = z3.Sum(list(self.inside.values()))
         self.bounds = z3.And([z3.And(term >= 0, term <= 1) for term in self.inside.values()])
 
-    def some_of(self, members: Iterable[int]) -> z3.BoolRef:
+    def intersects(self, members: Iterable[int]) -> z3.BoolRef:
         """The set has one of these, or more."""
         return z3.Or([self.inside[member] == 1 for member in members])
 
-    def lacks(self, members: Iterable[int]) -> z3.BoolRef:
+    def is_disjoint_from(self, members: Iterable[int]) -> z3.BoolRef:
         """The set has none of these."""
         return z3.And([self.inside[member] == 0 for member in members])
 
-    def lacks_some_of(self, members: Iterable[int]) -> z3.BoolRef:
+    def omits_some_of(self, members: Iterable[int]) -> z3.BoolRef:
         """The set has not all of these."""
         return z3.Or([self.inside[member] == 0 for member in members])
 
-    def found(self, solver: z3.Solver) -> frozenset[int]:
+    def read_model(self, solver: z3.Solver) -> frozenset[int]:
         """The set that z3 found."""
         model = solver.model()
         return frozenset(
@@ -96,7 +96,7 @@ class _Unknown:
         )
 
 
-class _Questions:
+class _QuorumSolver:
     """Questions to z3 about one quorum system."""
 
     def __init__(self, members: list[int], is_quorum: IsQuorum, deadline: float | None) -> None:
@@ -104,61 +104,64 @@ class _Questions:
         self._is_quorum = is_quorum
         self._deadline = deadline
 
-    def disjoint_quorums(
+    def find_disjoint_quorums(
         self, first: IsQuorum, second: IsQuorum
     ) -> tuple[frozenset[int], frozenset[int]] | None:
         """A quorum of each of two systems without a common member, neither larger than it need be."""
-        one, other = _Unknown("one", self._members), _Unknown("other", self._members)
-        solver = self._solver(one.bounds, other.bounds)
+        one, other = _SymbolicSet("one", self._members), _SymbolicSet("other", self._members)
+        solver = self._make_solver(one.bounds, other.bounds)
         solver.add(first(one.inside), second(other.inside))
         solver.add([one.inside[member] + other.inside[member] <= 1 for member in self._members])
-        if not self._is_possible(solver):
+        if not self._is_satisfiable(solver):
             return None
-        found = self._shrunk(one.found(solver), first), self._shrunk(other.found(solver), second)
+        found = (
+            self._minimize_quorum(one.read_model(solver), first),
+            self._minimize_quorum(other.read_model(solver), second),
+        )
         if found[0] & found[1]:
             raise AssertionError(f"z3 takes {sorted(found[0])} and {sorted(found[1])} for disjoint")
         return found
 
-    def smallest_quorum(self) -> frozenset[int] | None:
+    def find_smallest_quorum(self) -> frozenset[int] | None:
         """A quorum that is as small as any; of several, the one with the smaller members."""
-        quorum = _Unknown("quorum", self._members)
-        solver = self._solver(quorum.bounds, self._is_quorum(quorum.inside))
+        quorum = _SymbolicSet("quorum", self._members)
+        solver = self._make_solver(quorum.bounds, self._is_quorum(quorum.inside))
         for size in range(len(self._members) + 1):
             chosen = [quorum.size == size]
-            if self._is_possible(solver, *chosen):
+            if self._is_satisfiable(solver, *chosen):
                 for term in quorum.inside.values():
-                    if self._is_possible(solver, *chosen, term == 1):
+                    if self._is_satisfiable(solver, *chosen, term == 1):
                         chosen.append(term == 1)
-                self._is_possible(solver, *chosen)
-                return self._shrunk(quorum.found(solver))
+                self._is_satisfiable(solver, *chosen)
+                return self._minimize_quorum(quorum.read_model(solver))
         return None
 
-    def losses(self) -> Iterator[frozenset[int]]:
+    def find_minimal_losses(self) -> Iterator[frozenset[int]]:
         """Every set of members whose loss leaves no quorum, without those that contain another; smaller ones first.
 
         The rest after a loss may be no quorum and yet contain one, where a member counts against its side. So each
         candidate is put to z3 again, and a quorum that is left keeps it and its like out.
         """
-        lost, quorum = _Unknown("lost", self._members), _Unknown("quorum", self._members)
-        candidates = self._solver(lost.bounds)
+        lost, quorum = _SymbolicSet("lost", self._members), _SymbolicSet("quorum", self._members)
+        candidates = self._make_solver(lost.bounds)
         candidates.add(z3.Not(self._is_quorum(lost.outside)))
-        quorums = self._solver(quorum.bounds, self._is_quorum(quorum.inside))
+        quorums = self._make_solver(quorum.bounds, self._is_quorum(quorum.inside))
         for size in range(len(self._members) + 1):
-            while self._is_possible(candidates, lost.size == size):
-                loss = lost.found(candidates)
-                if self._is_possible(quorums, quorum.lacks(loss)):
-                    candidates.add(lost.some_of(self._shrunk(quorum.found(quorums))))
+            while self._is_satisfiable(candidates, lost.size == size):
+                loss = lost.read_model(candidates)
+                if self._is_satisfiable(quorums, quorum.is_disjoint_from(loss)):
+                    candidates.add(lost.intersects(self._minimize_quorum(quorum.read_model(quorums))))
                 else:
-                    candidates.add(lost.lacks_some_of(loss))
+                    candidates.add(lost.omits_some_of(loss))
                     yield loss
 
-    def _solver(self, *constraints: Any) -> z3.Solver:
+    def _make_solver(self, *constraints: Any) -> z3.Solver:
         """A solver without the tactics of z3's default one, which turn 31 voters into bits and then take for ever."""
         solver = z3.SimpleSolver()
         solver.add(*constraints)
         return solver
 
-    def _is_possible(self, solver: z3.Solver, *more: Any) -> bool:
+    def _is_satisfiable(self, solver: z3.Solver, *more: Any) -> bool:
         """True if the constraints can be met together; ``solver`` then has the model that z3 found."""
         if self._deadline is not None:
             left = self._deadline - time.monotonic()
@@ -172,7 +175,7 @@ class _Questions:
             raise _UndecidedError(_TIMEOUT if late else "interrupted" if why == "canceled" else f"z3: {why}")
         return bool(answer == z3.sat)
 
-    def _shrunk(self, quorum: frozenset[int], is_quorum: IsQuorum | None = None) -> frozenset[int]:
+    def _minimize_quorum(self, quorum: frozenset[int], is_quorum: IsQuorum | None = None) -> frozenset[int]:
         """A quorum inside one that z3 found, from which no member can be taken; all by the plain predicate."""
 
         def contains_quorum(members: frozenset[int]) -> bool:

@@ -13,15 +13,15 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from zabcheck.checker.counterexample.builder import replay, told
-from zabcheck.checker.counterexample.lifecycle import followed
-from zabcheck.checker.dsl.scope import options
+from zabcheck.checker.counterexample.builder import build_trace, replay_path
+from zabcheck.checker.counterexample.lifecycle import build_lifecycle
+from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.evaluation.evaluator import PlainTree, ReadOnly, Taken
-from zabcheck.checker.evaluation.memoized import Remembering
-from zabcheck.checker.exploration.problem import Stop, current_memory
-from zabcheck.checker.proof.finite_model import taken
-from zabcheck.checker.proof.result import Misstep, RefinementResult
+from zabcheck.checker.evaluation.evaluator import DirectAccessor, PathStep, ReadOnlyAccessor
+from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
+from zabcheck.checker.exploration.problem import StopSearch, read_current_memory
+from zabcheck.checker.proof.finite_model import resolve_step
+from zabcheck.checker.proof.result import RefinementResult, RefinementViolation
 from zabcheck.checker.result import Progress
 
 if TYPE_CHECKING:
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import State
-    from zabcheck.checker.evaluation.read_tracking import Ids
+    from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.exploration.problem import Problem
     from zabcheck.checker.proof.finite_model import Structure, TheoryStep
-    from zabcheck.checker.proof.theory import Named, Theory
+    from zabcheck.checker.proof.theory import NamedFormula, Theory
 
-CLAIM = "Refinement"
+REFINEMENT_PROPERTY = "Refinement"
 
 
 class Refinement(Protocol):
@@ -60,43 +60,45 @@ def check_refinement(
 
     The limits are so many ``edges``, which are steps of the model, and the seconds that the problem has.
     """
-    check = _Check(problem, theory, refinement, edges)
-    return check.conclude(check.breadth_first)
+    check = _RefinementChecker(problem, theory, refinement, edges)
+    return check.run(check.search_breadth_first)
 
 
-def walk_refinement(problem: Problem, theory: Theory, refinement: Refinement, edges: int) -> RefinementResult:
+def check_refinement_randomly(
+    problem: Problem, theory: Theory, refinement: Refinement, edges: int
+) -> RefinementResult:
     """Follow random walks through the model for so many steps; they get deeper sooner, and are never complete."""
-    check = _Check(problem, theory, refinement, edges)
-    return check.conclude(lambda: check.walk(Random(0)))
+    check = _RefinementChecker(problem, theory, refinement, edges)
+    return check.run(lambda: check.walk_randomly(Random(0)))
 
 
-def follow_run(
-    problem: Problem, theory: Theory, refinement: Refinement, root: State, path: Sequence[Taken]
+def check_refinement_of_run(
+    problem: Problem, theory: Theory, refinement: Refinement, root: State, path: Sequence[PathStep]
 ) -> RefinementResult:
     """Follow one run of the model, to its end or to the first step that is wrong; this is never complete."""
-    check = _Check(problem, theory, refinement, None)
-    return check.conclude(lambda: check.follow(root, path))
+    check = _RefinementChecker(problem, theory, refinement, None)
+    return check.run(lambda: check.check_run(root, path))
 
 
-Pair = tuple["Ids", int]
+StatePair = tuple["StateIds", int]
 """a state of the model, by the numbers of its values, and the number of a state of the theory"""
 
 
-class Reason(NamedTuple):
+class Mismatch(NamedTuple):
     """A fault of a step: in the terms of the theory, and as a sentence."""
 
     formal: str
-    plain: str
+    description: str
 
 
 @dataclass(frozen=True)
-class _Wrong:
+class _FailingPath:
     root: State
-    path: tuple[Taken, ...]
-    reasons: tuple[Reason, ...]
+    path: tuple[PathStep, ...]
+    reasons: tuple[Mismatch, ...]
 
 
-class _Check:
+class _RefinementChecker:
     def __init__(
         self,
         problem: Problem,
@@ -105,41 +107,43 @@ class _Check:
         most_edges: int | None,
     ) -> None:
         self._problem, self._theory, self._refinement = problem, theory, refinement
-        self._most_edges = most_edges
-        self._known = Remembering(problem.evaluator)
-        self._before, self._after = PlainTree(problem.shape), PlainTree(problem.shape)
-        self._before_view = problem.shape.view(ReadOnly(self._before))
-        self._after_view = problem.shape.view(ReadOnly(self._after))
+        self._max_edges = most_edges
+        self._memoized = MemoizedEvaluator(problem.evaluator)
+        self._before, self._after = DirectAccessor(problem.schema), DirectAccessor(problem.schema)
+        self._before_view = problem.schema.build_proxy(ReadOnlyAccessor(self._before))
+        self._after_view = problem.schema.build_proxy(ReadOnlyAccessor(self._after))
         self._structures: list[Structure] = []
-        self._numbers: dict[tuple[Any, ...], int] = {}
-        self._steps: dict[tuple[int, tuple[tuple[str, ...], ...]], tuple[tuple[Reason, ...], int]] = {}
-        self._truths: dict[tuple[Any, ...], bool] = {}
-        self._parents: dict[Pair, tuple[Pair, Taken] | None] = {}
-        self._levels: list[int] = []
-        self._edges = self._waiting = 0
-        self._taken: dict[str, int] = {}
-        self._start = self._number(refinement.start(theory, problem.scope))
+        self._structure_ids: dict[tuple[Any, ...], int] = {}
+        self._step_cache: dict[tuple[int, tuple[tuple[str, ...], ...]], tuple[tuple[Mismatch, ...], int]] = {}
+        self._claim_cache: dict[tuple[Any, ...], bool] = {}
+        self._parents: dict[StatePair, tuple[StatePair, PathStep] | None] = {}
+        self._level_sizes: list[int] = []
+        self._edges = self._frontier_size = 0
+        self._transition_counts: dict[str, int] = {}
+        self._start_id = self._intern_structure(refinement.start(theory, problem.scope))
 
     def _map_root(self, root: State) -> int:
         """Return the number of the theory's state that corresponds to an initial state."""
-        steps = tuple(self._refinement.initial_steps(self._problem.evaluator.view(root)))
-        reasons, number = self._take(self._start, steps)
+        steps = tuple(self._refinement.initial_steps(self._problem.evaluator.load_proxy(root)))
+        reasons, number = self._apply_theory_steps(self._start_id, steps)
         if reasons:
-            raise UsageError(f"the proved protocol cannot reach an initial state: {reasons[0].plain}")
+            raise UsageError(f"the proved protocol cannot reach an initial state: {reasons[0].description}")
         return number
 
-    def conclude(self, explore: Callable[[], _Wrong | str]) -> RefinementResult:
+    def run(self, explore: Callable[[], _FailingPath | str]) -> RefinementResult:
         """The result of an exploration, which returns a wrong step, the reason why it is not complete, or nothing."""
-        outcome: _Wrong | str
+        outcome: _FailingPath | str
         try:
-            with self._problem.watched(self._progress):
+            with self._problem.enable_polling(self._measure_progress):
                 outcome = explore()
-        except Stop as why:
+        except StopSearch as why:
             outcome = why.reason
-        wrong = outcome if isinstance(outcome, _Wrong) else None
+        wrong = outcome if isinstance(outcome, _FailingPath) else None
         return RefinementResult(
             model=self._problem.model.name,
-            scope={f.name: getattr(self._problem.scope, f.name) for f in options(type(self._problem.scope))},
+            scope={
+                f.name: getattr(self._problem.scope, f.name) for f in list_options(type(self._problem.scope))
+            },
             variants=self._problem.variants,
             theory=self._theory.name,
             verdict="violated" if wrong else "incomplete" if outcome else "holds",
@@ -147,171 +151,188 @@ class _Check:
             edges=self._edges,
             pairs=len(self._parents),
             structures=len(self._structures),
-            taken=self._taken,
-            misstep=self._misstep(wrong) if wrong else None,
+            taken=self._transition_counts,
+            misstep=self._build_violation(wrong) if wrong else None,
             seconds=self._problem.seconds,
         )
 
-    def _misstep(self, wrong: _Wrong) -> Misstep:
+    def _build_violation(self, wrong: _FailingPath) -> RefinementViolation:
         evaluator = self._problem.evaluator
-        states = replay(evaluator, wrong.root, wrong.path)
-        reasons, plain = tuple(each.formal for each in wrong.reasons), wrong.reasons[0].plain
-        trace = replace(told(evaluator, states, wrong.path), property=CLAIM, clause=plain)
-        if course := followed(evaluator, states, trace):
+        states = replay_path(evaluator, wrong.root, wrong.path)
+        reasons, plain = tuple(each.formal for each in wrong.reasons), wrong.reasons[0].description
+        trace = replace(
+            build_trace(evaluator, states, wrong.path), property=REFINEMENT_PROPERTY, clause=plain
+        )
+        if course := build_lifecycle(evaluator, states, trace):
             words = trace.steps[-1].words
-            trace = replace(trace, followed=course.turning_at(len(trace.steps), words, plain, ""))
-        return Misstep(str(wrong.path[-1].instance), reasons, plain, trace)
+            trace = replace(trace, followed=course.with_turning_point(len(trace.steps), words, plain, ""))
+        return RefinementViolation(str(wrong.path[-1].instance), reasons, plain, trace)
 
-    def breadth_first(self) -> _Wrong | str:
+    def search_breadth_first(self) -> _FailingPath | str:
         """Explore pairs."""
         roots = self._problem.evaluator.initial
-        frontier: deque[Pair] = deque((self._known.ids_of(root), self._map_root(root)) for root in roots)
+        frontier: deque[StatePair] = deque(
+            (self._memoized.intern_state(root), self._map_root(root)) for root in roots
+        )
         self._parents = dict.fromkeys(frontier)
         while frontier:
-            self._levels.append(len(frontier))
+            self._level_sizes.append(len(frontier))
             for _ in range(len(frontier)):
                 pair = frontier.popleft()
                 for step, after, reasons, number in self._expand(*pair):
                     if reasons:
-                        root, path = self._path(pair)
-                        return _Wrong(root, (*path, step), reasons)
+                        root, path = self._rebuild_path(pair)
+                        return _FailingPath(root, (*path, step), reasons)
                     if (after, number) not in self._parents:
                         self._parents[after, number] = pair, step
                         frontier.append((after, number))
-                    self._waiting = len(frontier)
-                    self._pause()
+                    self._frontier_size = len(frontier)
+                    self._poll()
         return ""
 
-    def walk(self, random: Random) -> _Wrong | str:
+    def walk_randomly(self, random: Random) -> _FailingPath | str:
         """Walk from an initial state until there is no step, again and again."""
         while True:
             root = random.choice(self._problem.evaluator.initial)
-            state, number, path = self._known.ids_of(root), self._map_root(root), list[Taken]()
-            while options := list(self._known.steps(state)):
+            state, number, path = self._memoized.intern_state(root), self._map_root(root), list[PathStep]()
+            while options := list(self._memoized.successors(state)):
                 step, after = random.choice(options)
                 path.append(step)
                 before, state = state, after
-                reasons, number = self._follow(
-                    self._known.state_of(before), self._known.state_of(after), step.instance, number
+                reasons, number = self._check_step(
+                    self._memoized.decode_state(before),
+                    self._memoized.decode_state(after),
+                    step.instance,
+                    number,
                 )
                 if reasons:
-                    return _Wrong(root, tuple(path), reasons)
-                self._pause()
+                    return _FailingPath(root, tuple(path), reasons)
+                self._poll()
 
-    def follow(self, root: State, path: Sequence[Taken]) -> _Wrong | str:
+    def check_run(self, root: State, path: Sequence[PathStep]) -> _FailingPath | str:
         """Follow a run."""
         number = self._map_root(root)
-        states = replay(self._problem.evaluator, root, path)
+        states = replay_path(self._problem.evaluator, root, path)
         for i, step in enumerate(path):
-            reasons, number = self._follow(states[i], states[i + 1], step.instance, number)
+            reasons, number = self._check_step(states[i], states[i + 1], step.instance, number)
             if reasons:
-                return _Wrong(root, tuple(path[: i + 1]), reasons)
+                return _FailingPath(root, tuple(path[: i + 1]), reasons)
         return "only one run was followed"
 
-    def _pause(self) -> None:
+    def _poll(self) -> None:
         """Keep the limits, and let the listener speak."""
-        if self._most_edges is not None and self._edges >= self._most_edges:
-            raise Stop(f"the limit of {self._most_edges:,} steps was reached")
-        self._problem.pause()
+        if self._max_edges is not None and self._edges >= self._max_edges:
+            raise StopSearch(f"the limit of {self._max_edges:,} steps was reached")
+        self._problem.poll()
 
-    def _progress(self) -> Progress:
+    def _measure_progress(self) -> Progress:
         return Progress(
             seconds=self._problem.seconds,
             distinct_states=len(self._parents),
             generated_states=self._edges,
-            depth=len(self._levels),
-            frontier=self._waiting,
-            memory_bytes=current_memory(),
-            states_by_depth=self._levels,
+            depth=len(self._level_sizes),
+            frontier=self._frontier_size,
+            memory_bytes=read_current_memory(),
+            states_by_depth=self._level_sizes,
         )
 
-    def _expand(self, ids: Ids, number: int) -> Iterator[tuple[Taken, Ids, tuple[Reason, ...], int]]:
+    def _expand(
+        self, ids: StateIds, number: int
+    ) -> Iterator[tuple[PathStep, StateIds, tuple[Mismatch, ...], int]]:
         """The steps of a pair, each with what it leads to, and what is wrong with it."""
-        state = self._known.state_of(ids)
-        for step, after in self._known.steps(ids):
-            yield step, after, *self._follow(state, self._known.state_of(after), step.instance, number)
+        state = self._memoized.decode_state(ids)
+        for step, after in self._memoized.successors(ids):
+            yield (
+                step,
+                after,
+                *self._check_step(state, self._memoized.decode_state(after), step.instance, number),
+            )
 
-    def _follow(
+    def _check_step(
         self, before: State, after: State, instance: Instance, number: int
-    ) -> tuple[tuple[Reason, ...], int]:
+    ) -> tuple[tuple[Mismatch, ...], int]:
         """The faults of a step, if it has any, and the number of the state of the theory that it leads to."""
         self._edges += 1
         self._before.values, self._after.values = list(before), list(after)
         steps = tuple(self._refinement.steps(self._before_view, self._after_view, instance))
         for name, *_ in steps:
-            self._taken[name] = self._taken.get(name, 0) + 1
-        if (number, steps) not in self._steps:
-            self._steps[number, steps] = self._take(number, steps)
-        reasons, reached = self._steps[number, steps]
+            self._transition_counts[name] = self._transition_counts.get(name, 0) + 1
+        if (number, steps) not in self._step_cache:
+            self._step_cache[number, steps] = self._apply_theory_steps(number, steps)
+        reasons, reached = self._step_cache[number, steps]
         if not reasons:
             differences = self._refinement.differences(self._after_view, self._structures[reached])
-            reasons = tuple(Reason(each, each) for each in differences)
+            reasons = tuple(Mismatch(each, each) for each in differences)
         return reasons, reached
 
-    def _take(self, number: int, steps: Iterable[tuple[str, ...]]) -> tuple[tuple[Reason, ...], int]:
+    def _apply_theory_steps(
+        self, number: int, steps: Iterable[tuple[str, ...]]
+    ) -> tuple[tuple[Mismatch, ...], int]:
         """Take steps of the theory; if one cannot be taken, or leads out of the invariant, say why."""
         structure = self._structures[number]
         for name, *arguments in steps:
             try:
-                step = taken(self._theory, structure.domain, name, arguments)
+                step = resolve_step(self._theory, structure.domain, name, arguments)
             except UsageError:
                 missing = f"the protocol does not have the step {name}({', '.join(arguments)})"
-                return (Reason(missing, missing),), number
-            if wrong := _wrong_in(self._theory, structure, step):
+                return (Mismatch(missing, missing),), number
+            if wrong := _check_guards_and_assertions(self._theory, structure, step):
                 return wrong, number
-            structure = step.after(structure)
-        return tuple(self._violated(structure)), self._number(structure)
+            structure = step.apply_to(structure)
+        return tuple(self._check_claims(structure)), self._intern_structure(structure)
 
-    def _violated(self, structure: Structure) -> list[Reason]:
+    def _check_claims(self, structure: Structure) -> list[Mismatch]:
         """The conjuncts and properties that are false in a state of the theory."""
-        if self._key(structure) in self._numbers:
+        if self._structure_key(structure) in self._structure_ids:
             return []
         claims = (*self._theory.invariant, *self._theory.safety)
         return [
-            Reason(f"{claim.name} is false: {claim.sentence}", claim.sentence)
+            Mismatch(f"{claim.name} is false: {claim.sentence}", claim.sentence)
             for claim in claims
-            if not self._is_true(claim, structure)
+            if not self._holds(claim, structure)
         ]
 
-    def _is_true(self, claim: Named, structure: Structure) -> bool:
+    def _holds(self, claim: NamedFormula, structure: Structure) -> bool:
         """True if a formula is; states that differ only in relations of which it does not speak share the answer."""
         key = (claim.name, *(structure.relations[name] for name in claim.relations))
-        known = self._truths.get(key)
+        known = self._claim_cache.get(key)
         if known is None:
-            known = self._truths[key] = structure.holds(claim.formula)
+            known = self._claim_cache[key] = structure.holds(claim.formula)
         return known
 
     @staticmethod
-    def _key(structure: Structure) -> tuple[Any, ...]:
+    def _structure_key(structure: Structure) -> tuple[Any, ...]:
         return tuple(structure.relations.values())
 
-    def _number(self, structure: Structure) -> int:
-        number = self._numbers.setdefault(self._key(structure), len(self._structures))
+    def _intern_structure(self, structure: Structure) -> int:
+        number = self._structure_ids.setdefault(self._structure_key(structure), len(self._structures))
         if number == len(self._structures):
             self._structures.append(structure)
         return number
 
-    def _path(self, pair: Pair) -> tuple[State, list[Taken]]:
+    def _rebuild_path(self, pair: StatePair) -> tuple[State, list[PathStep]]:
         """The initial state and the steps that lead to a pair."""
         path = []
         while (parent := self._parents[pair]) is not None:
             pair, step = parent
             path.append(step)
-        return self._known.state_of(pair[0]), path[::-1]
+        return self._memoized.decode_state(pair[0]), path[::-1]
 
 
-def _wrong_in(theory: Theory, structure: Structure, step: TheoryStep) -> tuple[Reason, ...]:
+def _check_guards_and_assertions(
+    theory: Theory, structure: Structure, step: TheoryStep
+) -> tuple[Mismatch, ...]:
     """The guards that keep a step of the theory from being taken, or else the assertions that it breaks."""
-    transition, names = step.transition, step.named(structure.domain)
-    shown = step.shown(structure.domain)
+    transition, names = step.transition, step.name_arguments(structure.domain)
+    shown = step.format_call(structure.domain)
 
-    def reason(name: str, formal: str) -> Reason:
+    def reason(name: str, formal: str) -> Mismatch:
         mistake = theory.mistakes.get(name)
-        return Reason(formal, mistake.format_map(names) if mistake else formal)
+        return Mismatch(formal, mistake.format_map(names) if mistake else formal)
 
-    if closed := step.false_in(structure, transition.guards):
+    if closed := step.find_false(structure, transition.guards):
         return tuple(reason(guard, f"{shown} needs “{guard}”: {transition.sentence}") for guard in closed)
-    broken = step.false_in(structure, transition.assertions)
+    broken = step.find_false(structure, transition.assertions)
     return tuple(
         reason(claim.name, f"{shown} breaks {claim.name}: {claim.sentence}")
         for claim in transition.assertions

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Verdict as Decision
 
 Verdict = Literal["proved", "refuted", "unknown"]
-Rows = frozenset[tuple[str, ...]]
+NamedTuples = frozenset[tuple[str, ...]]
 
 # Values of `Judged.reason`; any other value is a message from z3.
 INTERRUPTED = "interrupted"
@@ -22,7 +22,7 @@ TIMEOUT = "timeout"
 
 
 @dataclass(frozen=True)
-class Judged:
+class ObligationResult:
     """One obligation, with what became of it; ``reason`` says why it is unknown."""
 
     stage: str
@@ -43,14 +43,14 @@ class Refutation:
     the step one is not. It need not be reachable.
     """
 
-    judged: Judged
+    judged: ObligationResult
     step: str
     individuals: Mapping[str, tuple[str, ...]]
     """by sort, as few of each as was found"""
     domains: Mapping[str, tuple[str, ...]]
     """for each relation, the sorts of its arguments"""
-    before: Mapping[str, Rows]
-    after: Mapping[str, Rows]
+    before: Mapping[str, NamedTuples]
+    after: Mapping[str, NamedTuples]
     false_for: tuple[str, ...]
     """values for which the claim is false, if it is about all"""
 
@@ -74,7 +74,7 @@ class ProofResult:
 
     theory: str
     sentence: str
-    judged: tuple[Judged, ...]
+    judged: tuple[ObligationResult, ...]
     total: int
     """the number of obligations there are; fewer may have been asked for"""
     seconds: float
@@ -105,7 +105,7 @@ class ProofResult:
 
 
 @dataclass(frozen=True)
-class Misstep:
+class RefinementViolation:
     """A step of a model that the theory does not allow, with the run that leads there."""
 
     step: str
@@ -136,7 +136,7 @@ class RefinementResult:
     """states of the theory, in each of which every conjunct and property was evaluated"""
     taken: Mapping[str, int]
     """transitions of the theory, each with the number of times it was taken"""
-    misstep: Misstep | None
+    misstep: RefinementViolation | None
     seconds: float
     subject: str = ""
     """the model that was followed, within a sentence"""

@@ -11,10 +11,10 @@ from zabcheck.format_versions import EXPORT
 
 if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
-    from zabcheck.checker.proof.solver import Language
+    from zabcheck.checker.proof.solver import Z3Encoder
 
 
-def script(language: Language, obligation: Obligation) -> str:
+def format_script(language: Z3Encoder, obligation: Obligation) -> str:
     """The negation of an obligation as a script of SMT-LIB 2.6."""
     solver = z3.Solver(ctx=language.context)
     solver.add(language.build_query(obligation))
@@ -23,6 +23,6 @@ def script(language: Language, obligation: Obligation) -> str:
     return f"{sentence}; unsat means proved\n; {EXPORT.comment}\n(set-logic UF)\n{text}"
 
 
-def file_name(number: int, obligation: Obligation) -> str:
+def make_file_name(number: int, obligation: Obligation) -> str:
     """A name under which scripts are listed in the order of the proof."""
     return f"{number:04}-{obligation.stage.replace(' ', '-')}-{obligation.claim.name}.smt2"

@@ -25,7 +25,7 @@ from zabcheck.checker.proof.formula import (
     Term,
     Variable,
 )
-from zabcheck.checker.proof.obligations import INITIAL, Obligation
+from zabcheck.checker.proof.obligations import INITIAL_STAGE, Obligation
 from zabcheck.checker.proof.result import RESOURCE_LIMIT, TIMEOUT
 
 if TYPE_CHECKING:
@@ -34,10 +34,10 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.result import Verdict
     from zabcheck.checker.proof.theory import Theory, Transition, Update
 
-Values = dict[Variable, Any]
+Bindings = dict[Variable, Any]
 
 
-class Language:
+class Z3Encoder:
     """The symbols of a theory in a z3 context; by default in a new one."""
 
     def __init__(self, theory: Theory, context: Any = None) -> None:
@@ -58,10 +58,13 @@ class Language:
             for sort in theory.sorts
             if sort.order
         }
-        self.axioms = [*self._order_axioms(), *(self.formula(axiom.formula) for axiom in theory.axioms)]
-        self._invariant = [self.formula(conjunct.formula) for conjunct in theory.invariant]
+        self.axioms = [
+            *self._encode_order_axioms(),
+            *(self.encode_formula(axiom.formula) for axiom in theory.axioms),
+        ]
+        self._invariant = [self.encode_formula(conjunct.formula) for conjunct in theory.invariant]
 
-    def constant(self, variable: Variable) -> Any:
+    def declare_constant(self, variable: Variable) -> Any:
         """A symbol for a parameter."""
         return z3.Const(variable.name, self.sorts[variable.sort])
 
@@ -70,7 +73,7 @@ class Language:
         self._bound_variables += 1
         return z3.Const(f"{variable.name}!{self._bound_variables}", self.sorts[variable.sort])
 
-    def _order_axioms(self) -> list[Any]:
+    def _encode_order_axioms(self) -> list[Any]:
         axioms = []
         for sort, at_most in self.orders.items():
             x, y, w = (z3.Const(name, self.sorts[sort]) for name in "xyw")
@@ -81,29 +84,29 @@ class Language:
             ]
         return axioms
 
-    def term(self, term: Term, values: Values) -> Any:
+    def encode_term(self, term: Term, values: Bindings) -> Any:
         """A term, with these values of its variables."""
         match term:
             case Variable():
                 return values[term]
             case Apply(function, arguments):
-                return self.functions[function](*(self.term(a, values) for a in arguments))
+                return self.functions[function](*(self.encode_term(a, values) for a in arguments))
         raise TypeError(term)
 
-    def formula(self, formula: Formula, values: Values | None = None, reading: Any = None) -> Any:
+    def encode_formula(self, formula: Formula, values: Bindings | None = None, reading: Any = None) -> Any:
         """A formula, with these values of its variables, and relations read in this way."""
         values, reading = values or {}, reading or self.relations
 
         def make(part: Formula) -> Any:
-            return self.formula(part, values, reading)
+            return self.encode_formula(part, values, reading)
 
         match formula:
             case Atom(relation, arguments):
-                return reading[relation](*(self.term(a, values) for a in arguments))
+                return reading[relation](*(self.encode_term(a, values) for a in arguments))
             case Equal(left, right):
-                return self.term(left, values) == self.term(right, values)
+                return self.encode_term(left, values) == self.encode_term(right, values)
             case AtMost(left, right):
-                return self.orders[left.sort](self.term(left, values), self.term(right, values))
+                return self.orders[left.sort](self.encode_term(left, values), self.encode_term(right, values))
             case Not(body):
                 return z3.Not(make(body))
             case And(parts):
@@ -116,32 +119,33 @@ class Language:
                 return make(left) == make(right)
             case Quantified(universal, variables, body):
                 bound = [self._declare_bound(v) for v in variables]
-                inner = self.formula(body, values | dict(zip(variables, bound, strict=True)), reading)
+                inner = self.encode_formula(body, values | dict(zip(variables, bound, strict=True)), reading)
                 return (z3.ForAll if universal else z3.Exists)(bound, inner)
         raise TypeError(formula)
 
-    def after(self, updates: Mapping[Relation, Update], values: Values) -> Any:
+    def interpret_post_state(self, updates: Mapping[Relation, Update], values: Bindings) -> Any:
         """The reading of relations after a step: the updated ones as their updates say, and the rest as before."""
         return {
-            r: self._updated(updates[r], values) if r in updates else f for r, f in self.relations.items()
+            r: self._interpret_update(updates[r], values) if r in updates else f
+            for r, f in self.relations.items()
         }
 
-    def _updated(self, update: Update, values: Values) -> Callable[..., Any]:
+    def _interpret_update(self, update: Update, values: Bindings) -> Callable[..., Any]:
         def read(*arguments: Any) -> Any:
-            given = {v: x for v, x in zip(update.place, arguments, strict=True) if v in update.free}
+            given = {v: x for v, x in zip(update.pattern, arguments, strict=True) if v in update.free}
             matches = [
-                self.term(term, values) == x
-                for term, x in zip(update.place, arguments, strict=True)
+                self.encode_term(term, values) == x
+                for term, x in zip(update.pattern, arguments, strict=True)
                 if term not in update.free
             ]
-            inside = self.formula(update.value, values | given)
+            inside = self.encode_formula(update.value, values | given)
             if not matches:
                 return inside
             return z3.If(z3.And(*matches), inside, self.relations[update.relation](*arguments))
 
         return read
 
-    def at_most(self, sort: Sort, count: int) -> Any:
+    def encode_size_bound(self, sort: Sort, count: int) -> Any:
         """A sort has so many individuals, or fewer."""
         names = [z3.Const(f"{sort.name}_{i}", self.sorts[sort]) for i in range(count)]
         x = z3.Const("x", self.sorts[sort])
@@ -154,44 +158,46 @@ class Language:
         """
         self._bound_variables = 0  # safe: each formula binds all of its own variables
         query = z3.AstVector(ctx=self.context)
-        sizes = [self.at_most(sort, count) for sort, count in (bounds or {}).items()]
-        for formula in (*self.premise(obligation), z3.Not(self.claim(obligation)), *sizes):
+        sizes = [self.encode_size_bound(sort, count) for sort, count in (bounds or {}).items()]
+        for formula in (*self.encode_premise(obligation), z3.Not(self.encode_claim(obligation)), *sizes):
             query.push(formula)
         return query
 
-    def premise(self, obligation: Obligation) -> list[Any]:
+    def encode_premise(self, obligation: Obligation) -> list[Any]:
         """The premise of an obligation: the axioms and, but for initial states, the invariant, guards and lemmas."""
-        if obligation.stage == INITIAL:
+        if obligation.stage == INITIAL_STAGE:
             return self.axioms
         premise = [*self.axioms, *self._invariant]
         step = obligation.transition
         if step is not None:
-            values = self.parameters(step)
-            premise.append(self.formula(step.guard, values))
-            if obligation.after:  # the assertions are obligations of their own, and so may be used as lemmas
-                premise += [self.formula(lemma.formula, values) for lemma in step.assertions]
+            values = self.declare_parameters(step)
+            premise.append(self.encode_formula(step.guard, values))
+            if (
+                obligation.in_post_state
+            ):  # the assertions are obligations of their own, and so may be used as lemmas
+                premise += [self.encode_formula(lemma.formula, values) for lemma in step.assertions]
         return premise
 
-    def claim(self, obligation: Obligation) -> Any:
+    def encode_claim(self, obligation: Obligation) -> Any:
         """The conclusion, which must follow from the premise."""
         step = obligation.transition
-        if obligation.stage == INITIAL:
-            return self.formula(obligation.claim.formula, {}, self._initial())
+        if obligation.stage == INITIAL_STAGE:
+            return self.encode_formula(obligation.claim.formula, {}, self._interpret_initial_state())
         if step is None:
-            return self.formula(obligation.claim.formula)
-        values = self.parameters(step)
-        reading = self.after(step.updates, values) if obligation.after else None
-        return self.formula(obligation.claim.formula, values, reading)
+            return self.encode_formula(obligation.claim.formula)
+        values = self.declare_parameters(step)
+        reading = self.interpret_post_state(step.updates, values) if obligation.in_post_state else None
+        return self.encode_formula(obligation.claim.formula, values, reading)
 
-    def _initial(self) -> Any:
+    def _interpret_initial_state(self) -> Any:
         """The reading of relations in the initial state: empty, unless they never change or start otherwise."""
         empty = {r: (lambda *_: z3.BoolVal(False, self.context)) for r in self.relations if not r.rigid}
-        given = {u.relation: self._updated(u, {}) for u in self.theory.initially}
+        given = {u.relation: self._interpret_update(u, {}) for u in self.theory.initially}
         return {**self.relations, **empty, **given}
 
-    def parameters(self, step: Transition) -> Values:
+    def declare_parameters(self, step: Transition) -> Bindings:
         """Symbols for the parameters of a transition."""
-        return {v: self.constant(v) for v in step.parameters}
+        return {v: self.declare_constant(v) for v in step.parameters}
 
 
 @dataclass(frozen=True)
@@ -208,7 +214,7 @@ class Budget:
 
 
 @dataclass(frozen=True)
-class Solved:
+class SolverResult:
     """The verdict of z3 on an obligation, and the model it found against it."""
 
     verdict: Verdict
@@ -221,12 +227,12 @@ class Solved:
 
 
 def solve(
-    language: Language,
+    language: Z3Encoder,
     obligation: Obligation,
     budget: Budget,
     seed: int = 0,
     bounds: Mapping[Sort, int] | None = None,
-) -> Solved:
+) -> SolverResult:
     """Decide an obligation within a budget; ``bounds`` limits the number of individuals of each sort.
 
     Without a wall-clock limit, the result depends only on the arguments and the build of z3.
@@ -254,7 +260,7 @@ def solve(
     except z3.Z3Exception as error:  # out of memory, for one
         answer, reason = z3.unknown, str(error)
     verdict: Verdict = "proved" if answer == z3.unsat else "refuted" if answer == z3.sat else "unknown"
-    return Solved(verdict, time.monotonic() - started, reason, model, resources)
+    return SolverResult(verdict, time.monotonic() - started, reason, model, resources)
 
 
 def _explain_unknown(reason: str, budget: Budget, resources: int) -> str:

@@ -23,7 +23,7 @@ from zabcheck.checker.proof.formula import (
     Sort,
     Term,
     Variable,
-    relations_of,
+    find_relations,
 )
 
 if TYPE_CHECKING:
@@ -38,13 +38,13 @@ class Update:
     """
 
     relation: Relation
-    place: tuple[Term, ...]
+    pattern: tuple[Term, ...]
     value: Formula
     free: tuple[Variable, ...]
 
 
 @dataclass(frozen=True)
-class Named:
+class NamedFormula:
     """A formula with its name, and why it is there."""
 
     name: str
@@ -55,25 +55,25 @@ class Named:
     @cached_property
     def relations(self) -> tuple[str, ...]:
         """The names of the relations that the formula speaks of."""
-        return tuple(sorted({relation.name for relation in relations_of(self.formula)}))
+        return tuple(sorted({relation.name for relation in find_relations(self.formula)}))
 
 
-class Step:
+class TransitionBuilder:
     """The guards, assertions and updates that the function of a transition states."""
 
     def __init__(self, parameters: tuple[Variable, ...]) -> None:
         self.parameters = parameters
-        self.guards: list[Named] = []
-        self.assertions: list[Named] = []
+        self.guards: list[NamedFormula] = []
+        self.assertions: list[NamedFormula] = []
         self.updates: dict[Relation, Update] = {}
 
     def require(self, name: str, formula: Formula) -> None:
         """A guard, with a name by which a mutant can leave it out."""
-        self.guards.append(Named(name, formula))
+        self.guards.append(NamedFormula(name, formula))
 
     def ensure(self, name: str, formula: Formula, sentence: str) -> None:
         """An assertion, which must be true whenever the guards are: a property of the step, which is proved."""
-        self.assertions.append(Named(name, formula, sentence))
+        self.assertions.append(NamedFormula(name, formula, sentence))
 
     def insert(self, relation: Relation, *place: Term) -> None:
         """The relation holds at this place from now on."""
@@ -97,8 +97,8 @@ class Transition:
     name: str
     sentence: str
     parameters: tuple[Variable, ...]
-    guards: tuple[Named, ...]
-    assertions: tuple[Named, ...]
+    guards: tuple[NamedFormula, ...]
+    assertions: tuple[NamedFormula, ...]
     updates: Mapping[Relation, Update]
 
     @property
@@ -107,21 +107,21 @@ class Transition:
         return And(tuple(guard.formula for guard in self.guards))
 
 
-def sentence_and_reason(function: Callable[..., object]) -> tuple[str, str]:
+def split_docstring(function: Callable[..., object]) -> tuple[str, str]:
     """The first paragraph of a docstring and the rest, each on one line."""
     first, _, rest = (inspect.getdoc(function) or "").partition("\n\n")
     return " ".join(first.split()), " ".join(rest.split())
 
 
-def transition(function: Callable[..., None], parameters: Mapping[str, Variable]) -> Transition:
+def build_transition(function: Callable[..., None], parameters: Mapping[str, Variable]) -> Transition:
     """The transition that a function describes; its parameters, by their names, after the step itself."""
     _, *names = inspect.signature(function).parameters
     variables = tuple(parameters[name] for name in names)
-    step = Step(variables)
+    step = TransitionBuilder(variables)
     function(step, *variables)
     return Transition(
         function.__name__,
-        sentence_and_reason(function)[0],
+        split_docstring(function)[0],
         variables,
         tuple(step.guards),
         tuple(step.assertions),
@@ -141,11 +141,11 @@ class Theory:
     sorts: tuple[Sort, ...]
     functions: tuple[Function, ...]
     relations: tuple[Relation, ...]
-    axioms: tuple[Named, ...]
+    axioms: tuple[NamedFormula, ...]
     initially: tuple[Update, ...]
     transitions: Mapping[str, Transition]
-    invariant: tuple[Named, ...] = ()
-    safety: tuple[Named, ...] = ()
+    invariant: tuple[NamedFormula, ...] = ()
+    safety: tuple[NamedFormula, ...] = ()
     mistakes: Mapping[str, str] = field(default_factory=dict)
     """guards and assertions by name, each with what is wrong without it; parameters are in braces"""
 

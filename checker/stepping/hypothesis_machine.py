@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
-from zabcheck.checker.exploration.query import question
-from zabcheck.checker.stepping.stepper import Walk
+from zabcheck.checker.exploration.query import build_query
+from zabcheck.checker.stepping.stepper import Stepper
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Instance, Model
     from zabcheck.checker.evaluation.evaluator import State
 
-_KEPT = 4096
+_STATE_CACHE_SIZE = 4096
 """States whose steps are remembered."""
 
 
@@ -50,16 +50,16 @@ def state_machine(
         from hypothesis import strategies as st  # noqa: PLC0415
     except ImportError as error:
         raise UsageError("state_machine() needs Hypothesis: pip install hypothesis") from error
-    asked = question(model, scope, Options(properties=tuple(properties)), variant)
-    walk = Walk(model, asked.scope, asked.options.properties, asked.variants)
+    asked = build_query(model, scope, Options(properties=tuple(properties)), variant)
+    walk = Stepper(model, asked.scope, asked.options.properties, asked.variants)
     instances = walk.evaluator.selection.transitions
 
-    @lru_cache(_KEPT)
+    @lru_cache(_STATE_CACHE_SIZE)
     def ways(state: State) -> dict[Instance, dict[str, State]]:
         """The steps that are enabled: for each instance their names, and the states that they lead to."""
         found: dict[Instance, dict[str, State]] = {}
-        for move in walk.moves(state):
-            found.setdefault(move.taken.instance, {})[move.name] = move.after
+        for move in walk.list_successors(state):
+            found.setdefault(move.step.instance, {})[move.name] = move.state
         return found
 
     @st.composite
@@ -81,7 +81,7 @@ def state_machine(
         @stateful.rule(step=steps())
         def take(self, step: str) -> None:
             """Take a step by its name."""
-            self.state = walk.move(self.state, step).after
+            self.state = walk.take_step(self.state, step).state
 
         @stateful.precondition(lambda self: not ways(self.state))
         @stateful.rule()
@@ -91,7 +91,9 @@ def state_machine(
         @stateful.invariant()
         def properties_hold(self) -> None:
             """Refuse a state, or a step, that violates a property."""
-            if false := [str(judgement) for judgement in walk.judgements(self.state) if judgement.violated]:
+            if false := [
+                str(judgement) for judgement in walk.evaluate_properties(self.state) if judgement.violated
+            ]:
                 raise AssertionError("; ".join(false))
 
     if len(walk.initial) > 1:

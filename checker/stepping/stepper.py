@@ -10,14 +10,14 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.counterexample.builder import initial_fields
-from zabcheck.checker.dsl.model import Kind
-from zabcheck.checker.dsl.scope import validate
+from zabcheck.checker.counterexample.builder import render_state
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.scope import validate_scope
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.evaluation.evaluator import Evaluator, Taken, broken
-from zabcheck.checker.evaluation.guards import false_guard
-from zabcheck.checker.evaluation.selection import select
-from zabcheck.checker.result import step_name
+from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, find_false_constraint
+from zabcheck.checker.evaluation.guards import find_false_guard
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checker.result import format_step_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -25,21 +25,21 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Instance, Model, Property
     from zabcheck.checker.evaluation.evaluator import State
 
-_KEPT = 4096
+_STATE_CACHE_SIZE = 4096
 """States whose steps and judgements are remembered."""
 
 
 @dataclass(frozen=True)
-class Move:
+class Successor:
     """A step that can be taken in a state."""
 
-    taken: Taken
-    after: State
+    step: PathStep
+    state: State
     name: str
 
 
 @dataclass(frozen=True)
-class Judgement:
+class PropertyStatus:
     """The verdict of a property on a state, or on the steps on the way there.
 
     Liveness and goals are no demand on a single state: for them, ``holds`` says whether the predicate is true now.
@@ -54,7 +54,7 @@ class Judgement:
     @property
     def violated(self) -> bool:
         """True if this contradicts the property."""
-        return not self.holds and self.prop.kind in DEMANDS
+        return not self.holds and self.prop.kind in SAFETY_KINDS
 
     def __str__(self) -> str:
         whom = ", ".join(f"{name} = {value}" for name, value in self.arguments.items())
@@ -62,95 +62,97 @@ class Judgement:
         return f"{self.prop.name} is {str(self.holds).lower()}{whom and f' for {whom}'}{said}"
 
 
-DEMANDS = (Kind.INVARIANT, Kind.STEP, Kind.ASSERTION, Kind.FINAL)
+SAFETY_KINDS = (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION, PropertyKind.FINAL)
 """The kinds that a single state or step can violate."""
 
 
-class Impossible(Exception):  # noqa: N818 - an outcome of following a path, not a mistake
+class StepNotEnabled(Exception):  # noqa: N818 - an outcome of following a path, not a mistake
     """A step that the model has, but not in the state that a path has come to."""
 
 
-class Walk:
+class Stepper:
     """A model in a scope, with the properties that are named or else all, to be gone through step by step."""
 
     def __init__(
         self, model: Model[Any], scope: Any, properties: Iterable[str] = (), variants: Iterable[str] = ()
     ) -> None:
         scope = model.varied(scope, variants)
-        validate(scope)
+        validate_scope(scope)
         self.model = model
-        self.evaluator = Evaluator(model, scope, select(model, scope, properties))
+        self.evaluator = Evaluator(model, scope, build_selection(model, scope, properties))
         self.initial: list[State] = self.evaluator.initial
         self._instances: dict[str, list[Instance]] = {}
         for instance in self.evaluator.selection.transitions:
-            self._instances.setdefault(self.name(instance), []).append(instance)
-        self.moves = lru_cache(_KEPT)(self._moves)
-        self.judgements = lru_cache(_KEPT)(self._judgements)
+            self._instances.setdefault(self.format_step(instance), []).append(instance)
+        self.list_successors = lru_cache(_STATE_CACHE_SIZE)(self._list_successors)
+        self.evaluate_properties = lru_cache(_STATE_CACHE_SIZE)(self._evaluate_properties)
 
-    def name(self, instance: Instance, choices: tuple[int, ...] = ()) -> str:
+    def format_step(self, instance: Instance, choices: tuple[int, ...] = ()) -> str:
         """The name of a step, as `step_name` makes it."""
-        return step_name(instance.name, map(self.evaluator.named, instance.arguments), choices)
+        return format_step_name(instance.name, map(self.evaluator.render_value, instance.arguments), choices)
 
-    def root_of(self, initial: tuple[tuple[str, str], ...]) -> int | None:
+    def find_initial_index(self, initial: tuple[tuple[str, str], ...]) -> int | None:
         """The number of the initial state with these fields, as a trace shows them; none if there is no such."""
-        roots = (initial_fields(self.evaluator, root) for root in self.initial)
+        roots = (render_state(self.evaluator, root) for root in self.initial)
         return next((number for number, fields in enumerate(roots) if fields == initial), None)
 
-    def _moves(self, state: State) -> tuple[Move, ...]:
+    def _list_successors(self, state: State) -> tuple[Successor, ...]:
         """Every step that can be taken in ``state``, in the order of the model's transitions."""
         return tuple(
-            Move(Taken(instance, choices), after, self.name(instance, choices))
+            Successor(PathStep(instance, choices), after, self.format_step(instance, choices))
             for instance in self.evaluator.selection.transitions
             for choices, after in self.evaluator.successors(state, instance)
         )
 
-    def move(self, state: State, name: str) -> Move:
+    def take_step(self, state: State, name: str) -> Successor:
         """The step called ``name`` in ``state``.
 
         Raises:
             UsageError: the model has no such step in this scope.
             Impossible: it has, but not in this state; the message says which guard is false.
         """
-        instances = self.require(name)
+        instances = self.resolve_step(name)
         for instance in instances:
             for choices, after in self.evaluator.successors(state, instance):
-                if self.name(instance, choices) == name:
-                    return Move(Taken(instance, choices), after, name)
-        if end := broken(self.evaluator.selection.constraints, self.evaluator.view(state)):
-            raise Impossible(f"constraint {end.name} is false there, so nothing follows")
-        guard = false_guard(self.evaluator, state, instances[0])
-        raise Impossible(str(guard) if guard else "the options among which it chose are not there")
+                if self.format_step(instance, choices) == name:
+                    return Successor(PathStep(instance, choices), after, name)
+        if end := find_false_constraint(
+            self.evaluator.selection.constraints, self.evaluator.load_proxy(state)
+        ):
+            raise StepNotEnabled(f"constraint {end.name} is false there, so nothing follows")
+        guard = find_false_guard(self.evaluator, state, instances[0])
+        raise StepNotEnabled(str(guard) if guard else "the options among which it chose are not there")
 
-    def require(self, name: str) -> list[Instance]:
+    def resolve_step(self, name: str) -> list[Instance]:
         """The instances that the step called ``name`` may be of; a `UsageError` if there is none in this scope."""
         instances = self._instances.get(name.rpartition(" #")[0]) or self._instances.get(name)
         if not instances:
             raise UsageError(f"model {self.model.name} has no step {name} in this scope")
         return instances
 
-    def judgement(self, state: State, name: str) -> Judgement:
+    def get_status(self, state: State, name: str) -> PropertyStatus:
         """The verdict of the property called ``name`` on ``state`` and on the step that led there."""
         name = self.model.property_name(name)
-        for judgement in self.judgements(state):
+        for judgement in self.evaluate_properties(state):
             if judgement.prop.name == name:
                 return judgement
         why = self.evaluator.selection.unchecked.get(name, "the model does not have it")
         raise UsageError(f"property {name} cannot be decided: {why}")
 
-    def _judgements(self, state: State) -> tuple[Judgement, ...]:
+    def _evaluate_properties(self, state: State) -> tuple[PropertyStatus, ...]:
         """The verdict of each property on ``state`` and on the step that led there."""
-        return tuple(self._judge(state, prop) for prop in self.evaluator.selection.checked)
+        return tuple(self._evaluate_property(state, prop) for prop in self.evaluator.selection.checked)
 
-    def _judge(self, state: State, prop: Property) -> Judgement:
-        if prop.kind in (Kind.STEP, Kind.ASSERTION):
-            return Judgement(prop, prop.name not in state[self.evaluator.shape.failed], {}, "")
-        if prop.kind is Kind.FINAL and self.moves(state):
-            return Judgement(prop, True, {}, "")
-        wanted = prop.kind is Kind.GOAL
+    def _evaluate_property(self, state: State, prop: Property) -> PropertyStatus:
+        if prop.kind in (PropertyKind.STEP, PropertyKind.ASSERTION):
+            return PropertyStatus(prop, prop.name not in state[self.evaluator.schema.failed_index], {}, "")
+        if prop.kind is PropertyKind.FINAL and self.list_successors(state):
+            return PropertyStatus(prop, True, {}, "")
+        wanted = prop.kind is PropertyKind.GOAL
         for candidate, instance in self.evaluator.selection.predicates:
             if candidate is prop:
-                said = self.evaluator.holds(state, prop, instance)
+                said = self.evaluator.evaluate(state, prop, instance)
                 if bool(said) == wanted:
                     clause = str(said) if isinstance(said, str) else ""
-                    return Judgement(prop, wanted, self.evaluator.shown(instance), clause)
-        return Judgement(prop, not wanted, {}, "")
+                    return PropertyStatus(prop, wanted, self.evaluator.render_arguments(instance), clause)
+        return PropertyStatus(prop, not wanted, {}, "")

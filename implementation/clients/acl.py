@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.jute import Acl
 from zabcheck.implementation.clients.opcodes import Permission
-from zabcheck.implementation.errors import Code, RefusedError
+from zabcheck.implementation.errors import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -22,10 +22,10 @@ Identities = tuple[tuple[str, str], ...]
 """Schemes and identities of a client."""
 
 ANYONE = ("world", "anyone")
-OPEN = (Acl(Permission.ALL, *ANYONE),)
+OPEN_ACL_UNSAFE = (Acl(Permission.ALL, *ANYONE),)
 """All permissions for everybody."""
 
-READABLE = (Acl(Permission.READ, *ANYONE),)
+READ_ACL_UNSAFE = (Acl(Permission.READ, *ANYONE),)
 """Permission to read for everybody."""
 
 
@@ -41,7 +41,7 @@ def authenticate(scheme: str, secret: bytes | None, superuser: str = "") -> Iden
     return (("super", ""), ("digest", digest)) if digest == superuser else (("digest", digest),)
 
 
-def allow(acl: Iterable[Acl], wanted: Permission, identities: Identities) -> bool:
+def is_allowed(acl: Iterable[Acl], wanted: Permission, identities: Identities) -> bool:
     """True if one of ``identities`` has one of the ``wanted`` permissions, or if there are no entries."""
     entries = tuple(acl)
     if not entries or any(scheme == "super" for scheme, _ in identities):
@@ -51,38 +51,39 @@ def allow(acl: Iterable[Acl], wanted: Permission, identities: Identities) -> boo
         and (
             (entry.scheme, entry.identity) == ANYONE
             or any(
-                scheme == entry.scheme and _matches(scheme, own, entry.identity) for scheme, own in identities
+                scheme == entry.scheme and _identity_matches(scheme, own, entry.identity)
+                for scheme, own in identities
             )
         )
         for entry in entries
     )
 
 
-def check(acl: Iterable[Acl], wanted: Permission, identities: Identities) -> None:
+def check_acl(acl: Iterable[Acl], wanted: Permission, identities: Identities) -> None:
     """Refuse identities that have none of the ``wanted`` permissions."""
-    if not allow(acl, wanted, identities):
-        raise RefusedError(Code.NO_AUTH)
+    if not is_allowed(acl, wanted, identities):
+        raise KeeperError(ErrorCode.NO_AUTH)
 
 
-def settled(acl: Iterable[Acl], identities: Identities) -> tuple[Acl, ...]:
+def fixup_acl(acl: Iterable[Acl], identities: Identities) -> tuple[Acl, ...]:
     """The permissions that a client gives to a node: each once, ``auth`` replaced by its own identities."""
     found: list[Acl] = []
     for entry in dict.fromkeys(acl):
         if entry.scheme == "auth":
             own = [Acl(entry.permissions, *identity) for identity in identities if identity[0] == "digest"]
             if not own:
-                raise RefusedError(Code.INVALID_ACL)
+                raise KeeperError(ErrorCode.INVALID_ACL)
             found += own
-        elif (entry.scheme, entry.identity) == ANYONE or _is_identity(entry.scheme, entry.identity):
+        elif (entry.scheme, entry.identity) == ANYONE or _is_valid_identity(entry.scheme, entry.identity):
             found.append(entry)
         else:
-            raise RefusedError(Code.INVALID_ACL)
+            raise KeeperError(ErrorCode.INVALID_ACL)
     if not found:
-        raise RefusedError(Code.INVALID_ACL)
+        raise KeeperError(ErrorCode.INVALID_ACL)
     return tuple(found)
 
 
-def without_secrets(acl: Iterable[Acl]) -> tuple[Acl, ...]:
+def redact_digests(acl: Iterable[Acl]) -> tuple[Acl, ...]:
     """The permissions as readers are shown them: without hashes of passwords."""
     return tuple(
         Acl(entry.permissions, entry.scheme, entry.identity.partition(":")[0] + ":x")
@@ -92,7 +93,7 @@ def without_secrets(acl: Iterable[Acl]) -> tuple[Acl, ...]:
     )
 
 
-def _matches(scheme: str, own: str, wanted: str) -> bool:
+def _identity_matches(scheme: str, own: str, wanted: str) -> bool:
     if scheme != "ip":
         return own == wanted
     try:
@@ -101,7 +102,7 @@ def _matches(scheme: str, own: str, wanted: str) -> bool:
         return False
 
 
-def _is_identity(scheme: str, identity: str) -> bool:
+def _is_valid_identity(scheme: str, identity: str) -> bool:
     if scheme == "digest":
         return identity.count(":") == 1
     if scheme != "ip":

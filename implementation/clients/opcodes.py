@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import IntEnum, IntFlag
 
 
-class Op(IntEnum):
+class OpCode(IntEnum):
     """The type of a request (``ZooDefs.OpCode``)."""
 
     CREATE = 1
@@ -42,29 +42,29 @@ class Op(IntEnum):
     ERROR = -1
 
 
-CREATIONS = frozenset({Op.CREATE, Op.CREATE_2, Op.CREATE_CONTAINER, Op.CREATE_TTL})
+CREATE_OPCODES = frozenset({OpCode.CREATE, OpCode.CREATE_2, OpCode.CREATE_CONTAINER, OpCode.CREATE_TTL})
 """The ways to make a node."""
 
-CREATED_WITH_STAT = CREATIONS - {Op.CREATE}
+CREATE_WITH_STAT_OPCODES = CREATE_OPCODES - {OpCode.CREATE}
 """Creations whose answer has the new node's `Stat`."""
 
-WRITES = CREATIONS | {
-    Op.DELETE,
-    Op.SET_DATA,
-    Op.SET_ACL,
-    Op.CHECK,
-    Op.MULTI,
-    Op.RECONFIG,
-    Op.DELETE_CONTAINER,
-    Op.CLOSE_SESSION,
+WRITE_OPCODES = CREATE_OPCODES | {
+    OpCode.DELETE,
+    OpCode.SET_DATA,
+    OpCode.SET_ACL,
+    OpCode.CHECK,
+    OpCode.MULTI,
+    OpCode.RECONFIG,
+    OpCode.DELETE_CONTAINER,
+    OpCode.CLOSE_SESSION,
 }
 """Requests that become transactions; a session is created by connecting."""
 
-REQUESTS = frozenset(Op) - {Op.CHECK, Op.ERROR, Op.CREATE_SESSION}
+CLIENT_OPCODES = frozenset(OpCode) - {OpCode.CHECK, OpCode.ERROR, OpCode.CREATE_SESSION}
 """Types that a client may ask for; a check outside of a multi is none (ZOOKEEPER-2623)."""
 
 
-class Mode(IntEnum):
+class CreateMode(IntEnum):
     """The kind of a new node; above 3 it needs a request of its own type."""
 
     PERSISTENT = 0
@@ -87,7 +87,7 @@ class Permission(IntFlag):
     ALL = 31
 
 
-class Event(IntEnum):
+class EventType(IntEnum):
     """The news of a watch (``Watcher.Event.EventType``)."""
 
     CREATED = 1

@@ -7,23 +7,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.implementation.errors import Code, RefusedError
+from zabcheck.implementation.errors import ErrorCode, KeeperError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-_SECRET = 0xB3415C00
+_SUPER_SECRET = 0xB3415C00
 """``ZooKeeperServer.superSecret``, so that a client can go on at a server of Apache's, and come from one."""
 
 _MULTIPLIER, _ADDEND, _MASK = 0x5DEECE66D, 0xB, 2**48 - 1
 
 
-def password(session: int) -> bytes:
+def generate_password(session: int) -> bytes:
     """The password of a session (``generatePasswd``): 16 bytes of ``java.util.Random`` seeded with its id.
 
     It keeps honest clients apart and is no secret to anybody else, here as there.
     """
-    seed = ((session ^ _SECRET) ^ _MULTIPLIER) & _MASK
+    seed = ((session ^ _SUPER_SECRET) ^ _MULTIPLIER) & _MASK
     found = b""
     for _ in range(4):
         seed = (seed * _MULTIPLIER + _ADDEND) & _MASK
@@ -31,7 +31,7 @@ def password(session: int) -> bytes:
     return found
 
 
-def session_ids(server: int, milliseconds: int) -> Iterator[int]:
+def generate_session_ids(server: int, milliseconds: int) -> Iterator[int]:
     """Ids for new sessions: the server in the top byte, then the time of its start (``initializeNextSessionId``)."""
     number = (((milliseconds << 24) & (2**64 - 1)) >> 8) | (server & 0xFF) << 56
     if number == 2**63:
@@ -51,7 +51,7 @@ class SessionTracker:
     def __init__(self, tick: int, now: int, sessions: dict[int, int] | None = None) -> None:
         self._tick = tick
         self._timeouts: dict[int, int] = {}
-        self._ends: dict[int, int] = {}
+        self._deadlines: dict[int, int] = {}
         self._buckets: dict[int, set[int]] = {}
         self._owners: dict[int, int] = {}
         self._closing: set[int] = set()
@@ -71,30 +71,30 @@ class SessionTracker:
         if session not in self:
             return False
         end = (now + timeout) // self._tick * self._tick + self._tick
-        if self._ends.get(session) != end:
-            self._leave_bucket(session)
-            self._ends[session] = end
+        if self._deadlines.get(session) != end:
+            self._remove_from_bucket(session)
+            self._deadlines[session] = end
             self._buckets.setdefault(end, set()).add(session)
         return True
 
-    def expired(self, now: int) -> list[int]:
+    def expire_sessions(self, now: int) -> list[int]:
         """Sessions whose time is over; each is closing from now on, and is told only once."""
         found = []
         for end in sorted(end for end in self._buckets if end <= now):
             for session in sorted(self._buckets[end]):
-                self.close(session)
+                self.set_closing(session)
                 found.append(session)
         return found
 
-    def close(self, session: int) -> None:
+    def set_closing(self, session: int) -> None:
         """Accept no more requests of a session (``setSessionClosing``)."""
         if session in self._timeouts:
             self._closing.add(session)
-            self._leave_bucket(session)
+            self._remove_from_bucket(session)
 
     def remove(self, session: int) -> None:
         """Forget a session that has ended."""
-        self._leave_bucket(session)
+        self._remove_from_bucket(session)
         self._timeouts.pop(session, None)
         self._owners.pop(session, None)
         self._closing.discard(session)
@@ -104,15 +104,15 @@ class SessionTracker:
         if owner is not None and session in self:
             self._owners[session] = owner
 
-    def check(self, session: int, owner: int | None = None) -> None:
+    def check_session(self, session: int, owner: int | None = None) -> None:
         """Refuse a request of a session that ended, or that moved to another server (``checkSession``)."""
         if session not in self:
-            raise RefusedError(Code.SESSION_EXPIRED)
+            raise KeeperError(ErrorCode.SESSION_EXPIRED)
         if owner is not None and self._owners.setdefault(session, owner) != owner:
-            raise RefusedError(Code.SESSION_MOVED)
+            raise KeeperError(ErrorCode.SESSION_MOVED)
 
-    def _leave_bucket(self, session: int) -> None:
-        if (end := self._ends.pop(session, None)) is not None:
+    def _remove_from_bucket(self, session: int) -> None:
+        if (end := self._deadlines.pop(session, None)) is not None:
             self._buckets[end].discard(session)
             if not self._buckets[end]:
                 del self._buckets[end]

@@ -8,8 +8,8 @@ from __future__ import annotations
 from enum import IntFlag
 from typing import TYPE_CHECKING, Protocol
 
-from zabcheck.implementation.clients.opcodes import Event
-from zabcheck.implementation.clients.paths import parent_of
+from zabcheck.implementation.clients.opcodes import EventType
+from zabcheck.implementation.clients.paths import get_parent_path
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 class Watcher(Protocol):
     """A connection of a client."""
 
-    def notify(self, event: Event, path: str, acl: tuple[Acl, ...], zxid: int = -1) -> None:
+    def notify(self, event: EventType, path: str, acl: tuple[Acl, ...], zxid: int = -1) -> None:
         """Tell the client of a change, if the permissions of the node let it know."""
 
 
@@ -34,7 +34,7 @@ class WatchMode(IntFlag):
     ALL = 7
 
 
-class Watches:
+class WatchManager:
     """The watches of one kind.
 
     Unless ``keeps_modes``, a new watch takes the place of one of another mode at the same node, and goes with it.
@@ -44,7 +44,7 @@ class Watches:
         self._keeps_modes = keeps_modes
         self._by_path: dict[str, dict[Watcher, WatchMode]] = {}
         self._by_watcher: dict[Watcher, set[str]] = {}
-        self._recursive = 0
+        self._recursive_count = 0
 
     def __len__(self) -> int:
         return sum(map(len, self._by_path.values()))
@@ -54,7 +54,7 @@ class Watches:
         modes = self._by_path.setdefault(path, {})
         old = modes.get(watcher, WatchMode(0))
         new = old | mode if self._keeps_modes else mode
-        self._recursive += bool(new & WatchMode.RECURSIVE) - bool(old & WatchMode.RECURSIVE)
+        self._recursive_count += bool(new & WatchMode.RECURSIVE) - bool(old & WatchMode.RECURSIVE)
         modes[watcher] = new
         self._by_watcher.setdefault(watcher, set()).add(path)
 
@@ -65,7 +65,7 @@ class Watches:
             modes = WatchMode.ALL
         if not old & modes:
             return False
-        self._recursive -= bool(old & modes & WatchMode.RECURSIVE)
+        self._recursive_count -= bool(old & modes & WatchMode.RECURSIVE)
         if left := old & ~modes:
             self._by_path[path][watcher] = left
             return True
@@ -77,13 +77,13 @@ class Watches:
             del self._by_watcher[watcher]
         return True
 
-    def has(self, path: str, watcher: Watcher, modes: WatchMode = WatchMode.ALL) -> bool:
+    def contains(self, path: str, watcher: Watcher, modes: WatchMode = WatchMode.ALL) -> bool:
         """True if there is such a watch; of anybody, where modes are not kept (``containsWatcher``)."""
         if not self._keeps_modes:
             return bool(modes) and path in self._by_path
         return bool(self._by_path.get(path, {}).get(watcher, WatchMode(0)) & modes)
 
-    def forget(self, watcher: Watcher) -> None:
+    def remove_watcher(self, watcher: Watcher) -> None:
         """Remove all watches of a connection that is gone."""
         for path in tuple(self._by_watcher.get(watcher, ())):
             self.remove(path, watcher)
@@ -91,7 +91,7 @@ class Watches:
     def trigger(
         self,
         path: str,
-        event: Event,
+        event: EventType,
         acl: tuple[Acl, ...],
         zxid: int,
         told: AbstractSet[Watcher] = frozenset(),
@@ -100,9 +100,9 @@ class Watches:
         if not self._by_path:
             return frozenset()
         found: dict[Watcher, None] = {}
-        for place in self._above(path) if self._recursive else (path,):
+        for place in self._iter_path_and_ancestors(path) if self._recursive_count else (path,):
             for watcher, mode in tuple(self._by_path.get(place, {}).items()):
-                if mode is WatchMode.RECURSIVE and event is Event.CHILDREN_CHANGED:
+                if mode is WatchMode.RECURSIVE and event is EventType.CHILDREN_CHANGED:
                     continue  # it is told of the child itself
                 if place == path:
                     found[watcher] = None
@@ -116,8 +116,8 @@ class Watches:
         return found.keys()
 
     @staticmethod
-    def _above(path: str) -> Iterator[str]:
+    def _iter_path_and_ancestors(path: str) -> Iterator[str]:
         yield path
         while path != "/":
-            path = parent_of(path)
+            path = get_parent_path(path)
             yield path

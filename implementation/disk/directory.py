@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def sync_directory(folder: Path) -> None:
+def fsync_directory(folder: Path) -> None:
     """Make the names in a folder durable: without that a new file may be gone after a power failure."""
     number = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
@@ -29,10 +29,10 @@ def replace_file(path: Path, content: bytes) -> None:
         file.flush()
         os.fsync(file.fileno())
     temporary.replace(path)
-    sync_directory(path.parent)
+    fsync_directory(path.parent)
 
 
-def claim(folder: Path) -> int:
+def lock_directory(folder: Path) -> int:
     """Make a folder if it is missing, and keep other servers of ours out of it until the number is closed.
 
     ZooKeeper does not: there two servers in one folder destroy each other's files.

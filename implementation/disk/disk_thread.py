@@ -6,8 +6,8 @@ import asyncio
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, ParamSpec
 
-from zabcheck.formats.zxids import number
-from zabcheck.implementation.disk.snapshot_files import spread
+from zabcheck.formats.zxids import pack_zxid
+from zabcheck.implementation.disk.snapshot_files import pick_snapshot_threshold
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -24,12 +24,12 @@ class DiskThread:
 
     def __init__(self, storage: Storage, machine: StateMachine) -> None:
         self.storage = storage
-        self.unsaved = 0
+        self.txns_since_snapshot = 0
         """transactions that were handed over since the last snapshot"""
         self._machine = machine
-        self._pool = ThreadPoolExecutor(1, "disk")
-        self._snapshots = ThreadPoolExecutor(1, "snapshot")
-        self._snapshot: Future[None] | None = None
+        self._write_pool = ThreadPoolExecutor(1, "disk")
+        self._snapshot_pool = ThreadPoolExecutor(1, "snapshot")
+        self._last_snapshot: Future[None] | None = None
         """the last one that was begun beside all else"""
         self._failure: Exception | None = None
 
@@ -45,45 +45,47 @@ class DiskThread:
                 self._failure = error
                 raise
 
-        return self._pool.submit(job)
+        return self._write_pool.submit(job)
 
     def append(self, txns: tuple[Txn, ...]) -> Future[None]:
         """Let it write records."""
-        self.unsaved += len(txns)
+        self.txns_since_snapshot += len(txns)
         return self.submit(self.storage.append, txns)
 
-    def raise_failure(self) -> None:
+    def raise_if_failed(self) -> None:
         """Raise what went wrong, if something did."""
         if self._failure is not None:
             raise self._failure
 
-    def save(self, at: Zxid) -> None:
+    def write_snapshot(self, at: Zxid) -> None:
         """Write a snapshot of the database of now; it is there on return."""
-        self.submit(self.storage.save, number(at), self._machine.serialize()).result()
-        self.submit(self.storage.roll).result()
-        self.unsaved = 0
+        self.submit(self.storage.write_snapshot, pack_zxid(at), self._machine.serialize()).result()
+        self.submit(self.storage.roll_log).result()
+        self.txns_since_snapshot = 0
 
-    def begin_snapshot(self, at: Zxid) -> bool:
+    def start_background_snapshot(self, at: Zxid) -> bool:
         """Write the same beside all else; ``False`` if one is still being written."""
-        if self._snapshot is not None:
-            if not self._snapshot.done():
+        if self._last_snapshot is not None:
+            if not self._last_snapshot.done():
                 return False
-            self._snapshot.result()  # it failed: better no server than one whose log grows for ever
-        self.submit(self.storage.roll)
-        self._snapshot = self._snapshots.submit(self.storage.save, number(at), self._machine.serialize())
-        self.unsaved = 0
+            self._last_snapshot.result()  # it failed: better no server than one whose log grows for ever
+        self.submit(self.storage.roll_log)
+        self._last_snapshot = self._snapshot_pool.submit(
+            self.storage.write_snapshot, pack_zxid(at), self._machine.serialize()
+        )
+        self.txns_since_snapshot = 0
         return True
 
     def wait(self) -> None:
         """Wait until all is written."""
         self.submit(lambda: None).result()
-        if self._snapshot is not None:
-            self._snapshot.result()
+        if self._last_snapshot is not None:
+            self._last_snapshot.result()
 
     def close(self) -> None:
         """Write all that was handed over, and end the threads."""
-        self._pool.shutdown()
-        self._snapshots.shutdown()
+        self._write_pool.shutdown()
+        self._snapshot_pool.shutdown()
         self.storage.close()
 
 
@@ -102,32 +104,35 @@ class SyncRequestProcessor:
         snapshot_after: int,
         flushed: Callable[[tuple[Txn, ...]], None],
     ) -> None:
-        self._waiting = waiting
+        self._get_queued = waiting
         self._write = write
         self._thread = thread
-        self._snapshot_after = snapshot_after
-        self._save_after = spread(snapshot_after)
-        self._flushed = flushed
+        self._snap_count = snapshot_after
+        self._snapshot_threshold = pick_snapshot_threshold(snapshot_after)
+        self._on_flushed = flushed
         self._is_flushing = False
 
-    def flush(self) -> None:
+    def start_flush(self) -> None:
         """Begin to write what waits."""
-        if not self._is_flushing and (batch := tuple(self._waiting())):
+        if not self._is_flushing and (batch := tuple(self._get_queued())):
             self._is_flushing = True
             loop = asyncio.get_running_loop()
-            self._write(batch).add_done_callback(lambda _: loop.call_soon_threadsafe(self._flushed, batch))
+            self._write(batch).add_done_callback(lambda _: loop.call_soon_threadsafe(self._on_flushed, batch))
 
-    def flushed(self, txns: tuple[Txn, ...], following: Callable[[Txn], None]) -> None:
+    def finish_flush(self, txns: tuple[Txn, ...], following: Callable[[Txn], None]) -> None:
         """Hand on the transactions that are on disk now and still wait for that."""
         self._is_flushing = False
-        self._thread.raise_failure()
+        self._thread.raise_if_failed()
         for txn in txns:
-            if (waiting := self._waiting()) and waiting[0] is txn:
+            if (waiting := self._get_queued()) and waiting[0] is txn:
                 following(txn)
 
-    def save_if_due(self, at: Zxid) -> bool:
+    def maybe_start_snapshot(self, at: Zxid) -> bool:
         """Take a snapshot now and then, so that a start is quick (``snapCount``); no matter of the protocol."""
-        if self._thread.unsaved < self._save_after or not self._thread.begin_snapshot(at):
+        if (
+            self._thread.txns_since_snapshot < self._snapshot_threshold
+            or not self._thread.start_background_snapshot(at)
+        ):
             return False
-        self._save_after = spread(self._snapshot_after)
+        self._snapshot_threshold = pick_snapshot_threshold(self._snap_count)
         return True

@@ -3,24 +3,25 @@
 from __future__ import annotations
 
 from zabcheck.formats.streams.incremental import DecodeError
-from zabcheck.formats.transactions import HEADER
-from zabcheck.formats.zxids import number, zxid
-from zabcheck.implementation.replication import Entry
+from zabcheck.formats.transactions import TXN_HEADER
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
+from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn
 
 
-def encoded(txn: Txn) -> bytes:
+def encode_entry(txn: Txn) -> bytes:
     """A transaction as ZooKeeper writes it."""
-    entry: Entry = txn.value
+    entry: TxnEntry = txn.value
     return (
-        HEADER.pack(entry.session % 2**64, entry.cxid, number(txn.zxid), entry.time, entry.type) + entry.body
+        TXN_HEADER.pack(entry.session % 2**64, entry.cxid, pack_zxid(txn.zxid), entry.time, entry.type)
+        + entry.body
     )
 
 
-def decoded(payload: bytes) -> Txn:
+def decode_entry(payload: bytes) -> Txn:
     """The transaction in these bytes; its body is not looked at."""
-    if len(payload) < HEADER.size:
+    if len(payload) < TXN_HEADER.size:
         raise DecodeError(f"a transaction of {len(payload)} bytes has no header")
-    session, cxid, at, time, kind = HEADER.unpack_from(payload)
+    session, cxid, at, time, kind = TXN_HEADER.unpack_from(payload)
     signed = session - 2**64 if session >= 2**63 else session
-    return Txn(zxid(at), Entry(signed, cxid, time, kind, payload[HEADER.size :]))
+    return Txn(unpack_zxid(at), TxnEntry(signed, cxid, time, kind, payload[TXN_HEADER.size :]))

@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import number, zxid
-from zabcheck.implementation.disk.entries import decoded
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
+from zabcheck.implementation.disk.entries import decode_entry
 from zabcheck.implementation.errors import ServerError
 from zabcheck.model.transaction import Txn
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Stretch:
+class LogRange:
     """The value of a transaction that stands for many: all records of the log behind ``after``, up to ``until``."""
 
     log: TransactionLog
@@ -30,7 +30,7 @@ class Stretch:
     def __iter__(self) -> Iterator[tuple[int, bytes]]:
         """Zxid and bytes of each record, once; a `ServerError` if the files were removed or cut meanwhile."""
         last = 0
-        for at, payload in self.log.records(self.after):
+        for at, payload in self.log.iter_records(self.after):
             if at == self.after:
                 last = at
             elif last and at > last:  # ZooKeeper may have logged it twice
@@ -38,10 +38,10 @@ class Stretch:
                 yield at, payload
             if last == self.until:
                 return
-        raise ServerError(f"the log in {self.log.folder} has lost what a learner is sent from it")
+        raise ServerError(f"the log in {self.log.log_dir} has lost what a learner is sent from it")
 
 
-def around(log: TransactionLog, peer: int, until: int) -> tuple[Txn, ...]:
+def find_sync_records(log: TransactionLog, peer: int, until: int) -> tuple[Txn, ...]:
     """The records that decide how a learner is synchronized whose last zxid is ``peer``.
 
     They are the last one up to ``peer``, the first one behind it, and a `Stretch` of all others up to ``until``. The
@@ -49,7 +49,7 @@ def around(log: TransactionLog, peer: int, until: int) -> tuple[Txn, ...]:
     """
     found: list[bytes] = [b"", b""]
     last = 0
-    for at, payload in log.records(peer - 1):
+    for at, payload in log.iter_records(peer - 1):
         if at > until:
             break
         if at <= peer:
@@ -59,7 +59,7 @@ def around(log: TransactionLog, peer: int, until: int) -> tuple[Txn, ...]:
             last = at
         if at == until:
             break
-    txns = [decoded(payload) for payload in found if payload]
-    if last and last != (first := number(txns[-1].zxid)):
-        txns.append(Txn(zxid(last), Stretch(log, first, last)))
+    txns = [decode_entry(payload) for payload in found if payload]
+    if last and last != (first := pack_zxid(txns[-1].zxid)):
+        txns.append(Txn(unpack_zxid(last), LogRange(log, first, last)))
     return tuple(txns)

@@ -21,17 +21,17 @@ from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.layout import HOST
-from zabcheck.implementation.local.links import Links
+from zabcheck.implementation.local.links import ProxyThread
 
 if TYPE_CHECKING:
     from zabcheck.implementation.local.layout import EnsembleLayout
 
-SERVER = (sys.executable, "-m", "zabcheck", "server")
-ASKED = 2.0
+SERVER_COMMAND = (sys.executable, "-m", "zabcheck", "server")
+COMMAND_TIMEOUT = 2.0
 """Seconds that a server has to say what it is."""
-STARTED = 20.0
+START_TIMEOUT = 20.0
 """Seconds after which a server that was started and has not ended is taken for one that reads its disk."""
-ENDED = 10.0
+STOP_TIMEOUT = 10.0
 """Seconds that a server has to stop when it is told to."""
 
 
@@ -57,13 +57,13 @@ class LocalEnsemble:
     def __init__(self, layout: EnsembleLayout) -> None:
         self.layout = layout
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
-        self._unstarted: dict[int, str] = {}
+        self._start_failures: dict[int, str] = {}
         """by server without a process, the reason"""
-        self._printed_before: dict[int, int] = {}
+        self._output_offsets: dict[int, int] = {}
         """by server, the length of what earlier processes had printed"""
         self._paused: set[int] = set()
         layout.write()
-        self._links = Links(layout.routes(), layout.capture)
+        self._links = ProxyThread(layout.routes(), layout.capture)
 
     @property
     def hosts(self) -> str:
@@ -79,15 +79,15 @@ class LocalEnsemble:
             self.kill(sid)
             try:
                 self.layout.require_ports(sid)
-                self._processes[sid] = self._process(sid)
+                self._processes[sid] = self._spawn(sid)
             except UsageError as error:
-                self._unstarted[sid] = str(error)
+                self._start_failures[sid] = str(error)
             except OSError as error:
-                self._unstarted[sid] = f"cannot use {error.filename}: {error.strerror}"
+                self._start_failures[sid] = f"cannot use {error.filename}: {error.strerror}"
 
-    def _process(self, sid: int) -> subprocess.Popen[bytes]:
+    def _spawn(self, sid: int) -> subprocess.Popen[bytes]:
         with (self.layout.home(sid) / "server.out").open("ab") as output:
-            self._printed_before[sid] = output.tell()
+            self._output_offsets[sid] = output.tell()
             return subprocess.Popen(  # noqa: S603 - ourselves
                 self.command(sid),
                 stdin=subprocess.DEVNULL,
@@ -99,7 +99,7 @@ class LocalEnsemble:
 
     def require_started(self, *sids: int) -> None:
         """Wait until servers that were started, all if none is named, answer; a `ServerError` if one has ended."""
-        end = time.monotonic() + STARTED
+        end = time.monotonic() + START_TIMEOUT
         for sid in sids or self.layout.sids:
             while self._is_running(sid) and not ask(self.layout.port(sid), "ruok") and time.monotonic() < end:
                 time.sleep(0.05)
@@ -109,7 +109,7 @@ class LocalEnsemble:
 
     def command(self, sid: int) -> list[str]:
         """The command that runs a server. One of Apache ZooKeeper may take its place."""
-        return [*SERVER, *self.layout.options, str(self.layout.home(sid) / "zoo.cfg")]
+        return [*SERVER_COMMAND, *self.layout.options, str(self.layout.home(sid) / "zoo.cfg")]
 
     @property
     def pids(self) -> dict[int, int]:
@@ -124,7 +124,7 @@ class LocalEnsemble:
             self._processes[sid].terminate()
         for sid in chosen:
             with suppress(subprocess.TimeoutExpired):
-                self._processes[sid].wait(ENDED)
+                self._processes[sid].wait(STOP_TIMEOUT)
             self.kill(sid)
         if not self._processes:
             self._links.close()
@@ -132,7 +132,7 @@ class LocalEnsemble:
     def kill(self, sid: int) -> None:
         """End a server at once, with SIGKILL."""
         self._paused.discard(sid)
-        self._unstarted.pop(sid, None)
+        self._start_failures.pop(sid, None)
         if sid in self._processes:
             self._processes[sid].kill()
             self._processes.pop(sid).wait()
@@ -152,7 +152,7 @@ class LocalEnsemble:
     @property
     def cuts(self) -> frozenset[tuple[int, int]]:
         """Pairs of servers, from and to, between which nothing passes."""
-        return self._links.cut
+        return self._links.blocked
 
     def cut(self, one: int, other: int, *, one_way: bool = False) -> None:
         """Cut the link between two servers, or only let nothing pass from the one to the other.
@@ -160,26 +160,26 @@ class LocalEnsemble:
         Connections stay open and are silent, new ones are not made: each server finds out by its own time-outs. What
         is sent waits, as TCP lets it wait, and arrives after `heal` if the connection still exists.
         """
-        self._require(one, other)
-        self._links.set_cut(self.cuts | {(one, other)} | (set() if one_way else {(other, one)}))
+        self._require_links(one, other)
+        self._links.set_blocked(self.cuts | {(one, other)} | (set() if one_way else {(other, one)}))
 
     def isolate(self, sid: int) -> None:
         """Cut all links of a server; its clients still reach it."""
-        self._require(sid)
+        self._require_links(sid)
         ways = {(sid, other) for other in self.layout.sids if other != sid}
-        self._links.set_cut(self.cuts | ways | {(other, one) for one, other in ways})
+        self._links.set_blocked(self.cuts | ways | {(other, one) for one, other in ways})
 
     def heal(self, *sids: int) -> None:
         """Let everything pass again: between two servers, between one and all others, or, if none is named, all."""
-        self._require(*sids)
-        self._links.set_cut(way for way in self.cuts if not set(sids) <= set(way))
+        self._require_links(*sids)
+        self._links.set_blocked(way for way in self.cuts if not set(sids) <= set(way))
 
     def reset(self, one: int, other: int, *, votes: bool = True) -> None:
         """Break all connections between two servers, or all but those for ``votes``; they may connect again at once."""
-        self._require(one, other)
+        self._require_links(one, other)
         self._links.reset(one, other, votes=votes)
 
-    def _require(self, *sids: int) -> None:
+    def _require_links(self, *sids: int) -> None:
         """Refuse links that do not exist."""
         self.layout.require(*sids)
         if len(set(sids)) < len(sids):
@@ -195,13 +195,13 @@ class LocalEnsemble:
 
     def _find_exit_reasons(self) -> dict[int, str]:
         gone = {
-            sid: self._last_words(sid, process.returncode)
+            sid: self._describe_exit(sid, process.returncode)
             for sid, process in self._processes.items()
             if process.poll() is not None
         }
-        return dict(sorted({**gone, **self._unstarted}.items()))
+        return dict(sorted({**gone, **self._start_failures}.items()))
 
-    def _last_words(self, sid: int, status: int) -> str:
+    def _describe_exit(self, sid: int, status: int) -> str:
         if status <= 0:
             return f"somebody ended it with {signal.Signals(-status or signal.SIGTERM).name}"
         last = (self._read_output(sid) or [""])[-1]
@@ -212,7 +212,7 @@ class LocalEnsemble:
     def _read_output(self, sid: int) -> list[str]:
         """Return the lines that a server has printed since its last start."""
         with suppress(OSError), (self.layout.home(sid) / "server.out").open("rb") as output:
-            output.seek(self._printed_before[sid])
+            output.seek(self._output_offsets[sid])
             return output.read().decode(errors="replace").splitlines()
         return []
 
@@ -221,7 +221,7 @@ class LocalEnsemble:
 
     def state(self, sid: int) -> ServerState:
         """The state of a server; one that does not answer is not asked for long."""
-        epoch = self._epoch(sid)
+        epoch = self._read_current_epoch(sid)
         if not self._is_running(sid):
             return ServerState(sid, "down", epoch=epoch, reason=self._find_exit_reasons().get(sid))
         if sid in self._paused:
@@ -231,10 +231,12 @@ class LocalEnsemble:
         )
         return ServerState(sid, "running", said.get("Mode"), epoch, said.get("Zxid"))
 
-    def _epoch(self, sid: int) -> int | None:
+    def _read_current_epoch(self, sid: int) -> int | None:
         """The current epoch on the disk of a server, or ``None`` where there is none, or something else."""
         with suppress(OSError, UnreadableError):
-            return epoch_files.read_at(self.layout.home(sid) / "data" / "version-2" / epoch_files.CURRENT)
+            return epoch_files.read_long_if_exists(
+                self.layout.home(sid) / "data" / "version-2" / epoch_files.CURRENT_EPOCH
+            )
         return None
 
     def states(self) -> list[ServerState]:
@@ -257,7 +259,7 @@ class LocalEnsemble:
 
 def ask(port: int, word: str) -> str:
     """The answer of a server to a command of four letters; empty if there is none."""
-    with suppress(OSError), socket.create_connection((HOST, port), timeout=ASKED) as connection:
+    with suppress(OSError), socket.create_connection((HOST, port), timeout=COMMAND_TIMEOUT) as connection:
         connection.sendall(word.encode())
         return b"".join(iter(lambda: connection.recv(4096), b"")).decode(errors="replace")
     return ""

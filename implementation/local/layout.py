@@ -12,24 +12,24 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.config import server_line, zoo_cfg
-from zabcheck.formats.config.ensemble import Address, QuorumServer
-from zabcheck.formats.config.java_properties import parse
+from zabcheck.formats.config.ensemble import PeerAddress, QuorumServer
+from zabcheck.formats.config.java_properties import parse_properties
 from zabcheck.formats.disk import epoch_files
-from zabcheck.implementation.configuration import Settings, configuration_of
+from zabcheck.implementation.configuration import SettingsReader, parse_configuration
 from zabcheck.implementation.disk.directory import replace_file
 from zabcheck.implementation.errors import ServerError
-from zabcheck.implementation.local.proxy import Route
+from zabcheck.implementation.local.proxy import ProxyRoute
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from zabcheck.formats.config.ensemble import Ensemble
+    from zabcheck.formats.config.ensemble import EnsembleConfig
 
 HOST = "127.0.0.1"
-OWN = frozenset({"clientPort", "dataDir", "dataLogDir", "dynamicConfigFile", "peerType"})
+PER_SERVER_KEYS = frozenset({"clientPort", "dataDir", "dataLogDir", "dynamicConfigFile", "peerType"})
 """Settings that each server has for itself."""
-PORTS = (12_000, 32_000)
+DEFAULT_PORT_RANGE = (12_000, 32_000)
 """The range in which ports are chosen where none is given."""
 PORTS_VARIABLE = "ZABCHECK_PORTS"
 """The environment variable that replaces `PORTS`, as ``FIRST-LAST``.
@@ -90,17 +90,17 @@ class EnsembleLayout:
     @classmethod
     def in_folder(cls, folder: Path) -> EnsembleLayout:
         """The layout of the ensemble in a folder, or the usual one where there is none."""
-        for sid, ensemble in ensembles(folder).items():
+        for sid, ensemble in read_server_configs(folder).items():
             path = Path(ensemble.files[0])
-            settings = Settings(path, zoo_cfg.checked(path))
+            settings = SettingsReader(path, zoo_cfg.load_checked_properties(path))
             return cls(
                 folder,
                 len(ensemble.voters),
                 len(ensemble.observers),
-                settings.number("clientPort", cls.client_port + sid - 1) - sid + 1,
-                settings.number("tickTime", cls.tick),
-                settings.number("initLimit", cls.init_limit),
-                settings.number("syncLimit", cls.sync_limit),
+                settings.get_int("clientPort", cls.client_port + sid - 1) - sid + 1,
+                settings.get_int("tickTime", cls.tick),
+                settings.get_int("initLimit", cls.init_limit),
+                settings.get_int("syncLimit", cls.sync_limit),
             )
         return cls(folder)
 
@@ -108,7 +108,7 @@ class EnsembleLayout:
         """Write the configurations; an ensemble that is there keeps its ports, and lines that are not set anew."""
         self.check_settings()
         there = self.in_folder(self.folder)
-        own, relays = self._addresses()
+        own, relays = self._read_addresses()
         if self.changes and own != relays:
             raise ServerError(
                 f"{self.folder} has relays between its servers, which reconfig cannot keep: take an empty folder"
@@ -120,7 +120,7 @@ class EnsembleLayout:
                 )
             return
         if not own:
-            own, relays = self._new_addresses()
+            own, relays = self._allocate_addresses()
         elif (there.servers, there.observers) != (self.servers, self.observers):
             raise ServerError(
                 f"{self.folder} has another ensemble, of {there.servers} servers and {there.observers} observers; "
@@ -133,19 +133,19 @@ class EnsembleLayout:
             )
         try:
             for sid in own:
-                self._write(sid, {**relays, sid: own[sid]})
+                self._write_server_config(sid, {**relays, sid: own[sid]})
         except OSError as error:
             raise ServerError(f"cannot use {error.filename or self.folder}: {error.strerror}") from error
 
-    def _write(self, sid: int, addresses: dict[int, Address]) -> None:
+    def _write_server_config(self, sid: int, addresses: dict[int, PeerAddress]) -> None:
         """Write the configuration of a server, which sees the others at these addresses."""
         home = self.home(sid)
         path, data = home / "zoo.cfg", home / "data"
         if not path.exists():
             data.mkdir(parents=True, exist_ok=True)
-            (data / epoch_files.IDENTITY).write_text(f"{sid}\n", encoding="ascii")
+            (data / epoch_files.MYID).write_text(f"{sid}\n", encoding="ascii")
         before = path.read_text(encoding="latin-1") if path.exists() else ""
-        settings = by_key(
+        settings = index_lines_by_key(
             *before.splitlines(),
             f"tickTime={self.tick}",
             f"initLimit={self.init_limit}",
@@ -160,7 +160,7 @@ class EnsembleLayout:
         for other, at in sorted(addresses.items()):
             client = (host, self.port(other))
             server = QuorumServer(other, (at,), is_observer=other > self.servers, client=client)
-            settings[f"server.{other}"] = server_line.written(server)
+            settings[f"server.{other}"] = server_line.format_server_line(server)
         if (text := "\n".join(settings.values()) + "\n") != before:
             replace_file(path, text.encode("latin-1", "backslashreplace"))
 
@@ -170,34 +170,34 @@ class EnsembleLayout:
             f"server.{sid}=a:1:2:{'observer' if sid > self.servers else 'participant'}" for sid in self.sids
         ]
         text = "\n".join(["dataDir=.", "clientPort=1", *members, *self.settings])
-        lines = {key: replace(line, where="zoo.cfg") for key, line in parse(text, "").items()}
-        for key in parse("\n".join(self.settings), ""):
-            if key in OWN or key.startswith("server."):
-                raise lines[key].refusal("each server has its own, which the ensemble gives it")
-        found = configuration_of(Path("zoo.cfg"), lines)
+        lines = {key: replace(line, location="zoo.cfg") for key, line in parse_properties(text, "").items()}
+        for key in parse_properties("\n".join(self.settings), ""):
+            if key in PER_SERVER_KEYS or key.startswith("server."):
+                raise lines[key].make_error("each server has its own, which the ensemble gives it")
+        found = parse_configuration(Path("zoo.cfg"), lines)
         for key in ("initLimit", "syncLimit"):
-            found.settings.number(key, 1, least=1)
-        if not found.clients.words & {"srvr", "*"}:
+            found.settings.get_int(key, 1, minimum=1)
+        if not found.clients.command_whitelist & {"srvr", "*"}:
             line = lines["4lw.commands.whitelist"]
-            raise line.refusal("srvr must be in it: that is how the roles of the servers are known")
+            raise line.make_error("srvr must be in it: that is how the roles of the servers are known")
         if found.clients.host not in (HOST, server_line.ANY_HOST):
             line = lines["clientPortAddress"]
-            raise line.refusal(
+            raise line.make_error(
                 f"it must be {HOST}, or {server_line.ANY_HOST} for clients of other machines too"
             )
 
-    def _addresses(self) -> tuple[dict[int, Address], dict[int, Address]]:
+    def _read_addresses(self) -> tuple[dict[int, PeerAddress], dict[int, PeerAddress]]:
         """The servers' own addresses and those at which others see them, as the configurations say."""
-        seen = {sid: ensemble.endpoints for sid, ensemble in ensembles(self.folder).items()}
+        seen = {sid: ensemble.endpoints for sid, ensemble in read_server_configs(self.folder).items()}
         others = {sid: at for reader, every in seen.items() for sid, at in every.items() if sid != reader}
         return {sid: every[sid] for sid, every in seen.items() if sid in every}, others
 
-    def _new_addresses(self) -> tuple[dict[int, Address], dict[int, Address]]:
+    def _allocate_addresses(self) -> tuple[dict[int, PeerAddress], dict[int, PeerAddress]]:
         """The same for an ensemble that is made."""
         ports = free_ports(4 * len(self.sids), besides=[self.port(sid) for sid in self.sids])
-        own = {sid: Address(HOST, ports.pop(), ports.pop()) for sid in self.sids}
+        own = {sid: PeerAddress(HOST, ports.pop(), ports.pop()) for sid in self.sids}
         return own, own if self.direct or self.changes else {
-            sid: Address(HOST, ports.pop(), ports.pop()) for sid in self.sids
+            sid: PeerAddress(HOST, ports.pop(), ports.pop()) for sid in self.sids
         }
 
     def port(self, sid: int) -> int:
@@ -206,7 +206,7 @@ class EnsembleLayout:
 
     def ports(self) -> set[int]:
         """All ports of the servers and their relays."""
-        addresses = (at for some in self._addresses() for at in some.values())
+        addresses = (at for some in self._read_addresses() for at in some.values())
         return {
             *map(self.port, self.sids),
             *(port for at in addresses for port in (at.quorum_port, at.election_port)),
@@ -214,27 +214,27 @@ class EnsembleLayout:
 
     def require_ports(self, sid: int) -> None:
         """Refuse to start a server if somebody else listens where it is to listen."""
-        own = zoo_cfg.read(self.home(sid) / "zoo.cfg").endpoints.get(sid)
+        own = zoo_cfg.read_ensemble(self.home(sid) / "zoo.cfg").endpoints.get(sid)
         if own is None:
             raise ServerError("it is no member of the ensemble, as its configuration has it")
         for port in (self.port(sid), own.quorum_port, own.election_port):
-            if not _is_free(port):
+            if not _is_port_free(port):
                 raise ServerError(f"{HOST}:{port} is taken by another process")
 
     def has_quorum(self, without: Collection[int]) -> bool:
         """True if the servers can have a leader without some of them."""
         left = set(self.sids) - set(without)
-        return any(one.quorums.contains_quorum(left) for one in ensembles(self.folder).values())
+        return any(one.quorums.contains_quorum(left) for one in read_server_configs(self.folder).values())
 
-    def routes(self) -> list[Route]:
+    def routes(self) -> list[ProxyRoute]:
         """The ways between servers, as their configurations say; none if there are no relays."""
-        own, relays = self._addresses()
-        return [Route(sid, at, relays[sid]) for sid, at in own.items() if relays.get(sid, at) != at]
+        own, relays = self._read_addresses()
+        return [ProxyRoute(sid, at, relays[sid]) for sid, at in own.items() if relays.get(sid, at) != at]
 
 
-def ensembles(folder: Path) -> dict[int, Ensemble]:
+def read_server_configs(folder: Path) -> dict[int, EnsembleConfig]:
     """The ensemble in a folder as each server's configuration has it, where that can be read."""
-    found: dict[int, Ensemble] = {}
+    found: dict[int, EnsembleConfig] = {}
     failure: UsageError | None = None
     try:
         paths = sorted(folder.glob("s*/zoo.cfg"))
@@ -243,7 +243,7 @@ def ensembles(folder: Path) -> dict[int, Ensemble]:
     for path in paths:
         if (name := path.parent.name[1:]).isdecimal():
             try:
-                found[int(name)] = zoo_cfg.read(path)
+                found[int(name)] = zoo_cfg.read_ensemble(path)
             except UsageError as error:
                 failure = failure or error
     if failure and not found:
@@ -251,7 +251,7 @@ def ensembles(folder: Path) -> dict[int, Ensemble]:
     return found
 
 
-def by_key(*lines: str) -> dict[str, str]:
+def index_lines_by_key(*lines: str) -> dict[str, str]:
     """Lines of a configuration by their keys; of two with one key, the last counts."""
     return {line.partition("=")[0].strip(): line for line in lines}
 
@@ -266,7 +266,7 @@ def free_ports(count: int, besides: Collection[int] = ()) -> list[int]:
     starts = range(allowed.start, allowed.stop - count + 1, count)
     for first in random.sample(starts, len(starts)):
         ports = range(first, first + count)
-        if not any(port in besides for port in ports) and all(map(_is_free, ports)):
+        if not any(port in besides for port in ports) and all(map(_is_port_free, ports)):
             return list(ports)
     raise UsageError(f"cannot find {count} consecutive free ports from {allowed[0]} to {allowed[-1]}")
 
@@ -274,14 +274,14 @@ def free_ports(count: int, besides: Collection[int] = ()) -> list[int]:
 def _read_port_range() -> range:
     text = os.environ.get(PORTS_VARIABLE)
     if not text:
-        return range(*PORTS)
+        return range(*DEFAULT_PORT_RANGE)
     bounds = re.fullmatch(r"([0-9]{1,5})-([0-9]{1,5})", text)
     if not bounds or not 0 < int(bounds[1]) <= int(bounds[2]) < 2**16:
         raise UsageError(f"{PORTS_VARIABLE}: expected a range of ports such as 12000-16999, not {text!r}")
     return range(int(bounds[1]), int(bounds[2]) + 1)
 
 
-def _is_free(port: int) -> bool:
+def _is_port_free(port: int) -> bool:
     with socket.socket() as tried:
         tried.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # as servers do, after old connections
         try:

@@ -8,26 +8,26 @@ import threading
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.errors import ServerError
-from zabcheck.implementation.local.proxy import Switchboard
+from zabcheck.implementation.local.proxy import EnsembleProxy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from pathlib import Path
 
-    from zabcheck.implementation.local.proxy import Route
+    from zabcheck.implementation.local.proxy import ProxyRoute
 
 
-class Links:
+class ProxyThread:
     """A switchboard in a thread of its own; what is cut stays cut while it is closed."""
 
-    def __init__(self, routes: Iterable[Route], capture: Path | None = None) -> None:
+    def __init__(self, routes: Iterable[ProxyRoute], capture: Path | None = None) -> None:
         self._capture = capture
         self.routes = tuple(routes)
-        self.cut: frozenset[tuple[int, int]] = frozenset()
+        self.blocked: frozenset[tuple[int, int]] = frozenset()
         """pairs of servers, from and to, between which nothing passes"""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None
-        self._board: Switchboard | None = None
+        self._proxy: EnsembleProxy | None = None
 
     def open(self) -> None:
         """Listen for all servers, unless that is done already."""
@@ -44,38 +44,38 @@ class Links:
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, name="links", daemon=True)
         self._thread.start()
-        self._board = Switchboard(self.routes, self._capture)
+        self._proxy = EnsembleProxy(self.routes, self._capture)
         try:
-            asyncio.run_coroutine_threadsafe(self._board.open(), self._loop).result()
+            asyncio.run_coroutine_threadsafe(self._proxy.open(), self._loop).result()
         except OSError as error:
             self.close()
             raise ServerError(f"cannot listen between the servers: {error}") from error
-        self.set_cut(self.cut)
+        self.set_blocked(self.blocked)
 
     def close(self) -> None:
         """Listen no more, and break all connections."""
-        if self._loop is None or self._thread is None or self._board is None:
+        if self._loop is None or self._thread is None or self._proxy is None:
             return
-        asyncio.run_coroutine_threadsafe(self._board.close(), self._loop).result()
+        asyncio.run_coroutine_threadsafe(self._proxy.close(), self._loop).result()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
-        self._loop = self._thread = self._board = None
+        self._loop = self._thread = self._proxy = None
 
-    def set_cut(self, ways: Iterable[tuple[int, int]]) -> None:
+    def set_blocked(self, ways: Iterable[tuple[int, int]]) -> None:
         """Let nothing pass between these pairs of servers, from and to; everything else does."""
-        self.cut = cut = frozenset(ways)
-        self._do(lambda board: board.hold_up(cut))
+        self.blocked = cut = frozenset(ways)
+        self._call_in_thread(lambda board: board.set_blocked(cut))
 
     def reset(self, one: int, other: int, *, votes: bool = True) -> None:
         """Break all connections between two servers, or all but those for ``votes``."""
-        self._do(lambda board: board.reset(frozenset({one, other}), votes=votes))
+        self._call_in_thread(lambda board: board.reset(frozenset({one, other}), votes=votes))
 
-    def _do(self, what: Callable[[Switchboard], None]) -> None:
+    def _call_in_thread(self, what: Callable[[EnsembleProxy], None]) -> None:
         """Do something in the thread, if there is one, and wait until it is done."""
 
-        async def done(board: Switchboard) -> None:
+        async def done(board: EnsembleProxy) -> None:
             what(board)
 
-        if self._loop is not None and self._board is not None:
-            asyncio.run_coroutine_threadsafe(done(self._board), self._loop).result()
+        if self._loop is not None and self._proxy is not None:
+            asyncio.run_coroutine_threadsafe(done(self._proxy), self._loop).result()

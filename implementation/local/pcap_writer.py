@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.readers.pcap.segments import Endpoint
 
-SEGMENT = 1 << 15
+MAX_SEGMENT_SIZE = 1 << 15
 """Bytes in a frame, at most: the length of an IP packet has 16 bits."""
 
 
-class Capture:
+class PcapWriter:
     """A pcap file, whole after every frame."""
 
     def __init__(self, path: Path) -> None:
-        self._writer = dpkt.pcap.Writer(path.open("wb", buffering=0), snaplen=2 * SEGMENT)
+        self._writer = dpkt.pcap.Writer(path.open("wb", buffering=0), snaplen=2 * MAX_SEGMENT_SIZE)
 
     def write(self, source: Endpoint, target: Endpoint, **fields: int | bytes) -> None:
         """Add a TCP segment with these ``fields`` of `dpkt.tcp.TCP`, seen now."""
@@ -40,29 +40,29 @@ class Capture:
         self._writer.close()
 
 
-class Tap:
+class ConnectionTap:
     """One connection in a capture; without a capture, nothing is kept."""
 
-    def __init__(self, capture: Capture | None, caller: Endpoint, server: Endpoint) -> None:
-        self._capture = capture
-        self._other = {caller: server, server: caller}
+    def __init__(self, capture: PcapWriter | None, caller: Endpoint, server: Endpoint) -> None:
+        self._writer = capture
+        self._opposite = {caller: server, server: caller}
         self._sequence = {caller: 0, server: 0}
-        self._segment(caller, SYN)
-        self._segment(server, SYN | ACK)
+        self._write_segment(caller, SYN)
+        self._write_segment(server, SYN | ACK)
 
-    def hear(self, source: Endpoint, data: bytes) -> None:
+    def record(self, source: Endpoint, data: bytes) -> None:
         """Keep bytes that one end has sent."""
-        for at in range(0, len(data), SEGMENT):
-            self._segment(source, ACK, data[at : at + SEGMENT])
+        for at in range(0, len(data), MAX_SEGMENT_SIZE):
+            self._write_segment(source, ACK, data[at : at + MAX_SEGMENT_SIZE])
 
     def close(self) -> None:
         """End both directions."""
-        for source in self._other:
-            self._segment(source, FIN | ACK)
+        for source in self._opposite:
+            self._write_segment(source, FIN | ACK)
 
-    def _segment(self, source: Endpoint, flags: int, data: bytes = b"") -> None:
-        if self._capture is not None:
-            target = self._other[source]
+    def _write_segment(self, source: Endpoint, flags: int, data: bytes = b"") -> None:
+        if self._writer is not None:
+            target = self._opposite[source]
             sent, got = self._sequence[source], self._sequence[target]
-            self._capture.write(source, target, seq=sent, ack=got, flags=flags, data=data)
+            self._writer.write(source, target, seq=sent, ack=got, flags=flags, data=data)
             self._sequence[source] = (sent + (len(data) or 1)) % 2**32  # SYN and FIN count as a byte

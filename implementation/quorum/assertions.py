@@ -10,7 +10,7 @@ from __future__ import annotations
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.dsl.primitives import set_run
+from zabcheck.checker.dsl.primitives import set_step_context
 from zabcheck.model.zookeeper.assertions import state_consistent
 from zabcheck.model.zookeeper.catalog.switches import Switches
 
@@ -22,12 +22,12 @@ class ViolationError(Exception):
     """A step breaks one of the model's assertions, and the server may not go on with it; the assertion's name."""
 
 
-class Checks:
+class RuntimeAssertions:
     """The context of assertions in one server; ``told`` hears the names of those that fail and are let pass."""
 
     def __init__(self, switches: Switches, told: Callable[[str], None]) -> None:
         self._has_bugs = switches != Switches()
-        self._told = told
+        self._on_assertion_failed = told
 
     def choose(self, _: int) -> int:
         """The first option: the log is sent if it may be (`Storage.missed` has looked at its size)."""
@@ -37,13 +37,13 @@ class Checks:
         """Let pass what the server's bugs do; no release goes on with a packet that belongs to another phase."""
         if not self._has_bugs or name == state_consistent.name:
             raise ViolationError(name)
-        self._told(name)
+        self._on_assertion_failed(name)
 
     @contextmanager
-    def watching(self) -> Iterator[None]:
+    def activate(self) -> Iterator[None]:
         """Let the assertions of what is done inside speak to this server."""
-        before = set_run(self)
+        before = set_step_context(self)
         try:
             yield
         finally:
-            set_run(before)
+            set_step_context(before)

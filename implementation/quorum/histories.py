@@ -11,11 +11,11 @@ from collections import deque
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.jute import Cursor
-from zabcheck.formats.zxids import number
+from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.disk_thread import DiskThread
-from zabcheck.implementation.wire.quorum_messages import ReceivedTree
-from zabcheck.model.transaction import NONE, Txn, Zxid
+from zabcheck.implementation.wire.quorum_messages import ReceivedSnapshot
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Stored
 
 if TYPE_CHECKING:
@@ -26,38 +26,38 @@ if TYPE_CHECKING:
     from zabcheck.implementation.replication import StateMachine
 
 
-def floor(log: Log) -> Zxid:
+def find_evicted_zxid(log: Log) -> Zxid:
     """The last zxid of a log that is not in memory."""
     while log.before is not None:
         log = log.before
     return log.zxid
 
 
-class LongHistory(History):
+class WindowedHistory(History):
     """A history of a running server: its end, of at least ``keep`` transactions, and the last zxid before that."""
 
     def __init__(self, keep: int) -> None:
         self._keep = keep
-        self._limit = 2 * keep
+        self._evict_threshold = 2 * keep
         self._txns: list[Txn] = []
-        self._low = self._zxid = NONE
+        self._evicted_zxid = self._zxid = ZERO_ZXID
         self._base = 0
-        self._made: Stored | None = None
+        self._cached_value: Stored | None = None
         """the value, if it was looked at since the last change"""
         super().__init__()
 
     @property
     def _value(self) -> Stored:
-        if self._made is None:
-            before = Log(last=Txn(self._low, None) if self._low > NONE else None)
-            self._made = Stored(before.extend(tuple(self._txns)), self._zxid, self._base)
-        return self._made
+        if self._cached_value is None:
+            before = Log(last=Txn(self._evicted_zxid, None) if self._evicted_zxid > ZERO_ZXID else None)
+            self._cached_value = Stored(before.extend(tuple(self._txns)), self._zxid, self._base)
+        return self._cached_value
 
     @_value.setter
     def _value(self, value: Stored) -> None:
-        self._made = value
+        self._cached_value = value
         self._txns = list(value.log)
-        self._low = floor(value.log)
+        self._evicted_zxid = find_evicted_zxid(value.log)
         self._zxid = value.zxid
         self._base = value.base
 
@@ -68,28 +68,28 @@ class LongHistory(History):
 
     def append(self, txn: Txn) -> None:
         """Put ``txn`` at the end."""
-        if self._made is not None and self._made.files is not None:
+        if self._cached_value is not None and self._cached_value.files is not None:
             super().append(txn)  # a replay by real servers has the model's own files
             return
         self._txns.append(txn)
         self._zxid = txn.zxid
-        self._made = None
-        if len(self._txns) > self._limit:
-            self._shorten()
+        self._cached_value = None
+        if len(self._txns) > self._evict_threshold:
+            self._evict_old_txns()
 
-    def _shorten(self) -> None:
+    def _evict_old_txns(self) -> None:
         """Forget what is old, unless the tree does not have it yet."""
-        txns, applied = self._txns, self.applied()
+        txns, applied = self._txns, self.get_applied_zxid()
         cut = len(txns) - self._keep
         while cut > 0 and txns[cut - 1].zxid > applied:
             cut -= 1
         if cut > 0:
-            self._low = txns[cut - 1].zxid
+            self._evicted_zxid = txns[cut - 1].zxid
             self._base = max(self._base - cut, 0)
             del txns[:cut]
-        self._limit = len(txns) + self._keep
+        self._evict_threshold = len(txns) + self._keep
 
-    def applied(self) -> Zxid:
+    def get_applied_zxid(self) -> Zxid:
         """The last transaction of the tree."""
         return self._zxid
 
@@ -115,7 +115,7 @@ class CommittedWindow(CommittedLog):
         self._latest.append(txn)
 
 
-class DiskHistory(LongHistory):
+class DiskHistory(WindowedHistory):
     """Snapshot and log. What is appended is written at the latest before the server says anything to anybody.
 
     The log thread of the model hands records to the thread that writes before the model's function says that they are
@@ -128,70 +128,70 @@ class DiskHistory(LongHistory):
         super().__init__(keep)
         self.storage = storage
         self.thread = DiskThread(storage, machine)
-        self.tree_zxid: Callable[[], Zxid] = lambda: Zxid(0, 0)
-        self._appended = appended
-        self._ahead: deque[Txn] = deque()
+        self.get_tree_zxid: Callable[[], Zxid] = lambda: Zxid(0, 0)
+        self._on_appended = appended
+        self._written_ahead: deque[Txn] = deque()
         self._unwritten: list[Txn] = []
-        self._claimed = False
+        self._must_await_write = False
         """true while the thread may be writing something that is called on disk"""
-        self._latest: Future[None] | None = None
+        self._last_write: Future[None] | None = None
 
     def write_ahead(self, txns: tuple[Txn, ...]) -> Future[None]:
         """Let the thread write records that are not called on disk yet."""
-        self._ahead.extend(txns)
-        self._latest = self.thread.append(txns)
-        return self._latest
+        self._written_ahead.extend(txns)
+        self._last_write = self.thread.append(txns)
+        return self._last_write
 
     def append(self, txn: Txn) -> None:
         """Call ``txn`` on disk."""
-        if self._ahead and self._ahead[0] is txn:
-            self._ahead.popleft()
-            self._claimed = True
+        if self._written_ahead and self._written_ahead[0] is txn:
+            self._written_ahead.popleft()
+            self._must_await_write = True
         else:
             self._unwritten.append(txn)
         super().append(txn)
-        self._appended(txn)
+        self._on_appended(txn)
 
-    def applied(self) -> Zxid:
+    def get_applied_zxid(self) -> Zxid:
         """The last transaction of the tree."""
-        return self.tree_zxid()
+        return self.get_tree_zxid()
 
-    def unsettled(self) -> Future[None] | None:
+    def flush_pending(self) -> Future[None] | None:
         """The write that must be over before anything is sent, if there is one."""
         if self._unwritten:
             batch, self._unwritten = tuple(self._unwritten), []
-            self._latest = self.thread.append(batch)
-        elif not self._claimed:
+            self._last_write = self.thread.append(batch)
+        elif not self._must_await_write:
             return None
-        self._claimed = False
-        return self._latest
+        self._must_await_write = False
+        return self._last_write
 
     def wait(self) -> None:
         """Wait until all is written."""
-        if (future := self.unsettled()) is not None:
+        if (future := self.flush_pending()) is not None:
             future.result()
         self.thread.wait()
 
     def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:
         """The few records of the log that decide how it is sent; the last may stand for many."""
-        return self.storage.missed(number(peer), number(until))
+        return self.storage.read_sync_records(pack_zxid(peer), pack_zxid(until))
 
     def has_logged_all(self, tree: Stored, records: tuple[Txn, ...]) -> bool:  # noqa: ARG002 - the storage knows
         """True if the log has all that the tree has from the first of these records on, and no more."""
-        return self.storage.is_whole_behind(number(records[0].zxid))
+        return self.storage.is_log_complete_after(pack_zxid(records[0].zxid))
 
     def has(self, zxid: Zxid) -> bool:
         """True if the transaction ``zxid`` is there."""
-        if zxid <= self._low:
-            return zxid == self._low or self.storage.has(number(zxid))
+        if zxid <= self._evicted_zxid:
+            return zxid == self._evicted_zxid or self.storage.log_contains(pack_zxid(zxid))
         return super().has(zxid)
 
     def truncate(self, zxid: Zxid, *, snapshots: bool = True) -> None:
         """Drop everything later than ``zxid``, from snapshots too or from the log alone."""
         self.wait()
-        self._ahead.clear()
-        self.thread.submit(self.storage.truncate, number(zxid), snapshots=snapshots).result()
-        if zxid >= self._low:
+        self._written_ahead.clear()
+        self.thread.submit(self.storage.truncate, pack_zxid(zxid), snapshots=snapshots).result()
+        if zxid >= self._evicted_zxid:
             super().truncate(zxid, snapshots=snapshots)
         else:
             self._value = Stored(Log(last=Txn(zxid, None)), zxid)
@@ -202,13 +202,13 @@ class DiskHistory(LongHistory):
         The model does so before it writes the current epoch, and a crash may come between.
         """
         self.wait()
-        self.thread.submit(self.storage.announce_epoch).result()
-        self.thread.save(tree.zxid)
-        self.storage.base = number(tree.zxid)
+        self.thread.submit(self.storage.write_epoch_marker).result()
+        self.thread.write_snapshot(tree.zxid)
+        self.storage.base_zxid = pack_zxid(tree.zxid)
         super().take_snapshot(tree)
 
 
-class AppliedHistory(LongHistory):
+class AppliedHistory(WindowedHistory):
     """The applied history, which is the database itself."""
 
     def __init__(self, machine: StateMachine, disk: DiskHistory, keep: int) -> None:
@@ -216,8 +216,8 @@ class AppliedHistory(LongHistory):
         self.machine = machine
         self._disk = disk
         self._is_loaded = False
-        self._is_committed = False
-        self.leaves: Callable[[], None] = lambda: None
+        self._applying_committed = False
+        self.on_uncommitted_change: Callable[[], None] = lambda: None
         """called before the tree takes what is not known to be committed, of which no client may hear"""
 
     def restore(self) -> None:
@@ -232,9 +232,9 @@ class AppliedHistory(LongHistory):
 
     @value.setter
     def value(self, value: Stored) -> None:
-        self.leaves()
-        if isinstance(value, ReceivedTree):
-            self.machine.deserialize(Cursor("SNAP", value.body), number(value.zxid))
+        self.on_uncommitted_change()
+        if isinstance(value, ReceivedSnapshot):
+            self.machine.deserialize(JuteReader("SNAP", value.body), pack_zxid(value.zxid))
             value = Stored(value.log, value.zxid)
         elif not self._is_loaded:
             self._disk.wait()
@@ -244,16 +244,16 @@ class AppliedHistory(LongHistory):
 
     def append(self, txn: Txn) -> None:
         """Apply ``txn``."""
-        if not self._is_committed:
-            self.leaves()
-        self.machine.apply(number(txn.zxid), txn.value)
+        if not self._applying_committed:
+            self.on_uncommitted_change()
+        self.machine.apply(pack_zxid(txn.zxid), txn.value)
         super().append(txn)
 
     @contextmanager
-    def committed(self) -> Iterator[None]:
+    def applying_committed(self) -> Iterator[None]:
         """Take all that is applied inside for committed."""
-        self._is_committed = True
+        self._applying_committed = True
         try:
             yield
         finally:
-            self._is_committed = False
+            self._applying_committed = False

@@ -14,19 +14,19 @@ from functools import partial
 from itertools import cycle
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import number
+from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.disk_thread import SyncRequestProcessor
 from zabcheck.implementation.errors import ServerError
-from zabcheck.implementation.quorum.assertions import Checks, ViolationError
-from zabcheck.implementation.quorum.candidate import ElectionCandidate
-from zabcheck.implementation.quorum.dynamic_config import StoredMembership
+from zabcheck.implementation.quorum.assertions import RuntimeAssertions, ViolationError
+from zabcheck.implementation.quorum.candidate import ElectionDriver
+from zabcheck.implementation.quorum.dynamic_config import PersistentMembership
 from zabcheck.implementation.quorum.leader_role import LeaderRole
 from zabcheck.implementation.quorum.learner_role import LearnerRole
 from zabcheck.implementation.quorum.outbox import PeerOutbox
-from zabcheck.implementation.quorum.persistent_state import StoredServer
-from zabcheck.implementation.quorum.roles import Roles
-from zabcheck.implementation.quorum.server_threads import AT_ONCE, ServerThreads
-from zabcheck.implementation.quorum.timeouts import Patience
+from zabcheck.implementation.quorum.persistent_state import PersistentServer
+from zabcheck.implementation.quorum.roles import RoleManager
+from zabcheck.implementation.quorum.server_threads import BATCH_SIZE, ServerThreads
+from zabcheck.implementation.quorum.timeouts import Timeouts
 from zabcheck.implementation.wire.election_channel import ElectionChannel
 from zabcheck.model.zookeeper.protocol import threads
 from zabcheck.model.zookeeper.state.messages import Role
@@ -35,13 +35,13 @@ from zabcheck.traces import event as kinds
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.formats.config.ensemble import Ensemble
+    from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.implementation.peer_configuration import PeerConfiguration
     from zabcheck.implementation.replication import Request, StateMachine
     from zabcheck.implementation.wire.quorum_connection import QuorumConnection
     from zabcheck.model.transaction import Txn
 
-LAST_EPOCH = 2**31 - 1
+MAX_EPOCH = 2**31 - 1
 """There is no epoch behind it: zxids would be negative numbers in Java."""
 MODES = {Role.LEADING: "leader", Role.FOLLOWING: "follower", Role.OBSERVING: "observer"}
 
@@ -56,45 +56,49 @@ class QuorumPeer:
         self,
         configuration: PeerConfiguration,
         machine: StateMachine,
-        told: Callable[[bool], None] = lambda _: None,
-        changed: Callable[[Ensemble], None] = lambda _: None,
+        on_serving_changed: Callable[[bool], None] = lambda _: None,
+        on_reconfigured: Callable[[EnsembleConfig], None] = lambda _: None,
     ) -> None:
         self.configuration = configuration
         self.machine = machine
         scope = configuration.members
-        self._stored = stored = StoredServer(configuration, machine, scope, scope.window)
-        self.me, self._diary = me, diary = stored.me, stored.diary
+        self._persistent = stored = PersistentServer(configuration, machine, scope, scope.window)
+        self.me, self._tracer = me, diary = stored.me, stored.tracer
         self._inbox: asyncio.Queue[Callable[[], None]] = asyncio.Queue()
-        self._put = self._inbox.put_nowait
+        self._enqueue = self._inbox.put_nowait
         self._is_loaded = asyncio.Event()
         sid, endpoints = configuration.sid, dict(configuration.endpoints)
-        self._changed = changed
+        self._on_reconfigured = on_reconfigured
         self._membership = (
-            StoredMembership(configuration.static, sid, endpoints) if configuration.static else None
+            PersistentMembership(configuration.static_config_path, sid, endpoints)
+            if configuration.static_config_path
+            else None
         )
-        me.membership = self._membership.record if self._membership else None
-        self._checks = Checks(scope.switches, diary.failed)
+        me.membership = self._membership.state if self._membership else None
+        self._assertions = RuntimeAssertions(scope.switches, diary.on_assertion_failed)
         self._out = out = PeerOutbox(configuration, me, machine, diary)
         self._leader = LeaderRole(me, out, machine, diary, endpoints)
         self._learner = LearnerRole(me, out, machine, diary, endpoints)
-        self._roles = Roles(me, machine, self._leader, self._learner, told)
-        stored.tree.leaves = self._roles.end
-        self._sync = SyncRequestProcessor(
+        self._roles = RoleManager(me, machine, self._leader, self._learner, on_serving_changed)
+        stored.tree.on_uncommitted_change = self._roles.stop_serving
+        self._sync_processor = SyncRequestProcessor(
             lambda: stored.to_log.items,
             stored.disk.write_ahead,
             stored.disk.thread,
-            configuration.snapshot_after,
-            lambda txns: self._put(partial(self._logged, txns)),
+            configuration.snap_count,
+            lambda txns: self._enqueue(partial(self._on_batch_logged, txns)),
         )
         self._threads = ServerThreads(stored, out, self._roles)
-        self._patience = Patience(configuration.tick, configuration.init_limit, configuration.sync_limit)
+        self._timeouts = Timeouts(
+            configuration.tick_seconds, configuration.init_limit, configuration.sync_limit
+        )
         self._channel = ElectionChannel(
             sid,
             endpoints,
-            lambda *vote: self._put(partial(self._candidate.hear, *vote)),
-            is_open=bool(me.membership),
+            lambda *vote: self._enqueue(partial(self._election.on_vote, *vote)),
+            accepts_non_members=bool(me.membership),
         )
-        self._candidate = ElectionCandidate(me, out, diary, self._channel, self._patience)
+        self._election = ElectionDriver(me, out, diary, self._channel, self._timeouts)
 
     # The side of the client port (`Replication`)
 
@@ -116,14 +120,16 @@ class QuorumPeer:
     @property
     def zxid(self) -> int:
         """The zxid of the last applied transaction."""
-        return number(self.me.tree.zxid)
+        return pack_zxid(self.me.tree.zxid)
 
     @property
-    def latest(self) -> int:
+    def last_seen_zxid(self) -> int:
         """The zxid of the last transaction that the server knows of, applied or not."""
         me = self.me
         waiting = (txn.zxid for txn in (me.pending.last, me.to_apply.last) if txn)
-        return max(number(max(me.tree.zxid, me.last_proposed, *waiting)), self._learner.latest)
+        return max(
+            pack_zxid(max(me.tree.zxid, me.last_proposed, *waiting)), self._learner.leader_last_proposed
+        )
 
     def is_serving(self) -> bool:
         """True if clients may be served."""
@@ -131,36 +137,36 @@ class QuorumPeer:
 
     def submit(self, request: Request) -> None:
         """Ask for a write; it comes back as a transaction to apply, or never."""
-        self._put(partial(self._request, request))
+        self._enqueue(partial(self._submit_if_serving, request))
 
-    def touch(self, session: int, timeout: int) -> None:
+    def touch_session(self, session: int, timeout: int) -> None:
         """Note that a client of this server was heard of."""
-        self._roles.current.touch(session, timeout)
+        self._roles.current.touch_session(session, timeout)
 
-    def revalidate(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
+    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
         """Ask the leader whether a session is alive that a client brings from another server."""
-        self._put(partial(self._revalidate, session, timeout, answer))
+        self._enqueue(partial(self._revalidate_if_serving, session, timeout, answer))
 
     # Life
 
     def load(self) -> None:
         """Read the disk, and refuse to start from one that is inconsistent (``QuorumPeer.loadDataBase``)."""
         me = self.me
-        self._stored.tree.restore()
-        self._stored.read_epochs()
+        self._persistent.tree.restore()
+        self._persistent.read_epochs()
         me.role = Role.DOWN
-        if not threads.can_start(me) or me.accepted_epoch >= LAST_EPOCH:
+        if not threads.can_start(me) or me.accepted_epoch >= MAX_EPOCH:
             why = (
                 f"the current epoch is {me.current_epoch}, the accepted one {me.accepted_epoch}, "
                 f"and the last transaction is {me.disk.zxid}"
             )
-            self._diary.event(kinds.Refused, reason=why)
-            self._diary.flush()
-            raise ServerError(f"{self.configuration.snapshots}: not consistent, {why}")
+            self._tracer.emit(kinds.Refused, reason=why)
+            self._tracer.flush()
+            raise ServerError(f"{self.configuration.snap_dir}: not consistent, {why}")
         threads.start(me)
-        self._stored.begin()
+        self._persistent.start_tracing()
 
-    async def loaded(self, task: asyncio.Task[None]) -> None:
+    async def wait_until_loaded(self, task: asyncio.Task[None]) -> None:
         """Wait until the database is there, or ``task``, which runs the server, has failed."""
         waiting = asyncio.create_task(self._is_loaded.wait())
         await asyncio.wait([waiting, task], return_when=asyncio.FIRST_COMPLETED)
@@ -170,114 +176,114 @@ class QuorumPeer:
 
     async def run(self) -> None:
         """Be a server, until cancelled or until the disk fails."""
-        ticker = asyncio.create_task(self._tick())
+        ticker = asyncio.create_task(self._run_ticker())
         try:
             self.load()
             self._is_loaded.set()
             await self._channel.start()
-            await self._release()
+            await self._persist_then_send()
             while True:
-                await self._settle()
-                self._candidate.arm(self._wake)
+                await self._run_until_idle()
+                self._election.arm_timer(self._on_election_timer)
                 first = await self._inbox.get()
-                more = [self._inbox.get_nowait() for _ in range(min(self._inbox.qsize(), AT_ONCE))]
-                with self._checks.watching():
+                more = [self._inbox.get_nowait() for _ in range(min(self._inbox.qsize(), BATCH_SIZE))]
+                with self._assertions.activate():
                     for event in (first, *more):
-                        self._handle(event)
-                await self._release()
+                        self._handle_event(event)
+                await self._persist_then_send()
         except ViolationError as error:
             raise ServerError(f"a step of this server itself broke {error}: it cannot go on") from error
         finally:
             ticker.cancel()
-            self._candidate.cancel()
-            self._learner.cancel()
+            self._election.cancel_timer()
+            self._learner.cancel_connect()
             self._channel.close()
-            self._leader.close()
+            self._leader.stop_listening()
             for connection in self._out.links.values():
                 connection.close()
-            self._stored.close()
+            self._persistent.close()
 
     # Inputs
 
-    def _handle(self, event: Callable[[], None]) -> None:
+    def _handle_event(self, event: Callable[[], None]) -> None:
         """Let the server take an event; its effects are put on disk and sent with those of others."""
         if self.me.role is not Role.DOWN:
             event()
-            self._roles.look()
-            self._diary.compare(self.me)
+            self._roles.update_serving()
+            self._tracer.trace_state_changes(self.me)
 
-    def _wake(self) -> None:
-        self._put(self._candidate.waited)
+    def _on_election_timer(self) -> None:
+        self._enqueue(self._election.on_timeout)
 
-    def _arrived(self, connection: QuorumConnection) -> None:
+    def _on_connection_readable(self, connection: QuorumConnection) -> None:
         """Wake up for a packet, or the end of a connection; learners that are known are read when the server can."""
-        self._put(partial(self._leader.introduce, connection))
+        self._enqueue(partial(self._leader.identify_learner, connection))
 
-    def _request(self, request: Request) -> None:
+    def _submit_if_serving(self, request: Request) -> None:
         if self.is_serving():
-            self._roles.current.request(request)
+            self._roles.current.submit(request)
 
-    def _revalidate(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
+    def _revalidate_if_serving(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
         if self.is_serving():
-            self._roles.current.revalidate(session, timeout, answer)
+            self._roles.current.revalidate_session(session, timeout, answer)
 
-    def _logged(self, txns: tuple[Txn, ...]) -> None:
-        self._sync.flushed(txns, self._roles.current.logged)
+    def _on_batch_logged(self, txns: tuple[Txn, ...]) -> None:
+        self._sync_processor.finish_flush(txns, self._roles.current.on_txn_logged)
 
-    async def _tick(self) -> None:
+    async def _run_ticker(self) -> None:
         for whole in cycle((False, True)):
-            await asyncio.sleep(self.configuration.tick / 2)
-            self._put(partial(self._beat, whole=whole))
+            await asyncio.sleep(self.configuration.tick_seconds / 2)
+            self._enqueue(partial(self._on_half_tick, whole=whole))
 
-    def _beat(self, *, whole: bool) -> None:
+    def _on_half_tick(self, *, whole: bool) -> None:
         """End silent connections, send heartbeats, and at every ``whole`` tick look for a quorum (``Leader.lead``)."""
         me, now, role = self.me, time.monotonic(), self._roles.current
         if me.role in (Role.LOOKING, Role.DOWN):
             return
         for sid, link in tuple(self._out.links.items()):
-            if now - link.heard > self._patience.allowed_silence(serving=role.is_served(sid)):
-                role.lose(sid, "nothing was heard of it for too long")
+            if now - link.last_activity > self._timeouts.get_read_timeout(serving=role.is_link_synced(sid)):
+                role.disconnect(sid, "nothing was heard of it for too long")
         if me.role in (Role.LOOKING, Role.DOWN):
             return
-        role.tick(self._patience.initial)
-        if self._patience.is_stuck(me, now) or (whole and role.has_lost_quorum()):
-            role.give_up()
-            self._diary.compare(me, "it took too long")
+        role.tick(self._timeouts.init_timeout)
+        if self._timeouts.has_exceeded_init_limit(me, now) or (whole and role.has_lost_quorum()):
+            role.shut_down()
+            self._tracer.trace_state_changes(me, "it took too long")
 
     # After an input: steps of the server's threads, then the disk, then the outbox
 
-    async def _settle(self) -> None:
+    async def _run_until_idle(self) -> None:
         """Let the threads of the server do what they can, one step at a time."""
         while self._step():
-            await self._release()
-        self._patience.looked_at(self.me, time.monotonic())
-        self._sync.flush()
+            await self._persist_then_send()
+        self._timeouts.observe_state(self.me, time.monotonic())
+        self._sync_processor.start_flush()
         if self.me.is_leading:
-            await self._leader.open(self._arrived)
+            await self._leader.start_listening(self._on_connection_readable)
         else:
-            self._leader.close()
-        self._learner.look(self._patience.initial, self._put, self._arrived)
-        if self._sync.save_if_due(self.me.tree.zxid):
-            self._diary.event(kinds.SnapshotTaken, zxid=kinds.Hex(self.zxid))
-        await self._release()
+            self._leader.stop_listening()
+        self._learner.maybe_connect(self._timeouts.init_timeout, self._enqueue, self._on_connection_readable)
+        if self._sync_processor.maybe_start_snapshot(self.me.tree.zxid):
+            self._tracer.emit(kinds.SnapshotTaken, zxid=kinds.Hex(self.zxid))
+        await self._persist_then_send()
 
     def _step(self) -> bool:
-        with self._checks.watching():
+        with self._assertions.activate():
             return self._threads.step()
 
-    async def _release(self) -> None:
+    async def _persist_then_send(self) -> None:
         """Put on disk what the record says is there, then let the outbox go."""
         if self.me.role is Role.DOWN:
-            self._diary.flush()
+            self._tracer.flush()
             raise ServerError("told to commit another transaction than the next, the server has ended itself")
-        self._roles.look()
-        self._diary.compare(self.me)
-        if self._membership and (ensemble := self._membership.settle()):
-            self._changed(ensemble)
+        self._roles.update_serving()
+        self._tracer.trace_state_changes(self.me)
+        if self._membership and (ensemble := self._membership.persist()):
+            self._on_reconfigured(ensemble)
             await self._channel.start()
-        for future in (self._stored.disk.unsettled(), self._stored.write_epochs()):
+        for future in (self._persistent.disk.flush_pending(), self._persistent.write_epochs()):
             if future is not None:
                 await asyncio.wrap_future(future)
-        self._diary.flush()
+        self._tracer.flush()
         if not self._out.is_empty:
-            self._out.release(self._channel)
+            self._out.flush(self._channel)

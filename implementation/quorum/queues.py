@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-class Backlog(Queue[T]):
+class MutableQueue(Queue[T]):
     """`Queue`, changed in place: a learner that was away for long keeps a hundred thousand transactions."""
 
     _value: Any

@@ -14,69 +14,73 @@ from zabcheck.model.zookeeper.state.server import Phase
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
-FIRST = 0.2
+MIN_NOTIFICATION_INTERVAL = 0.2
 """Seconds until a vote is sent again for the first time (``minNotificationInterval``)."""
-LONGEST = 60.0
+MAX_NOTIFICATION_INTERVAL = 60.0
 """(``maxNotificationInterval``)"""
-FINALIZE = 0.2
+FINALIZE_WAIT = 0.2
 """Seconds without a better vote after which an election is over (``finalizeWait``)."""
 
 
 @dataclass
-class Patience:
+class Timeouts:
     """The time-outs of one server, and the moments that they count from."""
 
-    tick: float
+    tick_seconds: float
     init_limit: int
     sync_limit: int
-    interval: float = FIRST
+    notification_interval: float = MIN_NOTIFICATION_INTERVAL
     """seconds until a vote is sent again"""
-    since: float = 0.0
+    last_vote_time: float = 0.0
     """the moment of the last vote, heard or sent"""
-    entered: float = 0.0
+    phase_start_time: float = 0.0
     """the moment of entering its phase"""
-    standing: tuple[Role, Phase, int] | None = None
+    observed_state: tuple[Role, Phase, int] | None = None
     """the role, phase and round that the moments are of"""
 
-    def looked_at(self, me: Server, now: float) -> None:
+    def observe_state(self, me: Server, now: float) -> None:
         """Note when a server enters another phase, or round."""
         looking = me.role is Role.LOOKING
         standing = (me.role, me.phase, me.round if looking else 0)
-        if standing == self.standing:
+        if standing == self.observed_state:
             return
-        if self.standing is None or self.standing[0] is not me.role:
-            self.interval = FIRST
-            self.since = now
-        self.standing = standing
-        self.entered = now
+        if self.observed_state is None or self.observed_state[0] is not me.role:
+            self.notification_interval = MIN_NOTIFICATION_INTERVAL
+            self.last_vote_time = now
+        self.observed_state = standing
+        self.phase_start_time = now
 
-    def heard_vote(self, now: float) -> None:
+    def on_vote_received(self, now: float) -> None:
         """A vote came: wait anew."""
-        self.since = now
+        self.last_vote_time = now
 
-    def election_over(self, me: Server) -> float:
+    def get_election_deadline(self, me: Server) -> float:
         """The end of a server's wait in an election, for a better vote or for any."""
-        return self.since + (FINALIZE if me.finalizing else self.interval)
+        return self.last_vote_time + (FINALIZE_WAIT if me.finalizing else self.notification_interval)
 
     def back_off(self, now: float) -> None:
         """Wait twice as long the next time, as no server answered."""
-        self.interval = min(2 * self.interval, LONGEST)
-        self.since = now
+        self.notification_interval = min(2 * self.notification_interval, MAX_NOTIFICATION_INTERVAL)
+        self.last_vote_time = now
 
     @property
-    def initial(self) -> float:
+    def init_timeout(self) -> float:
         """Seconds that discovery and synchronization may take, each."""
-        return self.init_limit * self.tick
+        return self.init_limit * self.tick_seconds
 
     @property
-    def steady(self) -> float:
+    def sync_timeout(self) -> float:
         """Seconds that a leader and a learner may not hear of each other."""
-        return self.sync_limit * self.tick
+        return self.sync_limit * self.tick_seconds
 
-    def is_stuck(self, me: Server, now: float) -> bool:
+    def has_exceeded_init_limit(self, me: Server, now: float) -> bool:
         """True if a server has been in a phase before broadcast for too long; a learner may be, while it hears more."""
-        return me.phase is not Phase.BROADCAST and not me.connected and now - self.entered > self.initial
+        return (
+            me.phase is not Phase.BROADCAST
+            and not me.connected
+            and now - self.phase_start_time > self.init_timeout
+        )
 
-    def allowed_silence(self, *, serving: bool) -> float:
+    def get_read_timeout(self, *, serving: bool) -> float:
         """Seconds after which the other end of a connection is given up."""
-        return self.steady if serving else self.initial
+        return self.sync_timeout if serving else self.init_timeout

@@ -14,24 +14,24 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.streams.incremental import DecodeError
-from zabcheck.formats.wire.quorum_packets import Packet, QuorumDecoder
+from zabcheck.formats.wire.quorum_packets import QuorumDecoder, QuorumPacket
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-PIECE = 1 << 18
-WAITING = 1000
+CHUNK_SIZE = 1 << 18
+MAX_QUEUED_PACKETS = 1000
 """Packets that may wait; with more, nothing is read."""
-PORTION = 1 << 16
+STREAM_BATCH_BYTES = 1 << 16
 """Bytes of a stream, about, for which everything else waits."""
-UNSENT = 1 << 28
+MAX_UNSENT_BYTES = 1 << 28
 """Bytes that may wait to be sent; a receiver that is slower is given up."""
 
 
-def portion(pieces: Iterator[bytes]) -> Iterator[bytes]:
+def take_batch(pieces: Iterator[bytes]) -> Iterator[bytes]:
     """The next pieces, until there are enough for once."""
     size = 0
-    while size < PORTION and (piece := next(pieces, None)) is not None:
+    while size < STREAM_BATCH_BYTES and (piece := next(pieces, None)) is not None:
         size += len(piece)
         yield piece
 
@@ -40,94 +40,94 @@ class QuorumConnection:
     """A connection that is open, until its end has come or it was closed."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self.packets: deque[Packet] = deque()
+        self.packets: deque[QuorumPacket] = deque()
         self.has_ended = False
-        self.reason = ""
+        self.end_reason = ""
         """the reason of its end"""
-        self.heard = time.monotonic()
+        self.last_activity = time.monotonic()
         """the moment of the last bytes"""
         self._reader = reader
         self._writer = writer
-        self._room = asyncio.Event()
-        self._task: asyncio.Task[None] | None = None
-        self._streaming: asyncio.Task[None] | None = None
-        self._behind: deque[bytes | Iterator[bytes]] = deque()
-        self._held = 0
+        self._has_room = asyncio.Event()
+        self._read_task: asyncio.Task[None] | None = None
+        self._stream_task: asyncio.Task[None] | None = None
+        self._send_queue: deque[bytes | Iterator[bytes]] = deque()
+        self._queued_bytes = 0
         """bytes that wait behind a stream"""
 
-    def start(self, arrived: Callable[[QuorumConnection], None]) -> None:
+    def start_reading(self, arrived: Callable[[QuorumConnection], None]) -> None:
         """Begin to read; ``arrived`` is called when there is a packet, or the end."""
-        self._task = asyncio.create_task(self._read(arrived))
+        self._read_task = asyncio.create_task(self._read_packets(arrived))
 
-    async def _read(self, arrived: Callable[[QuorumConnection], None]) -> None:
-        stream = QuorumDecoder(whole=True)
+    async def _read_packets(self, arrived: Callable[[QuorumConnection], None]) -> None:
+        stream = QuorumDecoder(keep_payloads=True)
         try:
-            while data := await self._reader.read(PIECE):
-                self.heard = time.monotonic()
+            while data := await self._reader.read(CHUNK_SIZE):
+                self.last_activity = time.monotonic()
                 try:
                     found = stream.feed(data)
                 except DecodeError:
-                    self.packets.extend(stream.taken())
+                    self.packets.extend(stream.take_decoded())
                     raise
                 if found:
                     self.packets.extend(found)
                     arrived(self)
-                if len(self.packets) > WAITING:
-                    self._room.clear()
-                    await self._room.wait()
-            self.reason = "the other side closed it"
+                if len(self.packets) > MAX_QUEUED_PACKETS:
+                    self._has_room.clear()
+                    await self._has_room.wait()
+            self.end_reason = "the other side closed it"
         except (OSError, DecodeError) as error:
-            self.reason = str(error) or type(error).__name__
+            self.end_reason = str(error) or type(error).__name__
         self.has_ended = True
         arrived(self)
 
-    def take(self) -> None:
+    def pop_packet(self) -> None:
         """Remove the packet that is next."""
         self.packets.popleft()
-        if len(self.packets) <= WAITING // 2:
-            self._room.set()
+        if len(self.packets) <= MAX_QUEUED_PACKETS // 2:
+            self._has_room.set()
 
     def send(self, data: bytes) -> None:
         """Send some bytes, behind all that is streamed."""
         if self._writer.is_closing():
             return
-        if self._writer.transport.get_write_buffer_size() + self._held > UNSENT:
+        if self._writer.transport.get_write_buffer_size() + self._queued_bytes > MAX_UNSENT_BYTES:
             self._writer.transport.abort()
-        elif self._streaming is None:
+        elif self._stream_task is None:
             self._writer.write(data)
         else:
-            self._behind.append(data)
-            self._held += len(data)
+            self._send_queue.append(data)
+            self._queued_bytes += len(data)
 
-    def stream(self, pieces: Iterator[bytes]) -> None:
+    def send_stream(self, pieces: Iterator[bytes]) -> None:
         """Send what is too large for the memory, as fast as the other side reads it."""
-        self._behind.append(pieces)
-        if self._streaming is None:
-            self._streaming = asyncio.create_task(self._stream())
+        self._send_queue.append(pieces)
+        if self._stream_task is None:
+            self._stream_task = asyncio.create_task(self._drain_send_queue())
 
-    async def _stream(self) -> None:
+    async def _drain_send_queue(self) -> None:
         """Send what waits; a source that fails ends the connection, as there is no going back."""
         try:
-            while self._behind:
-                part = self._behind.popleft()
+            while self._send_queue:
+                part = self._send_queue.popleft()
                 if isinstance(part, bytes):
-                    self._held -= len(part)
+                    self._queued_bytes -= len(part)
                     self._writer.write(part)
                     continue
-                while data := b"".join(portion(part)):
+                while data := b"".join(take_batch(part)):
                     self._writer.write(data)
                     await self._writer.drain()
                     await asyncio.sleep(0)
-                    self.heard = time.monotonic()
+                    self.last_activity = time.monotonic()
         except (OSError, UsageError):
             self._writer.transport.abort()
-        self._streaming = None
+        self._stream_task = None
 
     def close(self) -> None:
         """End it, after what was sent."""
         self.has_ended = True
         self.packets.clear()
-        for task in (self._task, self._streaming):
+        for task in (self._read_task, self._stream_task):
             if task is not None:
                 task.cancel()
         with suppress(OSError, RuntimeError):

@@ -4,7 +4,7 @@ The proof needs the guards as formulas; who reads a run needs to know what was m
 transactions of the run in the places of the parameters.
 """
 
-MISTAKES = {
+GUARD_MESSAGES = {
     # Promises, and the beginning of an epoch.
     "above all it accepted": "server {n} accepts epoch {e}, though it accepted that or a later one before",
     "promised to this epoch": "server {n} takes part in epoch {e}, which is not the one it accepted last",

@@ -7,7 +7,7 @@ from itertools import combinations
 from string import ascii_uppercase
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.proof.finite_model import Domain, Structure, initial
+from zabcheck.checker.proof.finite_model import Domain, Structure, build_initial_structure
 
 if TYPE_CHECKING:
     from zabcheck.checker.proof.theory import Theory
@@ -45,7 +45,7 @@ def ensemble(
         "member": frozenset((everyone.index(s), i) for i, members in enumerate(quorums) for s in members),
         "observer": frozenset((everyone.index(s),) for s in observers),
     }
-    return initial(theory, domain, rigid)
+    return build_initial_structure(theory, domain, rigid)
 
 
 def individuals(structure: Structure) -> Domain:
@@ -67,6 +67,6 @@ def individuals(structure: Structure) -> Domain:
     return replace(domain, names=names)
 
 
-def latest(structure: Structure, relation: str, server: int) -> int:
+def find_latest_epoch(structure: Structure, relation: str, server: int) -> int:
     """The epoch that ``accepted`` or ``entered`` says of a server."""
     return max(epoch for one, epoch in structure.relations[relation] if one == server)

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.proof.formula import FALSE, forall
-from zabcheck.checker.proof.theory import Mutant, Step, transition
+from zabcheck.checker.proof.theory import Mutant, TransitionBuilder, build_transition
 from zabcheck.model.abstract import protocol as zab
 from zabcheck.model.abstract.instance import ensemble
 from zabcheck.model.abstract.protocol import PARAMETERS
@@ -22,44 +22,50 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.formula import Term
     from zabcheck.checker.proof.theory import Theory, Transition
 
-Run = tuple[tuple[str, ...], ...]
-PROMISED = "promised to this epoch"
+StepSequence = tuple[tuple[str, ...], ...]
+PROMISE_GUARD = "promised to this epoch"
 
 
-def lead(epoch: str, leader: str, quorum: str, source: str, entered: str = "0", last: str = "0.1") -> Run:
+def expand_lead(
+    epoch: str, leader: str, quorum: str, source: str, entered: str = "0", last: str = "0.1"
+) -> StepSequence:
     """A leader gets the promises of a quorum and starts its epoch with the history of ``source``."""
     promises = (("promise", server, epoch, leader) for server in quorum)
     return (*promises, ("newleader", leader, epoch, quorum, source, entered, last))
 
 
-def adopt(epoch: str, servers: str, last: str = "0.1") -> Run:
+def expand_adopt(epoch: str, servers: str, last: str = "0.1") -> StepSequence:
     """Servers adopt the history of an epoch up to a zxid, in the right order."""
     in_order = "write_log {0} {1} {2}; enter_epoch {0} {1}; acknowledge_newleader {0} {1}"
-    return run("; ".join(in_order.format(server, epoch, last) for server in servers))
+    return parse_steps("; ".join(in_order.format(server, epoch, last) for server in servers))
 
 
-def accept(epoch: str, zxid: str, servers: str) -> Run:
+def expand_accept(epoch: str, zxid: str, servers: str) -> StepSequence:
     """Servers log a proposal and acknowledge it."""
     return tuple((name, server, epoch, zxid) for server in servers for name in ("append", "acknowledge"))
 
 
-SEVERAL: dict[str, Callable[..., Run]] = {"lead": lead, "adopt": adopt, "accept": accept}
+MACROS: dict[str, Callable[..., StepSequence]] = {
+    "lead": expand_lead,
+    "adopt": expand_adopt,
+    "accept": expand_accept,
+}
 """The words that stand for several steps."""
 
 
-def run(text: str) -> Run:
+def parse_steps(text: str) -> StepSequence:
     """The steps of a run, with a semicolon between them: each a transition, or one of `SEVERAL`, and its arguments."""
     words = (step.split() for step in text.split(";") if step.strip())
     return tuple(
         step
         for name, *arguments in words
-        for step in (SEVERAL[name](*arguments) if name in SEVERAL else ((name, *arguments),))
+        for step in (MACROS[name](*arguments) if name in MACROS else ((name, *arguments),))
     )
 
 
-STARTED = "lead 1 A AB A; adopt 1 AB; establish 1 AB;"
+ESTABLISHED = "lead 1 A AB A; adopt 1 AB; establish 1 AB;"
 """Epoch 1 is established by A and B."""
-PROPOSED = f"{STARTED} propose 1 1.1;"
+PROPOSED = f"{ESTABLISHED} propose 1 1.1;"
 ACCEPTED = f"{PROPOSED} accept 1 1.1 AB;"
 COMMITTED = f"{ACCEPTED} commit 1 1.1 AB;"
 ORPHAN = f"{PROPOSED} accept 1 1.1 A;"
@@ -68,20 +74,20 @@ RESUMED = f"{ORPHAN} lead 2 A AC A 1 1.1;"
 """A leads epoch 2 with 1.1 in its initial history, C is its follower."""
 
 
-def promise_again(step: Step, n: Term, e: Term, s: Term) -> None:
+def promise_again(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
     """A server promises an epoch that it has accepted already to any other server that asks."""
     zab.promise(step, n, e, s)
     step.guards.clear()
     step.require("nothing later accepted", ~zab.left(n, e))
 
 
-def promise_unrecorded(step: Step, n: Term, e: Term, s: Term) -> None:
+def promise_unrecorded(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
     """A server does not write acceptedEpoch."""
     zab.promise(step, n, e, s)
     del step.updates[zab.accepted], step.updates[zab.left]
 
 
-def newleader_by_zxid(step: Step, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
+def newleader_by_zxid(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
     """The highest zxid wins, whatever the currentEpoch."""
     zab.newleader(step, s, e, q, n0, c, z)
     step.guards[:] = [g for g in step.guards if not g.name.startswith("none ")]
@@ -90,22 +96,22 @@ def newleader_by_zxid(step: Step, s: Term, e: Term, q: Term, n0: Term, c: Term, 
     step.require("none has a later zxid", forall((n, t), highest))
 
 
-def acknowledge_first(step: Step, n: Term, e: Term) -> None:
+def acknowledge_first(step: TransitionBuilder, n: Term, e: Term) -> None:
     """NEWLEADER is acknowledged before anything is written."""
-    zab.follows(step, n, e)
+    zab.require_accepted_epoch(step, n, e)
     step.require("was sent NEWLEADER", zab.started(e))
     step.insert(zab.adopted, n, e)
     step.assign(zab.acked, n, e, zab.t, value=zab.acked(n, e, zab.t) | zab.initial(e, zab.t))
 
 
-def acknowledge_unlogged(step: Step, n: Term, e: Term, t: Term) -> None:
+def acknowledge_unlogged(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A proposal is acknowledged when it arrives, not when it is in the log."""
     zab.acknowledge(step, n, e, t)
     step.guards.pop()
     step.require("was proposed", zab.history(e, t))
 
 
-def crash_loses_log(step: Step, n: Term) -> None:
+def crash_loses_log(step: TransitionBuilder, n: Term) -> None:
     """The log was not on the disk."""
     zab.crash(step, n)
     step.assign(zab.log, n, zab.t, value=FALSE)
@@ -118,9 +124,9 @@ def start_of(theory: Theory, mutant: Mutant) -> Structure:
     return ensemble(theory)
 
 
-def changed(name: str, function: Callable[..., None]) -> tuple[Transition]:
+def override_transition(name: str, function: Callable[..., None]) -> tuple[Transition]:
     """A transition that replaces the one of this name."""
-    return (replace(transition(function, PARAMETERS), name=name),)
+    return (replace(build_transition(function, PARAMETERS), name=name),)
 
 
 MUTANTS = {
@@ -132,7 +138,7 @@ MUTANTS = {
             "LeaderUniqueness",
             without_axioms=("quorums intersect",),
             quorums=(("A",), ("B",)),
-            script=run("lead 1 A A A; lead 1 B B B"),
+            script=parse_steps("lead 1 A A A; lead 1 B B B"),
         ),
         Mutant(
             "any-history",
@@ -142,31 +148,31 @@ MUTANTS = {
                 ("newleader", "none has a later currentEpoch"),
                 ("newleader", "none with this currentEpoch has a later zxid"),
             ),
-            script=run(f"{COMMITTED} lead 2 C BC C"),
+            script=parse_steps(f"{COMMITTED} lead 2 C BC C"),
         ),
         Mutant(
             "epoch-only",
             "Of the servers with the latest currentEpoch, any will do.",
             "P1s",
             without_guards=(("newleader", "none with this currentEpoch has a later zxid"),),
-            script=run(
-                f"{STARTED} promise C 1 A; adopt 1 C; {COMMITTED.removeprefix(STARTED)} lead 2 C BC C 1"
+            script=parse_steps(
+                f"{ESTABLISHED} promise C 1 A; adopt 1 C; {COMMITTED.removeprefix(ESTABLISHED)} lead 2 C BC C 1"
             ),
         ),
         Mutant(
             "zxid-before-epoch",
             "The highest zxid wins, even of a server that missed a later epoch.",
             "P2",
-            replaced=changed("newleader", newleader_by_zxid),
-            script=run(f"{ORPHAN} lead 2 B BC B 1; adopt 2 BC; establish 2 BC; lead 3 A AC A 1 1.1"),
+            replaced=override_transition("newleader", newleader_by_zxid),
+            script=parse_steps(f"{ORPHAN} lead 2 B BC B 1; adopt 2 BC; establish 2 BC; lead 3 A AC A 1 1.1"),
         ),
         Mutant(
             "acknowledge-first",
             "A follower acknowledges NEWLEADER before it has written log and currentEpoch.",
             "Durability",
             source="ZOOKEEPER-3911, ZOOKEEPER-4646",
-            replaced=changed("acknowledge_newleader", acknowledge_first),
-            script=run(
+            replaced=override_transition("acknowledge_newleader", acknowledge_first),
+            script=parse_steps(
                 f"{RESUMED} adopt 2 A 1.1; acknowledge_newleader C 2; establish 2 AC; commit 2 1.1 AC"
             ),
         ),
@@ -176,35 +182,35 @@ MUTANTS = {
             "P1s",
             source="ZOOKEEPER-4643",
             without_guards=(("enter_epoch", "the log was written"),),
-            script=run(f"{COMMITTED} lead 2 A AC A 1 1.1; enter_epoch C 2; crash C; lead 3 C BC C 2"),
+            script=parse_steps(f"{COMMITTED} lead 2 A AC A 1 1.1; enter_epoch C 2; crash C; lead 3 C BC C 2"),
         ),
         Mutant(
             "partial-history",
             "A follower acknowledges NEWLEADER with less than the initial history.",
             "InitialHistoryIntegrity",
             without_guards=(("write_log", "all of the initial history"),),
-            script=run(f"{RESUMED} adopt 2 A 1.1; adopt 2 C; establish 2 AC; lead 3 C BC C 2"),
+            script=parse_steps(f"{RESUMED} adopt 2 A 1.1; adopt 2 C; establish 2 AC; lead 3 C BC C 2"),
         ),
         Mutant(
             "stale-history",
             "A follower that joins its own epoch again is given an older history than it has.",
             "Durability",
             without_guards=(("write_log", "nothing of its own epoch is lost"),),
-            script=run(f"{ACCEPTED} write_log B 1 0.1; commit 1 1.1 AB"),
+            script=parse_steps(f"{ACCEPTED} write_log B 1 0.1; commit 1 1.1 AB"),
         ),
         Mutant(
             "truncated-still-counts",
             "A leader truncates a follower that rejoins, and still counts what it had acknowledged.",
             "Durability",
             without_guards=(("truncate", "no longer counts"),),
-            script=run(f"{ACCEPTED} truncate B 1 1.1; commit 1 1.1 AB"),
+            script=parse_steps(f"{ACCEPTED} truncate B 1 1.1; commit 1 1.1 AB"),
         ),
         Mutant(
             "truncate-committed",
             "A leader truncates a follower that rejoins behind what is committed.",
             "Durability",
             without_guards=(("forget", "committed still counts"),),
-            script=run(f"{COMMITTED} forget B 1 1.1; truncate B 1 1.1"),
+            script=parse_steps(f"{COMMITTED} forget B 1 1.1; truncate B 1 1.1"),
         ),
         Mutant(
             "recovered-unread",
@@ -214,14 +220,14 @@ MUTANTS = {
                 ("recover", "all of the initial history"),
                 ("recover", "nothing but the history"),
             ),
-            script=run(f"{COMMITTED} lead 2 A AC A 1 1.1; recover C 2; lead 3 C BC C 2"),
+            script=parse_steps(f"{COMMITTED} lead 2 A AC A 1 1.1; recover C 2; lead 3 C BC C 2"),
         ),
         Mutant(
             "append-with-gap",
             "A follower logs a proposal without the one before it.",
             "Agreement",
             without_guards=(("append", "without a gap"),),
-            script=run(
+            script=parse_steps(
                 f"{PROPOSED} promise C 1 A; adopt 1 C; propose 1 1.2; accept 1 1.1 AC; accept 1 1.2 AB;"
                 "commit 1 1.1 AC; commit 1 1.2 AB; deliver A 1 1.2; deliver B 1 1.2"
             ),
@@ -230,36 +236,36 @@ MUTANTS = {
             "promise-unrecorded",
             "A follower answers an epoch that it does not write down.",
             "LeaderUniqueness",
-            replaced=changed("promise", promise_unrecorded),
-            script=run("lead 1 A AB A; lead 1 C BC C"),
+            replaced=override_transition("promise", promise_unrecorded),
+            script=parse_steps("lead 1 A AB A; lead 1 C BC C"),
         ),
         Mutant(
             "promise-again",
             "A follower accepts its accepted epoch again, from another leader.",
             "LeaderUniqueness",
-            replaced=changed("promise", promise_again),
-            script=run("lead 1 A AB A; lead 1 C BC C"),
+            replaced=override_transition("promise", promise_again),
+            script=parse_steps("lead 1 A AB A; lead 1 C BC C"),
         ),
         Mutant(
             "deposed-leader-heard",
             "A follower logs and acknowledges proposals of a leader that it has left.",
             "P1s",
-            without_guards=(("append", PROMISED), ("acknowledge", PROMISED)),
-            script=run(f"{PROPOSED} lead 2 C BC B 1; accept 1 1.1 AB; commit 1 1.1 AB"),
+            without_guards=(("append", PROMISE_GUARD), ("acknowledge", PROMISE_GUARD)),
+            script=parse_steps(f"{PROPOSED} lead 2 C BC B 1; accept 1 1.1 AB; commit 1 1.1 AB"),
         ),
         Mutant(
             "acknowledge-unlogged",
             "A follower acknowledges a proposal before it is in the log.",
             "Durability",
-            replaced=changed("acknowledge", acknowledge_unlogged),
-            script=run(f"{ORPHAN} acknowledge B 1 1.1; commit 1 1.1 AB"),
+            replaced=override_transition("acknowledge", acknowledge_unlogged),
+            script=parse_steps(f"{ORPHAN} acknowledge B 1 1.1; commit 1 1.1 AB"),
         ),
         Mutant(
             "crash-loses-log",
             "What was acknowledged was not on the disk.",
             "Durability",
-            replaced=changed("crash", crash_loses_log),
-            script=run(f"{COMMITTED} crash B"),
+            replaced=override_transition("crash", crash_loses_log),
+            script=parse_steps(f"{COMMITTED} crash B"),
         ),
         Mutant(
             "early-proposals",
@@ -276,7 +282,7 @@ MUTANTS = {
     )
 }
 
-EVERYTHING = run(
+EVERYTHING = parse_steps(
     """
     promise A 1 B; renew A 1 A; promise B 1 A; newleader A 1 AB A 0 0.1; adopt 1 AB; establish 1 AB;
     propose 1 1.1; accept 1 1.1 AB; commit 1 1.1 AB; deliver A 1 1.1; deliver B 1 1.1;

@@ -25,11 +25,11 @@ from zabcheck.checker.proof.formula import (
     exists,
     forall,
 )
-from zabcheck.checker.proof.theory import Named, Theory, Update, transition
+from zabcheck.checker.proof.theory import NamedFormula, Theory, Update, build_transition
 
 if TYPE_CHECKING:
     from zabcheck.checker.proof.formula import Formula, Term
-    from zabcheck.checker.proof.theory import Step
+    from zabcheck.checker.proof.theory import TransitionBuilder
 
 Server, Quorum = Sort("server"), Sort("quorum")
 Epoch, Txn = Sort("epoch", order=True), Sort("txn", order=True)
@@ -93,7 +93,7 @@ def initial(epoch: Term, txn: Term) -> Formula:
     return history(epoch, txn) & (ep(txn) < epoch)
 
 
-def promise(step: Step, n: Term, e: Term, s: Term) -> None:
+def promise(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
     """A server accepts an epoch that a prospective leader asks for, and reports its currentEpoch and its log."""
     step.require("above all it accepted", ~accepted(n, e))
     step.assign(accepted, n, a, value=a <= e)
@@ -104,7 +104,7 @@ def promise(step: Step, n: Term, e: Term, s: Term) -> None:
     step.assign(reported_passed, n, e, a, value=passed(n, a))
 
 
-def renew(step: Step, n: Term, e: Term, s: Term) -> None:
+def renew(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
     """A server takes its promise back from the first server that asked, and gives it to another.
 
     For ``Zab.tla``, where both ends notice at once that they have parted, so that the first cannot count it any more. A
@@ -116,7 +116,7 @@ def renew(step: Step, n: Term, e: Term, s: Term) -> None:
     step.assign(promised, n, e, m, value=equal(m, s))
 
 
-def newleader(step: Step, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
+def newleader(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
     """With the promises of a quorum, a leader starts its epoch with the most recent history: that of ``n0``.
 
     ``c`` is the currentEpoch that was reported with it, ``z`` its last zxid, and any if it has none.
@@ -139,10 +139,10 @@ def newleader(step: Step, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term)
         ~started(e) & forall(m, ~leads(e, m)),
         "An epoch is led by one server at most: nobody led it before.",
     )
-    begin(step, s, e, n0)
+    start_epoch(step, s, e, n0)
 
 
-def begin(step: Step, s: Term, e: Term, n0: Term) -> None:
+def start_epoch(step: TransitionBuilder, s: Term, e: Term, n0: Term) -> None:
     """Start an epoch with the history that a server reported."""
     step.insert(leads, e, s)
     step.insert(started, e)
@@ -160,17 +160,17 @@ def begin(step: Step, s: Term, e: Term, n0: Term) -> None:
     step.assign(void, a, value=void(a) | ((a < e) & started(a) & goes_back) | (equal(a, e) & superseded(e)))
 
 
-def follows(step: Step, n: Term, e: Term) -> None:
+def require_accepted_epoch(step: TransitionBuilder, n: Term, e: Term) -> None:
     """A server hears the leader of an epoch while it is the one that it accepted last."""
     step.require("promised to this epoch", accepted(n, e) & ~left(n, e))
 
 
-def write_log(step: Step, n: Term, e: Term, z: Term) -> None:
+def write_log(step: TransitionBuilder, n: Term, e: Term, z: Term) -> None:
     """A follower replaces its log by the leader's history up to a zxid, the initial history at least.
 
     Where the log was completed piece by piece, nothing changes: the follower knows that it is complete.
     """
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("was sent NEWLEADER", started(e))
     step.require("all of the initial history", forall(t, initial(e, t) >> (t <= z)))
     step.require("nothing of its own epoch is lost", forall(t, (entered(n, e) & log(n, t)) >> (t <= z)))
@@ -184,37 +184,37 @@ def write_log(step: Step, n: Term, e: Term, z: Term) -> None:
     step.insert(written, n, e)
 
 
-def enter_epoch(step: Step, n: Term, e: Term) -> None:
+def enter_epoch(step: TransitionBuilder, n: Term, e: Term) -> None:
     """A follower that wrote the leader's history writes currentEpoch."""
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("was sent NEWLEADER", started(e))
     step.require("the log was written", written(n, e))
     step.assign(entered, n, a, value=a <= e)
     step.assign(passed, n, a, value=a < e)
 
 
-def acknowledge_newleader(step: Step, n: Term, e: Term) -> None:
+def acknowledge_newleader(step: TransitionBuilder, n: Term, e: Term) -> None:
     """A follower that has written both acknowledges NEWLEADER, and with it all that is in its log."""
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("the log was written", written(n, e))
     step.require("currentEpoch was written", entered(n, e))
     step.insert(adopted, n, e)
     step.assign(acked, n, e, t, value=acked(n, e, t) | log(n, t))
 
 
-def establish(step: Step, e: Term, q: Term) -> None:
+def establish(step: TransitionBuilder, e: Term, q: Term) -> None:
     """A quorum acknowledged NEWLEADER."""
     step.require("a quorum adopted the history", forall(n, member(n, q) >> adopted(n, e)))
     step.insert(established, e)
 
 
-def propose(step: Step, e: Term, t: Term) -> None:
+def propose(step: TransitionBuilder, e: Term, t: Term) -> None:
     """The leader of an epoch proposes a transaction, with a zxid above all of its history."""
     step.require("the epoch is established", established(e))
-    extend(step, e, t)
+    extend_history(step, e, t)
 
 
-def extend(step: Step, e: Term, t: Term) -> None:
+def extend_history(step: TransitionBuilder, e: Term, t: Term) -> None:
     """Put a transaction of its epoch at the end of a history."""
     step.require("somebody leads", started(e))
     step.require("a zxid of the epoch", equal(ep(t), e))
@@ -227,7 +227,7 @@ def extend(step: Step, e: Term, t: Term) -> None:
     step.assign(discarded, e, t, value=discarded(e, t) | superseded(e))
 
 
-def log_next(step: Step, n: Term, e: Term, t: Term) -> None:
+def log_next(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """Put the next transaction of a history at the end of a log."""
     step.require("without a gap", forall(u, (history(e, u) & (u < t)) >> log(n, u)))
     step.ensure(
@@ -238,23 +238,23 @@ def log_next(step: Step, n: Term, e: Term, t: Term) -> None:
     step.insert(log, n, t)
 
 
-def append(step: Step, n: Term, e: Term, t: Term) -> None:
+def append(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A follower logs the next transaction of the history, of the initial one too: a DIFF is written piece by piece."""
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("was proposed", history(e, t))
     step.require("nothing but the history", forall(u, log(n, u) >> history(e, u)))
     log_next(step, n, e, t)
 
 
-def acknowledge(step: Step, n: Term, e: Term, t: Term) -> None:
+def acknowledge(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A follower acknowledges a proposal that is in its log."""
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("in the epoch", entered(n, e) & written(n, e))
     step.require("is logged", log(n, t))
     step.insert(acked, n, e, t)
 
 
-def commit(step: Step, e: Term, t: Term, q: Term) -> None:
+def commit(step: TransitionBuilder, e: Term, t: Term, q: Term) -> None:
     """The leader commits a transaction that a quorum acknowledged, in order."""
     step.require("the epoch is established", established(e))
     step.require("of its history", history(e, t))
@@ -263,9 +263,9 @@ def commit(step: Step, e: Term, t: Term, q: Term) -> None:
     step.insert(committed, e, t)
 
 
-def deliver(step: Step, n: Term, e: Term, t: Term) -> None:
+def deliver(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A follower delivers its log up to a transaction that the leader says is committed."""
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("in the epoch", entered(n, e) & written(n, e))
     step.require("committed and logged", committed(e, t) & log(n, t))
     earlier = forall((a, u), (delivered(n, a, u) & (z < u) & log(n, z) & (z <= t)) >> delivered(n, a, z))
@@ -275,29 +275,29 @@ def deliver(step: Step, n: Term, e: Term, t: Term) -> None:
     step.assign(delivered, n, e, u, value=delivered(n, e, u) | (log(n, u) & (u <= t)))
 
 
-def inform(step: Step, n: Term, e: Term, t: Term) -> None:
+def inform(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """An observer hears of a transaction when it is committed: it logs and delivers it, and acknowledges nothing."""
     step.require("observes", observer(n))
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("in the epoch", entered(n, e) & written(n, e))
     step.require("committed", committed(e, t))
     log_next(step, n, e, t)
     step.assign(delivered, n, e, u, value=delivered(n, e, u) | equal(u, t) | (log(n, u) & (u < t)))
 
 
-def forget(step: Step, n: Term, e: Term, t: Term) -> None:
+def forget(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A leader stops counting a rejoining follower's acknowledgements from ``t`` on, to truncate its log there."""
     step.require("initial history still counts", forall(u, initial(e, u) >> (u < t)))
     step.require("committed still counts", forall(u, committed(e, u) >> (u < t)))
     step.assign(acked, n, e, u, value=acked(n, e, u) & (u < t))
 
 
-def truncate(step: Step, n: Term, e: Term, t: Term) -> None:
+def truncate(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
     """A follower gives up its log from ``t`` on: transactions that the epoch has not, or that are sent again.
 
     Others may have it committed since the leader said so; the follower has not heard of that.
     """
-    follows(step, n, e)
+    require_accepted_epoch(step, n, e)
     step.require("was sent NEWLEADER", started(e))
     step.require("nothing initial is lost", forall(u, (log(n, u) & (t <= u)) >> ~initial(e, u)))
     step.require("no longer counts", forall(u, acked(n, e, u) >> (u < t)))
@@ -310,7 +310,7 @@ def truncate(step: Step, n: Term, e: Term, t: Term) -> None:
     step.assign(log, n, u, value=log(n, u) & (u < t))
 
 
-def recover(step: Step, n: Term, e: Term) -> None:
+def recover(step: TransitionBuilder, n: Term, e: Term) -> None:
     """A server that starts finds the history of an epoch in its log, and writes currentEpoch if that is earlier.
 
     It crashed between the two writes (``QuorumPeer.loadDataBase``, ZOOKEEPER-1653), and may have left the epoch since.
@@ -324,7 +324,7 @@ def recover(step: Step, n: Term, e: Term) -> None:
     step.assign(passed, n, a, value=a < e)
 
 
-def crash(step: Step, n: Term) -> None:
+def crash(step: TransitionBuilder, n: Term) -> None:
     """A server crashes and starts again: the disk is what it was, the memory is empty."""
     step.assign(written, n, a, value=FALSE)
     step.assign(delivered, n, a, t, value=FALSE)
@@ -352,10 +352,10 @@ TRANSITIONS = (
 )
 
 AXIOMS = (
-    Named("zero comes first", forall(e, zero <= e)),
-    Named("zxids go with epochs", forall((t, u), (t <= u) >> (ep(t) <= ep(u)))),
-    Named("quorums intersect", forall((p, q), exists(n, member(n, p) & member(n, q)))),
-    Named("observers have no vote", forall((n, q), observer(n) >> ~member(n, q))),
+    NamedFormula("zero comes first", forall(e, zero <= e)),
+    NamedFormula("zxids go with epochs", forall((t, u), (t <= u) >> (ep(t) <= ep(u)))),
+    NamedFormula("quorums intersect", forall((p, q), exists(n, member(n, p) & member(n, q)))),
+    NamedFormula("observers have no vote", forall((n, q), observer(n) >> ~member(n, q))),
 )
 
 PROTOCOL = Theory(
@@ -373,5 +373,5 @@ PROTOCOL = Theory(
         Update(accepted, (n, e), equal(e, zero), (n, e)),
         Update(entered, (n, e), equal(e, zero), (n, e)),
     ),
-    transitions={f.__name__: transition(f, PARAMETERS) for f in TRANSITIONS},
+    transitions={f.__name__: build_transition(f, PARAMETERS) for f in TRANSITIONS},
 )

@@ -7,7 +7,7 @@ zxid was never used before, an append goes to the end, deliveries come in order,
 from __future__ import annotations
 
 from zabcheck.checker.proof.formula import equal, exists, forall
-from zabcheck.checker.proof.theory import Named
+from zabcheck.checker.proof.theory import NamedFormula
 from zabcheck.model.abstract.protocol import (
     Epoch,
     Quorum,
@@ -32,22 +32,22 @@ a, b, d, e = Epoch.variables("a b d e")
 t, u = Txn.variables("t u")
 
 SAFETY = (
-    Named(
+    NamedFormula(
         "LeaderUniqueness",
         forall((e, s, m), (leads(e, s) & leads(e, m)) >> equal(s, m)),
         "No two servers ever lead the same epoch.",
     ),
-    Named(
+    NamedFormula(
         "P1s",
         forall((a, b, t), (committed(a, t) & (a < b) & started(b)) >> initial(b, t)),
         "What was ever committed is in the initial history of every later epoch.",
     ),
-    Named(
+    NamedFormula(
         "Durability",
         forall((a, t, q), committed(a, t) >> exists(n, member(n, q) & log(n, t))),
         "Every quorum has a server with what was committed in its log.",
     ),
-    Named(
+    NamedFormula(
         "P2",
         forall(
             (b, t),
@@ -60,7 +60,7 @@ SAFETY = (
         ),
         "What an established epoch started without is in no later history and no log of a server that entered it.",
     ),
-    Named(
+    NamedFormula(
         "InitialHistoryIntegrity",
         forall((a, b, t), (established(a) & (a < b) & started(b) & initial(a, t)) >> initial(b, t))
         & forall(
@@ -69,14 +69,14 @@ SAFETY = (
         ),
         "Every later initial history begins with that of each established epoch.",
     ),
-    Named(
+    NamedFormula(
         "Agreement",
         forall(
             (n, m, a, b, t, u), (delivered(n, a, t) & delivered(m, b, u) & (t <= u)) >> delivered(m, b, t)
         ),
         "Of what two servers have delivered, one is a beginning of the other.",
     ),
-    Named(
+    NamedFormula(
         "LocalPrimaryOrder",
         forall(
             (n, a, e, t, u),
@@ -85,7 +85,7 @@ SAFETY = (
         ),
         "A server that delivers a transaction delivers all that its primary broadcast before it.",
     ),
-    Named(
+    NamedFormula(
         "GlobalPrimaryOrder",
         forall(
             (n, m, a, b, t, u),
@@ -93,17 +93,17 @@ SAFETY = (
         ),
         "Transactions of an earlier epoch are delivered before those of a later one.",
     ),
-    Named(
+    NamedFormula(
         "PrimaryIntegrity",
         forall((n, a, e, t), (delivered(n, a, t) & (ep(t) < e) & established(e)) >> history(e, t)),
         "What anyone delivers of earlier epochs, the primary of an established epoch started with.",
     ),
-    Named(
+    NamedFormula(
         "Integrity",
         forall((n, a, t), delivered(n, a, t) >> history(ep(t), t)),
         "What is delivered was broadcast by the primary of its epoch.",
     ),
-    Named(
+    NamedFormula(
         "DeliveredFromLog",
         forall((n, a, t, u), (delivered(n, a, t) & log(n, u) & (u <= t)) >> delivered(n, a, u)),
         "A server has delivered a beginning of its log.",

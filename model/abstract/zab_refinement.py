@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.abstract.instance import ensemble
 from zabcheck.model.abstract.mapping import (
-    adopt,
-    disagreements,
-    held,
-    last_of,
-    quorum_among,
-    unless_equal,
-    zxids,
+    adopt_history,
+    choose_quorum,
+    compare_disk,
+    describe_mismatch,
+    format_last_zxid,
+    format_zxids,
+    list_related_zxids,
 )
-from zabcheck.model.formatting import named
+from zabcheck.model.formatting import format_server_name
 from zabcheck.model.zab.messages import Ack
-from zabcheck.model.zab.properties.ordering import delivered
-from zabcheck.model.zab.scope import ids
+from zabcheck.model.zab.properties.ordering import get_delivered
+from zabcheck.model.zab.scope import server_ids
 from zabcheck.model.zab.state import Phase, Role
 
 if TYPE_CHECKING:
@@ -33,43 +33,45 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
     from zabcheck.checker.proof.theory import Theory
-    from zabcheck.model.abstract.mapping import Step
+    from zabcheck.model.abstract.mapping import AbstractStep
     from zabcheck.model.zab.scope import Scope
     from zabcheck.model.zab.state import Server, State
 
 
-def _unnamed(argument: object) -> str:
+def _strip_server_prefix(argument: object) -> str:
     """An argument of an abstract step: server s1 is 1 there and a quorum 12, as in model `zookeeper`."""
     return str(argument).replace("s", "")
 
 
-def _last(server: Server) -> str:
-    return last_of(server.history.txns)
+def _format_last_zxid(server: Server) -> str:
+    return format_last_zxid(server.history.txns)
 
 
-def _adopt(name: Id, server: Server) -> Iterator[Step]:
-    return adopt(name, server.current_epoch, _last(server))
+def _adopt_history(name: Id, server: Server) -> Iterator[AbstractStep]:
+    return adopt_history(name, server.current_epoch, _format_last_zxid(server))
 
 
-def _quorum(state: State, members: set[Id]) -> str:
-    servers = ids(state.scope)
-    return quorum_among(combinations(servers, len(servers) // 2 + 1), members)
+def _choose_quorum(state: State, members: set[Id]) -> str:
+    servers = server_ids(state.scope)
+    return choose_quorum(combinations(servers, len(servers) // 2 + 1), members)
 
 
-def _promise(before: State, after: State, server: Id, leader: Id) -> Iterator[Step]:
+def _map_promise(before: State, after: State, server: Id, leader: Id) -> Iterator[AbstractStep]:
     epoch = after.servers[server].accepted_epoch
     if epoch != before.servers[server].accepted_epoch:
         yield "promise", server, str(epoch), leader
 
 
-def leader_process_cepoch(before: State, after: State, leader: Id, _follower: Id) -> Iterator[Step]:
+def leader_process_cepoch(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
     """A leader that has heard a quorum promises itself to its epoch."""
-    yield from _promise(before, after, leader, leader)
+    yield from _map_promise(before, after, leader, leader)
 
 
-def follower_process_newepoch(before: State, after: State, follower: Id, leader: Id) -> Iterator[Step]:
+def follower_process_newepoch(
+    before: State, after: State, follower: Id, leader: Id
+) -> Iterator[AbstractStep]:
     """A follower promises itself; one that has done so before renews that, or repeats what it reported."""
-    promise = tuple(_promise(before, after, follower, leader))
+    promise = tuple(_map_promise(before, after, follower, leader))
     yield from promise
     epoch = after.servers[follower].accepted_epoch
     leads = after.servers[leader].phase is not Phase.DISCOVERY
@@ -77,7 +79,7 @@ def follower_process_newepoch(before: State, after: State, follower: Id, leader:
         yield "renew", follower, str(epoch), leader
 
 
-def leader_process_ackepoch(before: State, after: State, leader: Id, _follower: Id) -> Iterator[Step]:
+def leader_process_ackepoch(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
     """With a quorum of reports a leader starts its epoch, and is the first to adopt its history."""
     me = after.servers[leader]
     if me.phase is before.servers[leader].phase:
@@ -86,26 +88,28 @@ def leader_process_ackepoch(before: State, after: State, leader: Id, _follower: 
     chosen = [peer for peer, report in reports.items() if report.txns == me.history.txns]
     source = max(chosen or reports, key=lambda peer: reports[peer].summary)
     entered = str(reports[source].summary[0])
-    quorum = _quorum(after, {source, *reports})
-    yield "newleader", leader, str(me.accepted_epoch), quorum, source, entered, _last(me)
-    yield from _adopt(leader, me)
+    quorum = _choose_quorum(after, {source, *reports})
+    yield "newleader", leader, str(me.accepted_epoch), quorum, source, entered, _format_last_zxid(me)
+    yield from _adopt_history(leader, me)
 
 
-def follower_process_newleader(_before: State, after: State, follower: Id, _leader: Id) -> Iterator[Step]:
+def follower_process_newleader(
+    _before: State, after: State, follower: Id, _leader: Id
+) -> Iterator[AbstractStep]:
     """A follower that stays adopts history and epoch in one step."""
     me = after.servers[follower]
     if me.role is Role.FOLLOWING:
-        yield from _adopt(follower, me)
+        yield from _adopt_history(follower, me)
 
 
-def leader_process_ackld(before: State, after: State, leader: Id, _follower: Id) -> Iterator[Step]:
+def leader_process_ackld(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
     """With a quorum of acknowledgements the epoch is established, its initial history committed and delivered."""
     me = after.servers[leader]
     if me.phase is before.servers[leader].phase:
         return
     epoch, quorum = (
         str(me.current_epoch),
-        _quorum(after, {p for p, known in me.peers.items() if known.ackld.present}),
+        _choose_quorum(after, {p for p, known in me.peers.items() if known.ackld.present}),
     )
     yield "establish", epoch, quorum
     for txn in me.history.txns:
@@ -113,47 +117,47 @@ def leader_process_ackld(before: State, after: State, leader: Id, _follower: Id)
     yield from deliver(before, after, leader)
 
 
-def deliver(before: State, after: State, server: Id, _leader: Id | None = None) -> Iterator[Step]:
+def deliver(before: State, after: State, server: Id, _leader: Id | None = None) -> Iterator[AbstractStep]:
     """A server delivers up to the transaction that it is told, if that is a new one."""
-    now = delivered(after.servers[server])
-    if now and now != delivered(before.servers[server]):
+    now = get_delivered(after.servers[server])
+    if now and now != get_delivered(before.servers[server]):
         yield "deliver", server, str(after.servers[server].current_epoch), str(now[-1].zxid)
 
 
-def leader_process_request(_before: State, after: State, leader: Id) -> Iterator[Step]:
+def leader_process_request(_before: State, after: State, leader: Id) -> Iterator[AbstractStep]:
     """A leader proposes a transaction, and is the first to log and acknowledge it."""
     me = after.servers[leader]
-    epoch, zxid = str(me.current_epoch), _last(me)
+    epoch, zxid = str(me.current_epoch), _format_last_zxid(me)
     yield "propose", epoch, zxid
     yield "append", leader, epoch, zxid
     yield "acknowledge", leader, epoch, zxid
 
 
-def follower_process_propose(before: State, after: State, follower: Id, leader: Id) -> Iterator[Step]:
+def follower_process_propose(before: State, after: State, follower: Id, leader: Id) -> Iterator[AbstractStep]:
     """A follower logs a proposal, and acknowledges it; perhaps it does only one of both, or neither."""
     me, epoch = after.servers[follower], str(after.servers[follower].current_epoch)
     if me.history.length > before.servers[follower].history.length:
-        yield "append", follower, epoch, _last(me)
+        yield "append", follower, epoch, _format_last_zxid(me)
     sent = after.channels[leader][follower].value
     if len(sent) > len(before.channels[leader][follower].value) and isinstance(sent[-1], Ack):
         yield "acknowledge", follower, epoch, str(sent[-1].zxid)
 
 
-def leader_process_ack(before: State, after: State, leader: Id, _follower: Id) -> Iterator[Step]:
+def leader_process_ack(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
     """A leader commits a transaction that a quorum has, and delivers it."""
     me = after.servers[leader]
     if me.last_committed != before.servers[leader].last_committed:
-        quorum = _quorum(after, set(me.history.acks_at(me.last_committed.index)))
+        quorum = _choose_quorum(after, set(me.history.acks_at(me.last_committed.index)))
         yield "commit", str(me.current_epoch), str(me.last_committed.zxid), quorum
         yield from deliver(before, after, leader)
 
 
-def restart(_before: State, _after: State, server: Id) -> Iterator[Step]:
+def restart(_before: State, _after: State, server: Id) -> Iterator[AbstractStep]:
     """A crash."""
     yield "crash", server
 
 
-MAPPED: dict[str, Callable[..., Iterator[Step]]] = {
+STEP_MAPPINGS: dict[str, Callable[..., Iterator[AbstractStep]]] = {
     f.__name__: f
     for f in (
         leader_process_cepoch,
@@ -176,7 +180,10 @@ class ZabRefinement:
     def start(self, theory: Theory, scope: Scope) -> Structure:
         """No server has done anything."""
         return ensemble(
-            theory, tuple(map(_unnamed, ids(scope))), epochs=scope.epochs, counter=scope.transactions
+            theory,
+            tuple(map(_strip_server_prefix, server_ids(scope))),
+            epochs=scope.epochs,
+            counter=scope.transactions,
         )
 
     def initial_steps(self, _state: State) -> tuple[()]:
@@ -185,9 +192,9 @@ class ZabRefinement:
 
     def steps(self, before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
         """The abstract steps that a step of the model is."""
-        mapped = MAPPED.get(instance.name)
+        mapped = STEP_MAPPINGS.get(instance.name)
         for name, *arguments in mapped(before, after, *instance.arguments) if mapped else ():
-            yield str(name), *map(_unnamed, arguments)
+            yield str(name), *map(_strip_server_prefix, arguments)
 
     def differences(self, state: State, structure: Structure) -> list[str]:
         """Servers whose epochs, log or deliveries are not the abstract ones."""
@@ -195,15 +202,15 @@ class ZabRefinement:
             difference
             for number, (name, server) in enumerate(state.servers.items())
             for difference in (
-                *disagreements(structure, number, name, _disk(server)),
-                *unless_equal(
-                    f"what {named(name)} has delivered",
-                    zxids(delivered(server)),
-                    held(structure, "delivered", number),
+                *compare_disk(structure, number, name, _read_disk(server)),
+                *describe_mismatch(
+                    f"what {format_server_name(name)} has delivered",
+                    format_zxids(get_delivered(server)),
+                    list_related_zxids(structure, "delivered", number),
                 ),
             )
         ]
 
 
-def _disk(server: Server) -> tuple[int, int, tuple[str, ...]]:
-    return server.accepted_epoch, server.current_epoch, zxids(server.history.txns)
+def _read_disk(server: Server) -> tuple[int, int, tuple[str, ...]]:
+    return server.accepted_epoch, server.current_epoch, format_zxids(server.history.txns)

@@ -80,7 +80,7 @@ def initial(scope: Scope) -> State:
     )
 
 
-def tell_others(s: State, me: int, message: Request | Release) -> None:
+def broadcast(s: State, me: int, message: Request | Release) -> None:
     """Send a message to all others."""
     for other, process in s.processes.items():
         if other != me:
@@ -94,7 +94,7 @@ def ask(s: State, me: int) -> None:
     require(mine.requests[me] == 0)
     mine.requests[me] = mine.clock
     mine.acknowledged.add(me)
-    tell_others(s, me, Request(mine.clock))
+    broadcast(s, me, Request(mine.clock))
 
 
 @model.transition(over=links)
@@ -133,7 +133,7 @@ def leave(s: State, me: int) -> None:
     mine.inside = False
     mine.requests[me] = 0
     mine.acknowledged.clear()
-    tell_others(s, me, Release())
+    broadcast(s, me, Release())
 
 
 @model.transition(over=links)

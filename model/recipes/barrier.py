@@ -38,7 +38,7 @@ OPEN = "/open"
 PASSED = Belief("has passed", FOLDER, "NobodyPassesEarly")
 
 
-def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def pass_barrier(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Register, wait for the others, go on, and leave."""
     mine = Child(FOLDER, me)
     while True:
@@ -79,13 +79,13 @@ def wait_for_all(scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "barrier", "A barrier for all clients", meet, lambda _scope: [Node(FOLDER)], history=True
+    "barrier", "A barrier for all clients", pass_barrier, lambda _scope: [Node(FOLDER)], history=True
 )
 must_end(model)
 
 
 @model.invariant(over=clients, name="NobodyPassesEarly")
-def together(s: State, c: Id) -> bool | because:
+def nobody_passes_early(s: State, c: Id) -> bool | because:
     """Nobody passes before everybody has registered."""
     if said(s, c, PASSED) is None:
         return True

@@ -54,29 +54,29 @@ class Collectors(Scope):
     polls: int = option(0, "1: the one that divides looks now and then, in place of watching", minimum=0)
 
 
-def sources(scope: Any) -> str:
+def list_sources(scope: Any) -> str:
     """The sources, a letter each."""
     return "ABCDEFGH"[: scope.sources]
 
 
-def collectors(scope: Any) -> tuple[Id, ...]:
+def list_collectors(scope: Any) -> tuple[Id, ...]:
     """The clients that collect."""
     return clients(scope)[1:]
 
 
-def collecting(source: str) -> Belief:
+def make_claim(source: str) -> Belief:
     """The belief of the collector of a source."""
     return Belief(f"collects {source}", f"/{source}", "OneCollector")
 
 
-def take_part(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
+def run_client(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
     """The first client divides the sources, the others collect."""
-    yield from divide(scope) if me == clients(scope)[0] else collect(me, scope)
+    yield from coordinate(scope) if me == clients(scope)[0] else collect(me, scope)
 
 
-def divide(scope: Collectors) -> Generator[Any, Any, None]:
+def coordinate(scope: Collectors) -> Generator[Any, Any, None]:
     """Give every source to a collector that is there, again whenever others are."""
-    hosts = [f"/{c}" for c in collectors(scope)]
+    hosts = [f"/{c}" for c in list_collectors(scope)]
     known = None
     while True:
         try:
@@ -100,13 +100,13 @@ def assign(hosts: list[str], there: list[str], scope: Collectors) -> Generator[A
         node = yield GetData(host)
         old[host] = node.data
     kept = old if scope.division == "local" else {}
-    new = divided({host: kept.get(host, "") for host in there}, sources(scope))
+    new = rebalance({host: kept.get(host, "") for host in there}, list_sources(scope))
     for host in hosts:
         if old[host] != new.get(host, ""):
             yield SetData(host, new.get(host, ""))
 
 
-def divided(lists: dict[str, str], wanted: str) -> dict[str, str]:
+def rebalance(lists: dict[str, str], wanted: str) -> dict[str, str]:
     """Lists in which each source is once, and none is much longer than another; as few as possible are moved."""
     for source in wanted:
         if source not in "".join(lists.values()):
@@ -124,28 +124,28 @@ def collect(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
     while True:
         try:
             yield from make(f"/{me}/status", ephemeral=True)
-            yield from follow(f"/{me}", scope)
+            yield from follow_assignment(f"/{me}", scope)
         except SessionExpired:
-            for source in sources(scope):
-                yield Unsay(collecting(source))
+            for source in list_sources(scope):
+                yield Unsay(make_claim(source))
 
 
-def follow(host: str, scope: Collectors) -> Generator[Any, Any, None]:
+def follow_assignment(host: str, scope: Collectors) -> Generator[Any, Any, None]:
     """Take what comes onto the list, and give away what is not there any more."""
     while True:
         try:
             node = yield GetData(host, watch=True)
-            for source in sources(scope):
+            for source in list_sources(scope):
                 if source not in node.data:
-                    yield from give(source, scope)
-                elif (yield from take(source, scope)):
-                    yield Say(collecting(source))
+                    yield from release_source(source, scope)
+                elif (yield from acquire_source(source, scope)):
+                    yield Say(make_claim(source))
             yield NextEvent()
         except ConnectionLoss:
             continue
 
 
-def take(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
+def acquire_source(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
     """True if a source is ours now; otherwise an event tells when its owner has given it away."""
     if "as-taught" in scope.flaws:
         return True
@@ -161,9 +161,9 @@ def take(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
             return True
 
 
-def give(source: str, scope: Collectors) -> Generator[Any, Any, None]:
+def release_source(source: str, scope: Collectors) -> Generator[Any, Any, None]:
     """Stop collecting a source, and let another have it."""
-    yield Unsay(collecting(source))
+    yield Unsay(make_claim(source))
     if "as-taught" in scope.flaws:
         return
     owner = yield Exists(f"/{source}")
@@ -175,33 +175,35 @@ def give(source: str, scope: Collectors) -> Generator[Any, Any, None]:
 model = coordination(
     "collectors",
     "Cluster management: who collects which logs",
-    take_part,
-    lambda scope: [Node(f"/{c}") for c in collectors(scope)],
+    run_client,
+    lambda scope: [Node(f"/{c}") for c in list_collectors(scope)],
     scope=Collectors,
     alike=lambda _scope: (),
 )
 
 
-def two_collectors(scope: Any) -> list[tuple[str, Id, Id]]:
+def list_collector_pairs(scope: Any) -> list[tuple[str, Id, Id]]:
     """Every source with every two collectors."""
-    return [(source, a, b) for source in sources(scope) for a, b in combinations(collectors(scope), 2)]
+    return [
+        (source, a, b) for source in list_sources(scope) for a, b in combinations(list_collectors(scope), 2)
+    ]
 
 
-@model.invariant(over=two_collectors, name="OneCollector")
+@model.invariant(over=list_collector_pairs, name="OneCollector")
 def one_collector(s: State, source: str, a: Id, b: Id) -> bool | because:
     """The sessions of both are open."""
-    return not_both(s, a, b, collecting(source))
+    return not_both(s, a, b, make_claim(source))
 
 
-def everything(scope: Any) -> list[str]:
+def list_source_names(scope: Any) -> list[str]:
     """Every source."""
-    return list(sources(scope))
+    return list(list_sources(scope))
 
 
-@model.eventually(over=everything, name="AllCollected")
+@model.eventually(over=list_source_names, name="AllCollected")
 def all_collected(s: State, source: str) -> bool:
     """It may change hands again."""
-    return any(believes(s, c, collecting(source)) for c in s.clients)
+    return any(believes(s, c, make_claim(source)) for c in s.clients)
 
 
 flaw(model, "as-taught", "the list alone says who collects a source", "OneCollector", clients=3)

@@ -42,9 +42,9 @@ class Changes(Scope):
     changes: int = option(2, "changes that are published", minimum=1)
 
 
-def take_part(me: Id, scope: Changes) -> Generator[Any, Any, None]:
+def run_client(me: Id, scope: Changes) -> Generator[Any, Any, None]:
     """The first client publishes, the others follow."""
-    yield from publish(scope) if me == clients(scope)[0] else follow(scope)
+    yield from publish(scope) if me == clients(scope)[0] else subscribe(scope)
 
 
 def publish(scope: Changes) -> Generator[Any, Any, None]:
@@ -63,7 +63,7 @@ def publish(scope: Changes) -> Generator[Any, Any, None]:
             continue
 
 
-def follow(scope: Changes) -> Generator[Any, Any, None]:
+def subscribe(scope: Changes) -> Generator[Any, Any, None]:
     """Use what is configured, for ever."""
     version = -1
     while True:
@@ -86,14 +86,14 @@ def follow(scope: Changes) -> Generator[Any, Any, None]:
 model = coordination(
     "configuration",
     "Publish and subscribe: a database is switched, and everybody follows",
-    take_part,
+    run_client,
     lambda _scope: [Node(DATABASE, 0)],
     scope=Changes,
     alike=lambda scope: clients(scope)[1:],
 )
 
 
-def followers(scope: Any) -> tuple[Id, ...]:
+def list_subscribers(scope: Any) -> tuple[Id, ...]:
     """The clients that follow."""
     return clients(scope)[1:]
 
@@ -108,14 +108,14 @@ def is_current(s: State, c: Id) -> bool | because:
 @model.final
 def all_current(s: State) -> bool | because:
     """When nothing happens any more, everybody uses what was published last."""
-    return next((answer for c in followers(s.scope) if not (answer := is_current(s, c))), True)
+    return next((answer for c in list_subscribers(s.scope) if not (answer := is_current(s, c))), True)
 
 
-model.eventually(over=followers, name="LastValue")(is_current)
+model.eventually(over=list_subscribers, name="LastValue")(is_current)
 
 
-@model.step_property(over=followers, name="NoWayBack")
-def never_back(before: State, after: State, c: Id) -> bool:
+@model.step_property(over=list_subscribers, name="NoWayBack")
+def never_regresses(before: State, after: State, c: Id) -> bool:
     """Nobody goes back to an older configuration."""
     old, new = said(before, c, USES), said(after, c, USES)
     return old is None or (new is not None and new >= old)

@@ -40,7 +40,7 @@ ENTERED = Belief("has entered", FOLDER, "NobodyPassesEarly")
 LEFT = Belief("has left", FOLDER, "LeaveTogether")
 
 
-def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def enter_and_leave(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Enter with the others, and leave with them. A session that has ended has left."""
     mine = Child(FOLDER, me)
     yield from enter(mine, scope)
@@ -84,7 +84,7 @@ def leave(mine: Child) -> Generator[Any, Any, None]:
 model = coordination(
     "double-barrier",
     "A barrier that clients enter and leave together",
-    meet,
+    enter_and_leave,
     lambda _scope: [Node(FOLDER)],
     history=True,
 )
@@ -103,13 +103,13 @@ def begin_together(s: State, c: Id) -> bool | because:
 @model.invariant(over=clients, name="LeaveTogether")
 def leave_together(s: State, c: Id) -> bool | because:
     """Nobody has left before everybody has entered, but for those whose session has ended."""
-    if said(s, c, LEFT) is None or not in_first_session(s, c):
+    if said(s, c, LEFT) is None or not is_in_first_session(s, c):
         return True
-    inside = [str(d) for d in s.clients if said(s, d, ENTERED) is None and in_first_session(s, d)]
+    inside = [str(d) for d in s.clients if said(s, d, ENTERED) is None and is_in_first_session(s, d)]
     return because(f"{c} has left before {' and '.join(inside)} entered") if inside else True
 
 
-def in_first_session(s: State, c: Id) -> bool:
+def is_in_first_session(s: State, c: Id) -> bool:
     """True if no session of this client has ended."""
     return s.clients[c].open and s.clients[c].session.number == 1
 

@@ -12,25 +12,29 @@ if TYPE_CHECKING:
     from zabcheck.model.recipes.service import Client, State
 
 
-def standing(s: State, c: Id) -> Standing:
+def summarize_client(s: State, c: Id) -> Standing:
     """The belief of a client, or the event that it waits for, and the nodes that its sessions keep."""
     client = s.clients[c]
     nodes = " and ".join(
         sorted(str(node.path) for node in s.leader.value.nodes if node.owner and node.owner.client == c)
     )
-    role = " with ".join(filter(None, (_role(client), nodes))) if _role(client) else nodes and f"has {nodes}"
+    role = (
+        " with ".join(filter(None, (_describe_role(client), nodes)))
+        if _describe_role(client)
+        else nodes and f"has {nodes}"
+    )
     lost = "" if client.open or not role else ", but its session is over"
     return Standing(role + lost, active=bool(client.beliefs))
 
 
-def _role(client: Client) -> str:
+def _describe_role(client: Client) -> str:
     if client.ended:
         return "is done" if client.ended == "returned" else f"has failed: {client.ended}"
     if client.beliefs:
-        return " and ".join(sorted(_belief(what) for what, _ in client.beliefs))
+        return " and ".join(sorted(_describe_claim(what) for what, _ in client.beliefs))
     return "waits for an event" if isinstance(client.task.request, NextEvent) else ""
 
 
-def _belief(what: Any) -> str:
+def _describe_claim(what: Any) -> str:
     """A belief of a recipe, or the name of what a user's own code has for itself."""
     return f"has {what}" if isinstance(what, str) else str(what)

@@ -45,7 +45,7 @@ FOLDER = "/lock"
 HOLDS = Belief("holds the lock", FOLDER)
 
 
-def lock(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def use_lock(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Take the lock, use what it protects, and release it."""
     mine = yield from acquire(me, scope)
     try:
@@ -74,14 +74,14 @@ def acquire(
     while True:
         try:
             name = me if "adopts-old-node" in scope.flaws else (yield MySession())
-            mine = yield from queue_up(Child(FOLDER, (kind, name) if kind else name), scope)
+            mine = yield from create_lock_node(Child(FOLDER, (kind, name) if kind else name), scope)
             yield from wait_for_turn(mine, scope, is_ahead)
         except SessionExpired:
             continue
         return mine
 
 
-def queue_up(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]:
+def create_lock_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]:
     """Make a node, once, whatever the connection does; it is named after the session, to find it again."""
     while True:
         try:
@@ -91,11 +91,11 @@ def queue_up(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]:
                 raise
         else:
             return made
-        if "creates-again" not in scope.flaws and (found := (yield from find(path, scope))):
+        if "creates-again" not in scope.flaws and (found := (yield from find_own_node(path, scope))):
             return found
 
 
-def find(path: Child, scope: Scope) -> Generator[Any, Any, Numbered | None]:
+def find_own_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered | None]:
     """The node that was made at ``path``, if any, even if the answer was lost."""
     while True:
         try:
@@ -142,7 +142,10 @@ def release(mine: Numbered, scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "lock", "A distributed lock: each client waits for the one before it", lock, lambda _scope: [Node(FOLDER)]
+    "lock",
+    "A distributed lock: each client waits for the one before it",
+    use_lock,
+    lambda _scope: [Node(FOLDER)],
 )
 must_end(model)
 model.assertion(FENCING.name)

@@ -33,7 +33,7 @@ FOLDER = "/jobs"
 NAMED = Belief("has a name", FOLDER, "UniqueNames")
 
 
-def name_a_job(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def obtain_name(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Get a name. After a lost answer that is another one, and the first stays unused."""
     while True:
         try:
@@ -42,19 +42,19 @@ def name_a_job(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
         except (ConnectionLoss, SessionExpired):
             continue
         except NoNode:
-            yield from make_folder()
+            yield from create_parent()
     yield Say(NAMED, job.number)
     if scope.flaws:
-        yield from tidy_up(job, scope)
+        yield from delete_job(job, scope)
 
 
-def make_folder() -> Generator[Any, Any, None]:
+def create_parent() -> Generator[Any, Any, None]:
     """Make the folder again, if nobody else does."""
     with suppress(NodeExists, ConnectionLoss, SessionExpired):
         yield Create(FOLDER)
 
 
-def tidy_up(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
+def delete_job(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
     """Delete the node, and perhaps its folder if it is empty: as the server does with a container node."""
     with suppress(NoNode, NotEmpty, ConnectionLoss, SessionExpired):
         yield Delete(job)
@@ -63,7 +63,7 @@ def tidy_up(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "naming", "Unique names from sequential nodes", name_a_job, lambda _scope: [Node(FOLDER)]
+    "naming", "Unique names from sequential nodes", obtain_name, lambda _scope: [Node(FOLDER)]
 )
 must_end(model)
 

@@ -12,25 +12,25 @@ if TYPE_CHECKING:
     from zabcheck.model.recipes.tree import Change
 
 
-def does(who: Id, request: Any) -> str:
+def describe_request(who: Id, request: Any) -> str:
     """A request as what a client does."""
     verb, _, rest = str(request).partition(" ")
     return f"{who} {verb}s {rest}".rstrip()
 
 
-def writes(who: Id, request: Any, change: Change) -> str:
+def describe_write(who: Id, request: Any, change: Change) -> str:
     """A write with what has become of it."""
     answer = change.answer
     if answer is None or answer.error:
-        return f"{does(who, request)}: {answer.error if answer else change}"
+        return f"{describe_request(who, request)}: {answer.error if answer else change}"
     if isinstance(request, Create):
         request = replace(request, path=answer.value, sequential=False)
     if isinstance(request, Multi):
         return f"{who} does all of this at once: {change}"
-    return does(who, request)
+    return describe_request(who, request)
 
 
-def result(answer: Answer, request: Any) -> str:
+def describe_response(answer: Answer, request: Any) -> str:
     """The answer to a request."""
     value = answer.value
     if answer.error:
@@ -44,6 +44,6 @@ def result(answer: Answer, request: Any) -> str:
     return "it is not there"
 
 
-def waits(who: Id, request: Any) -> str:
+def describe_wait(who: Id, request: Any) -> str:
     """The request, or event, at which a client is stuck."""
     return f"{who} waits for an event" if isinstance(request, NextEvent) else f"{who} waits to {request}"

@@ -35,12 +35,12 @@ class Replica:
     watches: frozenset[Watch] = frozenset()
 
     @property
-    def behind(self) -> tuple[Change, ...]:
+    def unapplied(self) -> tuple[Change, ...]:
         """The transactions that the server has not applied yet."""
         return self.later[self.applied :]
 
 
-def fired(change: Change, watches: frozenset[Watch]) -> tuple[tuple[Event, ...], frozenset[Watch]]:
+def trigger_watches(change: Change, watches: frozenset[Watch]) -> tuple[tuple[Event, ...], frozenset[Watch]]:
     """The events of a transaction for a client with these watches, in order, and the watches that are left."""
     events = []
     for path, kind in change.kinds if watches else ():
@@ -53,34 +53,34 @@ def fired(change: Change, watches: frozenset[Watch]) -> tuple[tuple[Event, ...],
     return tuple(events), watches
 
 
-def _applied(replica: Replica, change: Change) -> tuple[Replica, tuple[Event, ...]]:
+def _apply_change(replica: Replica, change: Change) -> tuple[Replica, tuple[Event, ...]]:
     """The server after one more transaction, and the events that its client is told of before it can read that."""
-    events, watches = fired(change, replica.watches)
+    events, watches = trigger_watches(change, replica.watches)
     return replace(replica, nodes=changed(replica.nodes, change), watches=watches), events
 
 
-def _progress(replica: Replica, session: Any) -> Iterator[tuple[Replica, tuple[Event, ...]]]:
+def _iterate_server_states(replica: Replica, session: Any) -> Iterator[tuple[Replica, tuple[Event, ...]]]:
     """The server after each transaction that it may apply before it closes the session, with all events up to there.
 
     In each the client is answered.
     """
     told: tuple[Event, ...] = ()
-    left = replica.behind
+    left = replica.unapplied
     nodes = reduce(changed, replica.later[: replica.applied], replica.nodes)
     replica = Replica(nodes, watches=replica.watches)
     yield replace(replica, later=left), told
     while left and (left[0].ended is None or left[0].ended != session):
-        replica, events = _applied(replica, left[0])
+        replica, events = _apply_change(replica, left[0])
         left = left[1:]
         told += events
         yield replace(replica, later=left), told
 
 
-Told = tuple[Answer, tuple[Event, ...]]
+Response = tuple[Answer, tuple[Event, ...]]
 """An answer to a client, and the events that come before it."""
 
 
-def answer_to(nodes: Nodes, request: Any) -> Answer:
+def answer_read(nodes: Nodes, request: Any) -> Answer:
     """The answer to a read from these nodes."""
     node = find(nodes, request.path)
     if isinstance(request, Exists):
@@ -90,7 +90,7 @@ def answer_to(nodes: Nodes, request: Any) -> Answer:
     return Answer(children(nodes, request.path) if isinstance(request, GetChildren) else node)
 
 
-def _read(replica: Replica, session: Any, request: Any) -> Iterator[tuple[Replica, Told]]:
+def _enumerate_reads(replica: Replica, session: Any, request: Any) -> Iterator[tuple[Replica, Response]]:
     """The possible answers to a read, each from the oldest state in which it is, with the server after it.
 
     A transaction may leave the answer as it was and yet wake the watch: a multi that deletes a node and makes it again.
@@ -99,10 +99,10 @@ def _read(replica: Replica, session: Any, request: Any) -> Iterator[tuple[Replic
     kind = "children" if isinstance(request, GetChildren) else "data"
     watches = frozenset({(kind, request.path)} if request.watch else ())
     for change, (server, events) in zip(
-        (Change(), *replica.behind), _progress(replica, session), strict=False
+        (Change(), *replica.unapplied), _iterate_server_states(replica, session), strict=False
     ):
-        told = answer_to(server.nodes, request), events
-        if told == last and not fired(change, watches)[0]:
+        told = answer_read(server.nodes, request), events
+        if told == last and not trigger_watches(change, watches)[0]:
             continue
         last = told
         if isinstance(request, Exists) or not told[0].error:
@@ -110,86 +110,86 @@ def _read(replica: Replica, session: Any, request: Any) -> Iterator[tuple[Replic
         yield server, told
 
 
-def _readings(replica: Replica, session: Any, request: Any) -> tuple[Told, ...]:
-    return tuple(told for _, told in _read(replica, session, request))
+def _list_read_responses(replica: Replica, session: Any, request: Any) -> tuple[Response, ...]:
+    return tuple(told for _, told in _enumerate_reads(replica, session, request))
 
 
-def _lacks(replica: Replica, request: Any) -> tuple[str, ...]:
+def _list_missed_changes(replica: Replica, request: Any) -> tuple[str, ...]:
     path = request.path
     return tuple(
         str(change)
-        for change in replica.behind
+        for change in replica.unapplied
         if any(path in (touched, parent(touched)) for touched, _ in change.kinds)
     )
 
 
-def _after_reading(replica: Replica, session: Any, request: Any, which: int) -> Replica:
-    return next(islice(_read(replica, session, request), which, None))[0]
+def _advance_to_read(replica: Replica, session: Any, request: Any, which: int) -> Replica:
+    return next(islice(_enumerate_reads(replica, session, request), which, None))[0]
 
 
-def _until_told(replica: Replica, session: Any) -> tuple[Replica, tuple[Event, ...]]:
+def _run_to_next_events(replica: Replica, session: Any) -> tuple[Replica, tuple[Event, ...]]:
     """The server after the next transaction of which its client is told, and the events, if there are any."""
-    for server, events in _progress(replica, session):
+    for server, events in _iterate_server_states(replica, session):
         if events:
             applied = len(replica.later) - len(server.later)
             return replace(replica, applied=applied, watches=server.watches), events
     return replica, ()
 
 
-def _next_events(replica: Replica, session: Any) -> tuple[Event, ...]:
-    return _until_told(replica, session)[1]
+def _peek_events(replica: Replica, session: Any) -> tuple[Event, ...]:
+    return _run_to_next_events(replica, session)[1]
 
 
-def _after_events(replica: Replica, session: Any) -> Replica:
-    return _until_told(replica, session)[0]
+def _advance_to_events(replica: Replica, session: Any) -> Replica:
+    return _run_to_next_events(replica, session)[0]
 
 
-def _until_answered(replica: Replica) -> tuple[Replica, Told]:
+def _run_to_write_response(replica: Replica) -> tuple[Replica, Response]:
     """The server after the write for which its client waits, and what the client is told."""
-    answer = next(change.answer for change in replica.behind if change.answer)
-    for server, events in _progress(replica, None):
-        if not any(change.answer for change in server.behind):
+    answer = next(change.answer for change in replica.unapplied if change.answer)
+    for server, events in _iterate_server_states(replica, None):
+        if not any(change.answer for change in server.unapplied):
             return server, (answer, events)
     raise AssertionError(answer)
 
 
-def _written(replica: Replica) -> Told:
-    return _until_answered(replica)[1]
+def _peek_write_response(replica: Replica) -> Response:
+    return _run_to_write_response(replica)[1]
 
 
-def _after_write(replica: Replica) -> Replica:
-    return _until_answered(replica)[0]
+def _advance_to_write_response(replica: Replica) -> Replica:
+    return _run_to_write_response(replica)[0]
 
 
-def _wakes(replica: Replica, change: Change) -> bool:
+def _triggers_watch(replica: Replica, change: Change) -> bool:
     watches = replica.watches
-    for earlier in replica.behind:
-        _, watches = fired(earlier, watches)
-    return bool(fired(change, watches)[0])
+    for earlier in replica.unapplied:
+        _, watches = trigger_watches(earlier, watches)
+    return bool(trigger_watches(change, watches)[0])
 
 
-def _committed(replica: Replica, change: Change) -> Replica:
+def _enqueue_change(replica: Replica, change: Change) -> Replica:
     return replace(replica, later=(*replica.later, change))
 
 
-def _caught_up(replica: Replica) -> Replica:
-    if not replica.behind:
+def _apply_next_change(replica: Replica) -> Replica:
+    if not replica.unapplied:
         return replica
-    _, watches = fired(replica.behind[0], replica.watches)
+    _, watches = trigger_watches(replica.unapplied[0], replica.watches)
     return replace(replica, applied=replica.applied + 1, watches=watches)
 
 
-def _disconnected(replica: Replica) -> Replica:
+def _disconnect(replica: Replica) -> Replica:
     later = (replace(change, answer=None) for change in replica.later if change.matters)
     return Replica(replica.nodes, tuple(later))
 
 
-def _begun(replica: Replica) -> Replica:
-    found = _disconnected(replica)
+def _start_session(replica: Replica) -> Replica:
+    found = _disconnect(replica)
     return replace(found, applied=len(found.later))
 
 
-def _left(_replica: Replica) -> Replica:
+def _discard_replica(_replica: Replica) -> Replica:
     return Replica(frozenset())
 
 
@@ -198,49 +198,49 @@ class Server(Cell[Replica]):
 
     def commit(self, change: Change) -> None:
         """A transaction is on its way to this server."""
-        self.apply(_committed, change)
+        self.apply(_enqueue_change, change)
 
-    def read(self, session: Any, request: Any) -> Told:
+    def read(self, session: Any, request: Any) -> Response:
         """Answer a read from any state that the server may have by now, and set its watch."""
-        readings = self.view(_readings, session, request)
+        readings = self.view(_list_read_responses, session, request)
         which = choose(range(len(readings)))
-        self.apply(_after_reading, session, request, which)
+        self.apply(_advance_to_read, session, request, which)
         return readings[which]
 
-    def lacks(self, request: Any) -> str:
+    def describe_lag(self, request: Any) -> str:
         """The changes around what is read that this server has not applied yet, for people."""
-        changes = self.view(_lacks, request)
+        changes = self.view(_list_missed_changes, request)
         return f" (its server does not know yet: {', '.join(changes)})" if changes else ""
 
-    def answer(self) -> Told:
+    def answer_write(self) -> Response:
         """Answer the write on which the leader has decided."""
-        told = self.view(_written)
-        self.apply(_after_write)
+        told = self.view(_peek_write_response)
+        self.apply(_advance_to_write_response)
         return told
 
-    def next_events(self, session: Any) -> tuple[Event, ...]:
+    def take_events(self, session: Any) -> tuple[Event, ...]:
         """The next events for the client; not enabled if there are none."""
-        events = self.view(_next_events, session)
+        events = self.view(_peek_events, session)
         require(events)
-        self.apply(_after_events, session)
+        self.apply(_advance_to_events, session)
         return events
 
-    def wakes(self, change: Change) -> bool:
+    def triggers_watch(self, change: Change) -> bool:
         """True if the client watches what a transaction that is about to be committed deletes."""
-        return self.view(_wakes, change)
+        return self.view(_triggers_watch, change)
 
     def catch_up(self) -> None:
         """Apply the next transaction, if there is one."""
-        self.apply(_caught_up)
+        self.apply(_apply_next_change)
 
     def disconnect(self) -> None:
         """The client has lost its connection: nobody waits here for answers or events any more."""
-        self.apply(_disconnected)
+        self.apply(_disconnect)
 
-    def begin(self) -> None:
+    def start_session(self) -> None:
         """The client begins a new session, a transaction that its server applies first (``FinalRequestProcessor``)."""
-        self.apply(_begun)
+        self.apply(_start_session)
 
-    def leave(self) -> None:
+    def discard(self) -> None:
         """The client needs no server any more."""
-        self.apply(_left)
+        self.apply(_discard_replica)

@@ -30,9 +30,14 @@ from zabcheck.checker import (
     option,
     require,
 )
-from zabcheck.model.properties import OF_MODELS, PROPERTIES
-from zabcheck.model.recipes.lifecycle import standing
-from zabcheck.model.recipes.narration import does, result, waits, writes
+from zabcheck.model.properties import MODEL_GLOSSARY, PROPERTIES
+from zabcheck.model.recipes.lifecycle import summarize_client
+from zabcheck.model.recipes.narration import (
+    describe_request,
+    describe_response,
+    describe_wait,
+    describe_write,
+)
 from zabcheck.model.recipes.replica import Replica, Server
 from zabcheck.model.recipes.requests import (
     ERRORS,
@@ -176,7 +181,7 @@ def coordination(
             where=f"{recipe.__code__.co_filename}:{recipe.__code__.co_firstlineno}",
             remedy="let it take both, and yield what it asks for",
         )
-    model = Coordination(name, sentence, scope, OF_MODELS)
+    model = Coordination(name, sentence, scope, MODEL_GLOSSARY)
     model.recipe, model.nodes = recipe, nodes
 
     @model.initial
@@ -197,7 +202,7 @@ def coordination(
             settle(state, client)
         return state
 
-    model.follow()(standing)
+    model.follow()(summarize_client)
     model.flawless(lambda bounds: replace(bounds, flaws=frozenset()))
     model.identities(alike)
     for step in (read, decide, answer, wake, rest, use, notice, arrive, reap):
@@ -238,14 +243,14 @@ def settle(s: State, client: Client) -> None:
     client.task, client.beliefs = task, frozenset(beliefs.items())
     if task.ended:
         client.ended = task.place
-        client.server.leave()
+        client.server.discard()
 
 
 def commit(s: State, change: Change, asked: Client | None = None) -> None:
     """Every server gets a transaction; the answer goes only to the client that asked."""
     told = replace(change, answer=None)
     if change.gone:
-        woken = sum(client.open and client.server.wakes(change) for client in s.clients.values())
+        woken = sum(client.open and client.server.triggers_watch(change) for client in s.clients.values())
         NO_HERD.check(woken <= 1, lambda: f"one deletion wakes {woken} clients")
     for client in s.clients.values():
         if client is asked:
@@ -271,7 +276,11 @@ def read(s: State, c: Id) -> None:
         found = replace(
             found, value=replace(found.value, data="")
         )  # a server tells of the node, not its data
-    narrate(lambda: f"{does(c, request)}: {result(found, request)}{client.server.lacks(request)}")
+    narrate(
+        lambda: (
+            f"{describe_request(c, request)}: {describe_response(found, request)}{client.server.describe_lag(request)}"
+        )
+    )
     hear(client, events)
     tell(s, client, found)
 
@@ -284,7 +293,7 @@ def decide(s: State, c: Id) -> None:
     client.asked = True
     client.late = None
     change = s.leader.decide(client.session, client.task.request)
-    narrate(lambda: writes(c, client.task.request, change))
+    narrate(lambda: describe_write(c, client.task.request, change))
     commit(s, change, client)
 
 
@@ -292,9 +301,9 @@ def answer(s: State, c: Id) -> None:
     """A client's server has applied its write, and answers."""
     client = s.clients[c]
     require(client.asked)
-    found, events = client.server.answer()
+    found, events = client.server.answer_write()
     client.asked = False
-    narrate(lambda: f"{c} gets the answer: {result(found, client.task.request)}")
+    narrate(lambda: f"{c} gets the answer: {describe_response(found, client.task.request)}")
     hear(client, events)
     tell(s, client, found)
 
@@ -304,7 +313,7 @@ def wake(s: State, c: Id) -> None:
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, NextEvent))
     if client.events.is_empty:
-        hear(client, client.server.next_events(client.session))
+        hear(client, client.server.take_events(client.session))
     event = client.events.receive()
     narrate(lambda: f"{c} is told: {event}")
     tell(s, client, Answer(error="ConnectionLoss") if event is LOST else Answer(event))
@@ -331,7 +340,11 @@ def use(s: State, c: Id) -> None:
         lambda: f"{c} uses what is protected after a client that was granted the right later",
     )
     s.token = max(s.token, real)
-    narrate(lambda: f"{does(c, client.task.request)}, which is {'accepted' if accepted else 'refused'}")
+    narrate(
+        lambda: (
+            f"{describe_request(c, client.task.request)}, which is {'accepted' if accepted else 'refused'}"
+        )
+    )
     tell(s, client, Answer(accepted))
 
 
@@ -348,7 +361,7 @@ def begin_session(s: State, client: Client) -> None:
     client.session = Session(client.session.client, client.session.number + 1)
     client.open = True
     client.asked = False
-    client.server.begin()
+    client.server.start_session()
     client.events.clear()
     tell(s, client, Answer(error="SessionExpired"))
 
@@ -371,7 +384,9 @@ def arrive(s: State, c: Id) -> None:
     client.late = None
     require(client.open if session == client.session else session == client.old)
     change = s.leader.decide(session, request)
-    narrate(lambda: f"what {c} had asked for gets to the leader after all: {writes(c, request, change)}")
+    narrate(
+        lambda: f"what {c} had asked for gets to the leader after all: {describe_write(c, request, change)}"
+    )
     commit(s, replace(change, answer=None))
 
 
@@ -442,7 +457,7 @@ def not_both(s: State, a: Id, b: Id, belief: Belief) -> bool | because:
 
 def nobody_waits(s: State) -> bool | because:
     """Nobody waits for ever: every client comes to its end."""
-    waiting = [waits(c, client.task.request) for c, client in s.clients.items() if not client.ended]
+    waiting = [describe_wait(c, client.task.request) for c, client in s.clients.items() if not client.ended]
     return because(f"{' and '.join(waiting)}, and nothing happens any more") if waiting else True
 
 

@@ -35,19 +35,19 @@ class Readers(Scope):
     readers: int = option(1, "clients that only read; the others write", minimum=0)
 
 
-def readers(scope: Any) -> tuple[Id, ...]:
+def list_readers(scope: Any) -> tuple[Id, ...]:
     """The clients that read."""
     return clients(scope)[: scope.readers]
 
 
-def writers(scope: Any) -> tuple[Id, ...]:
+def list_writers(scope: Any) -> tuple[Id, ...]:
     """The clients that write."""
     return clients(scope)[scope.readers :]
 
 
-def work(me: Id, scope: Readers) -> Generator[Any, Any, None]:
+def use_shared_lock(me: Id, scope: Readers) -> Generator[Any, Any, None]:
     """Take the lock to read or to write, use what it protects, and release it."""
-    belief = READS if me in readers(scope) else WRITES
+    belief = READS if me in list_readers(scope) else WRITES
     mine = yield from acquire(me, scope, belief.text, is_ahead)
     try:
         yield Say(belief, mine.number)
@@ -68,20 +68,20 @@ def is_ahead(other: Numbered, mine: Numbered, scope: Readers) -> bool:
 model = coordination(
     "shared-lock",
     "A lock that readers share: a reader waits for writers only",
-    work,
+    use_shared_lock,
     lambda _scope: [Node(FOLDER)],
     scope=Readers,
-    alike=writers,
+    alike=list_writers,
 )
 must_end(model)
 
 
-def writers_with_others(scope: Any) -> list[tuple[Id, Id]]:
+def list_conflicting_pairs(scope: Any) -> list[tuple[Id, Id]]:
     """Every writer with every other client."""
-    return [(a, b) for a in writers(scope) for b in clients(scope) if a != b]
+    return [(a, b) for a in list_writers(scope) for b in clients(scope) if a != b]
 
 
-@model.invariant(over=writers_with_others, name="MutualExclusion")
+@model.invariant(over=list_conflicting_pairs, name="MutualExclusion")
 def exclusive(s: State, writer: Id, other: Id) -> bool | because:
     """Nobody reads or writes in an open session while another client writes."""
     if not believes(s, writer, WRITES):

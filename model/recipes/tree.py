@@ -107,7 +107,7 @@ class Refused(Exception):  # noqa: N818 - an answer, not a fault
     """A write that the leader does not do, with the name of the error."""
 
 
-def decided(tree: Tree, session: Any, request: Any) -> tuple[Tree, Change]:
+def prepare_write(tree: Tree, session: Any, request: Any) -> tuple[Tree, Change]:
     """The tree after a write, and the transaction, with the answer (``PrepRequestProcessor``)."""
     requests = (
         request.requests if isinstance(request, Multi) else () if isinstance(request, Sync) else (request,)
@@ -115,7 +115,7 @@ def decided(tree: Tree, session: Any, request: Any) -> tuple[Tree, Change]:
     after, effects, answers = tree, [], []
     try:
         for one in requests:
-            after, answer, effect = _done(after, session, one)
+            after, answer, effect = _execute_operation(after, session, one)
             answers.append(answer)
             if effect is not None:
                 effects.append(effect)
@@ -127,10 +127,10 @@ def decided(tree: Tree, session: Any, request: Any) -> tuple[Tree, Change]:
     return after, Change(tuple(effects), answer=Answer(value))
 
 
-def _done(tree: Tree, session: Any, request: Any) -> tuple[Tree, Any, Node | Path | None]:
+def _execute_operation(tree: Tree, session: Any, request: Any) -> tuple[Tree, Any, Node | Path | None]:
     """The tree after one write, the answer, and the effect."""
     if isinstance(request, Create):
-        return _created(tree, session, request)
+        return _execute_create(tree, session, request)
     node = find(tree.nodes, request.path)
     if node is None:
         raise Refused("NoNode")
@@ -148,7 +148,7 @@ def _done(tree: Tree, session: Any, request: Any) -> tuple[Tree, Any, Node | Pat
     return tree, None, None
 
 
-def _created(tree: Tree, session: Any, request: Create) -> tuple[Tree, Any, Node | None]:
+def _execute_create(tree: Tree, session: Any, request: Create) -> tuple[Tree, Any, Node | None]:
     above = parent(request.path)
     folder = find(tree.nodes, above)
     if above and folder is None:
@@ -167,39 +167,39 @@ def _created(tree: Tree, session: Any, request: Create) -> tuple[Tree, Any, Node
     return Tree(tree.nodes | {node}, created, ever), path, node
 
 
-def without(tree: Tree, session: Any) -> tuple[Tree, Change]:
+def close_session(tree: Tree, session: Any) -> tuple[Tree, Change]:
     """The tree after a session has ended, and the transaction."""
     gone = frozenset(node for node in tree.nodes if node.owner == session)
     paths = sorted((node.path for node in gone), key=str)
     return replace(tree, nodes=tree.nodes - gone), Change(tuple(paths), ended=session)
 
 
-def _transaction(tree: Tree, session: Any, request: Any) -> Change:
-    return decided(tree, session, request)[1]
+def _peek_transaction(tree: Tree, session: Any, request: Any) -> Change:
+    return prepare_write(tree, session, request)[1]
 
 
-def _tree(tree: Tree, session: Any, request: Any) -> Tree:
-    return decided(tree, session, request)[0]
+def _apply_write(tree: Tree, session: Any, request: Any) -> Tree:
+    return prepare_write(tree, session, request)[0]
 
 
-def _end(tree: Tree, session: Any) -> Change:
-    return without(tree, session)[1]
+def _peek_close_transaction(tree: Tree, session: Any) -> Change:
+    return close_session(tree, session)[1]
 
 
-def _ended(tree: Tree, session: Any) -> Tree:
-    return without(tree, session)[0]
+def _apply_close(tree: Tree, session: Any) -> Tree:
+    return close_session(tree, session)[0]
 
 
-def _data(tree: Tree, path: Path) -> Any:
+def _get_data(tree: Tree, path: Path) -> Any:
     node = find(tree.nodes, path)
     return node and node.data
 
 
-def _has_had(tree: Tree, path: Path) -> bool:
+def _was_ever_created(tree: Tree, path: Path) -> bool:
     return tree.ever is not None and path in tree.ever
 
 
-def _nodes(tree: Tree) -> Nodes:
+def _get_nodes(tree: Tree) -> Nodes:
     return tree.nodes
 
 
@@ -208,25 +208,25 @@ class Leader(Cell[Tree]):
 
     def data(self, path: Path) -> Any:
         """The data of the node at ``path``, or ``None`` if there is none."""
-        return self.view(_data, path)
+        return self.view(_get_data, path)
 
     def has_had(self, path: Path) -> bool:
         """True if there has ever been a node at ``path``."""
-        return self.view(_has_had, path)
+        return self.view(_was_ever_created, path)
 
     @property
     def nodes(self) -> Nodes:
         """All nodes."""
-        return self.view(_nodes)
+        return self.view(_get_nodes)
 
     def decide(self, session: Any, request: Any) -> Change:
         """Do a write, or refuse it. Returns the transaction, with the answer."""
-        change = self.view(_transaction, session, request)
-        self.apply(_tree, session, request)
+        change = self.view(_peek_transaction, session, request)
+        self.apply(_apply_write, session, request)
         return change
 
     def end(self, session: Any) -> Change:
         """End a session. Returns the transaction, which deletes its ephemeral nodes."""
-        change = self.view(_end, session)
-        self.apply(_ended, session)
+        change = self.view(_peek_close_transaction, session)
+        self.apply(_apply_close, session)
         return change

@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.model.transaction import Zxid, follows, successor
+from zabcheck.model.transaction import Zxid, is_next_zxid, next_zxid
 from zabcheck.model.zab.history import LogEntry
 
 if TYPE_CHECKING:
@@ -91,7 +91,7 @@ class Rules:
 
     def next_zxid(self, last: Zxid, epoch: int) -> Zxid:
         """The counter goes on within the epoch and starts anew with each."""
-        return successor(last, epoch)
+        return next_zxid(last, epoch)
 
     def hears_proposals(self, peer: Peer) -> bool:
         """Proposals go to all followers that were sent NEWLEADER (issue 1 of the specification)."""
@@ -103,7 +103,7 @@ class Rules:
 
     def is_next(self, last: Zxid, proposed: Zxid) -> bool:
         """A follower logs a proposal only if it directly follows the last logged zxid."""
-        return follows(last, proposed)
+        return is_next_zxid(last, proposed)
 
     def redundant_proposal_is_legal(self) -> bool:
         """A proposal may also be part of the NEWLEADER before it (issue 2 of the specification)."""

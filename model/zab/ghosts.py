@@ -61,12 +61,12 @@ class Ghosts:
     """the leader's deliveries at the moment when it first broadcast a transaction of the epoch"""
 
 
-def no_ghosts(epochs: tuple[int, ...]) -> Ghosts:
+def make_ghosts(epochs: tuple[int, ...]) -> Ghosts:
     """The ghosts of an initial state; without ``epochs`` they record nothing."""
     return Ghosts(CommitLog(frozenset()), dict.fromkeys(epochs), dict.fromkeys(epochs))
 
 
-def note_established(state: State, leader: Server) -> None:
+def record_established(state: State, leader: Server) -> None:
     """A quorum has acknowledged the initial history of ``leader``'s epoch."""
     epoch, established = leader.current_epoch, state.ghosts.established
     if epoch in established and established[epoch] is None:
@@ -75,13 +75,13 @@ def note_established(state: State, leader: Server) -> None:
         state.ghosts.committed.add(initial_history, epoch)
 
 
-def note_commit(state: State, leader: Server, index: int) -> None:
+def record_commit(state: State, leader: Server, index: int) -> None:
     """``leader`` commits its log up to ``index``."""
     if state.scope.ghosts:
         state.ghosts.committed.add(leader.history.first_txns(index), leader.current_epoch)
 
 
-def note_broadcast(state: State, leader: Server) -> None:
+def record_broadcast(state: State, leader: Server) -> None:
     """``leader`` broadcasts a transaction of its epoch."""
     epoch, opened = leader.current_epoch, state.ghosts.opened
     if epoch in opened and opened[epoch] is None:

@@ -11,7 +11,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker import Cell, require
-from zabcheck.model.transaction import NONE, Txn, Zxid, successor
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid, next_zxid
 
 if TYPE_CHECKING:
     from zabcheck.checker import Id
@@ -37,7 +37,7 @@ def _length(log: Log) -> int:
 
 def last_zxid(log: Log) -> Zxid:
     """The zxid of the last entry, `NONE` when there is none."""
-    return log[-1].txn.zxid if log else NONE
+    return log[-1].txn.zxid if log else ZERO_ZXID
 
 
 def txns(log: Log) -> tuple[Txn, ...]:
@@ -58,7 +58,7 @@ def _txn_at(log: Log, index: int) -> Txn | None:
 
 
 def _index_of(log: Log, zxid: Zxid) -> int:
-    if zxid == NONE:
+    if zxid == ZERO_ZXID:
         return 0
     found = [index for index, entry in enumerate(log, start=1) if entry.txn.zxid == zxid]
     return -1 if len(found) > 1 else found[0] if found else len(log) + 1
@@ -94,16 +94,16 @@ def _acknowledge_up_to(log: Log, zxid: Zxid, server: Id) -> Log:
     return (*(LogEntry(entry.txn, entry.acks | {server}) for entry in covered), *log[len(covered) :])
 
 
-def owned(transactions: tuple[Txn, ...], server: Id) -> Log:
+def make_log_acked_by(transactions: tuple[Txn, ...], server: Id) -> Log:
     """A log of ``transactions`` that ``server`` alone is known to have (``InitAcksid``)."""
     return tuple(LogEntry(txn, frozenset({server})) for txn in transactions)
 
 
 def _is_contiguous(log: Log) -> bool:
-    previous = NONE
+    previous = ZERO_ZXID
     for entry in log:
         zxid = entry.txn.zxid
-        if zxid != successor(previous, zxid.epoch):
+        if zxid != next_zxid(previous, zxid.epoch):
             return False
         previous = zxid
     return True

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from itertools import combinations, permutations
 
 from zabcheck.checker import Id, Model, option
-from zabcheck.model.properties import OF_MODELS
+from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.zab.decisions import Rules
 
-PROTOCOL = Rules()
+PUBLISHED_RULES = Rules()
 
 
 @dataclass(frozen=True)
@@ -24,33 +24,36 @@ class Scope:
     ghosts: int = option(
         1, "0 leaves out the past, and with it P1s, P2 and more properties that speak of it", maximum=1
     )
-    rules: Rules = field(default=PROTOCOL, kw_only=True)
+    rules: Rules = field(default=PUBLISHED_RULES, kw_only=True)
 
 
 model = Model(
-    "zab", "ZooKeeper's atomic broadcast as published, with an election oracle (Zab.tla)", Scope, OF_MODELS
+    "zab",
+    "ZooKeeper's atomic broadcast as published, with an election oracle (Zab.tla)",
+    Scope,
+    MODEL_GLOSSARY,
 )
 
 
 @model.identities
-def ids(scope: Scope) -> tuple[Id, ...]:
+def server_ids(scope: Scope) -> tuple[Id, ...]:
     """The servers. Their names have no order, so they may be permuted."""
     return tuple(Id(f"s{number}") for number in range(1, scope.servers + 1))
 
 
 def server(scope: Scope) -> tuple[Id, ...]:
     """Each server."""
-    return ids(scope)
+    return server_ids(scope)
 
 
 def ordered_pair(scope: Scope) -> tuple[tuple[Id, Id], ...]:
     """Each server with each other server."""
-    return tuple(permutations(ids(scope), 2))
+    return tuple(permutations(server_ids(scope), 2))
 
 
 def pair(scope: Scope) -> tuple[tuple[Id, Id], ...]:
     """Each two servers, in one order."""
-    return tuple(combinations(ids(scope), 2))
+    return tuple(combinations(server_ids(scope), 2))
 
 
 def epoch(scope: Scope) -> tuple[int, ...]:
@@ -65,4 +68,4 @@ def epoch_pair(scope: Scope) -> tuple[tuple[int, int], ...]:
 
 def server_and_epoch(scope: Scope) -> tuple[tuple[Id, int], ...]:
     """Each server with each epoch."""
-    return tuple((one, number) for one in ids(scope) for number in epoch(scope))
+    return tuple((one, number) for one in server_ids(scope) for number in epoch(scope))

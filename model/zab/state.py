@@ -12,10 +12,10 @@ from enum import Enum
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 from zabcheck.checker import Cell, Channel, Id, SetOf, durable
-from zabcheck.model.transaction import NONE, Txn, Zxid
-from zabcheck.model.zab.ghosts import Ghosts, no_ghosts
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
+from zabcheck.model.zab.ghosts import Ghosts, make_ghosts
 from zabcheck.model.zab.history import History, Log, last_zxid, txns
-from zabcheck.model.zab.scope import Scope, epoch, ids, model
+from zabcheck.model.zab.scope import Scope, epoch, model, server_ids
 
 if TYPE_CHECKING:
     from zabcheck.model.zab.messages import Message
@@ -48,7 +48,7 @@ class LastCommitted:
     zxid: Zxid
 
 
-NOTHING = LastCommitted(0, NONE)
+NOTHING_COMMITTED = LastCommitted(0, ZERO_ZXID)
 
 
 @dataclass(frozen=True)
@@ -163,7 +163,7 @@ class Server:
 
     def forget_deliveries(self) -> None:
         """Deliver anew from the start of the log."""
-        self.last_committed = NOTHING
+        self.last_committed = NOTHING_COMMITTED
 
 
 @dataclass(frozen=True)
@@ -218,7 +218,7 @@ def _new_server(servers: tuple[Id, ...]) -> Server:
         accepted_epoch=0,
         current_epoch=0,
         history=History(()),
-        last_committed=NOTHING,
+        last_committed=NOTHING_COMMITTED,
         leader=None,
         send_counter=0,
         peers={
@@ -230,7 +230,7 @@ def _new_server(servers: tuple[Id, ...]) -> Server:
 @model.initial
 def initial(scope: Scope) -> State:
     """All servers are looking for a leader, with empty logs."""
-    servers = ids(scope)
+    servers = server_ids(scope)
     return State(
         scope=scope,
         servers={one: _new_server(servers) for one in servers},
@@ -239,5 +239,5 @@ def initial(scope: Scope) -> State:
         spent=Spent(timeouts=0, restarts=0, transactions=0, epochs=0, requests=0),
         proposals=SetOf(),
         epoch_leaders={number: SetOf() for number in epoch(scope)},
-        ghosts=no_ghosts(epoch(scope) if scope.ghosts else ()),
+        ghosts=make_ghosts(epoch(scope) if scope.ghosts else ()),
     )

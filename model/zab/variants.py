@@ -23,16 +23,16 @@ if TYPE_CHECKING:
     from zabcheck.model.zab.history import History, Log
     from zabcheck.model.zab.state import Peer, Report, Server
 
-PUBLISHED = "zookeeper-specifications/protocol-spec/issues.md"
+SPEC_ISSUES = "zookeeper-specifications/protocol-spec/issues.md"
 
-NEED_ESTABLISHED = (
+ESTABLISHED_EPOCH_GOALS = (
     "LeaderInBroadcast LaterEpochDelivers DeposedLeaderStays JoinsDuringBroadcast RedundantProposal OldLeaderCommits "
     "TwoEpochsEstablished"
 )
 """The goals that need an established epoch."""
 
 
-def variant(
+def register_variant(
     name: str, caught_by: str, source: str = "", **needs: int
 ) -> Callable[[type[Rules]], type[Rules]]:
     """Register a class of rules as a variant of the model; its docstring is the variant's sentence.
@@ -54,7 +54,9 @@ def variant(
 # The ambiguities of the paper, as first understood by the authors of the specification
 
 
-@variant("propose-to-established-only", "ProposalConsistent", source=f"{PUBLISHED}, issue 1", transactions=2)
+@register_variant(
+    "propose-to-established-only", "ProposalConsistent", source=f"{SPEC_ISSUES}, issue 1", transactions=2
+)
 class ProposeToEstablishedOnly(Rules):
     """Proposals go only to followers that acknowledged NEWLEADER, so a latecomer misses those made meanwhile."""
 
@@ -62,7 +64,7 @@ class ProposeToEstablishedOnly(Rules):
         return peer.ackld.connected
 
 
-@variant("redundant-proposal-illegal", "ProposalConsistent", source=f"{PUBLISHED}, issue 2")
+@register_variant("redundant-proposal-illegal", "ProposalConsistent", source=f"{SPEC_ISSUES}, issue 2")
 class RedundantProposalIllegal(Rules):
     """A follower takes a proposal that it got with NEWLEADER already for an error."""
 
@@ -70,8 +72,8 @@ class RedundantProposalIllegal(Rules):
         return False
 
 
-@variant(
-    "latecomer-delivers-acknowledged", "CommitConsistent", source=f"{PUBLISHED}, issue 3", transactions=2
+@register_variant(
+    "latecomer-delivers-acknowledged", "CommitConsistent", source=f"{SPEC_ISSUES}, issue 3", transactions=2
 )
 class LatecomerDeliversAcknowledged(Rules):
     """COMMITLD tells a latecomer to deliver all that it acknowledged, even if less is committed by then."""
@@ -83,7 +85,7 @@ class LatecomerDeliversAcknowledged(Rules):
 # Mutants of discovery
 
 
-@variant("half-is-a-quorum", "Leadership1 Leadership2", servers=4)
+@register_variant("half-is-a-quorum", "Leadership1 Leadership2", servers=4)
 class HalfIsAQuorum(Rules):
     """Half of the servers are a quorum."""
 
@@ -91,7 +93,7 @@ class HalfIsAQuorum(Rules):
         return 2 * members >= servers
 
 
-@variant("epoch-reused", "Leadership2")
+@register_variant("epoch-reused", "Leadership2")
 class EpochReused(Rules):
     """A leader takes the highest epoch it hears of instead of one above it."""
 
@@ -99,7 +101,7 @@ class EpochReused(Rules):
         return max(*accepted, 1)
 
 
-@variant("earlier-epoch-accepted", "EpochsMonotone", timeouts=2, epochs=3)
+@register_variant("earlier-epoch-accepted", "EpochsMonotone", timeouts=2, epochs=3)
 class EarlierEpochAccepted(Rules):
     """A follower accepts any epoch it is offered."""
 
@@ -107,7 +109,7 @@ class EarlierEpochAccepted(Rules):
         return True
 
 
-@variant("promise-forgotten", "EpochFiles")
+@register_variant("promise-forgotten", "EpochFiles")
 class PromiseForgotten(Rules):
     """A follower does not keep the epoch that it accepts, nor hold NEWLEADER against it."""
 
@@ -118,7 +120,7 @@ class PromiseForgotten(Rules):
         return True
 
 
-@variant("promise-unrecorded", f"Leadership1 Leadership2 {NEED_ESTABLISHED}")
+@register_variant("promise-unrecorded", f"Leadership1 Leadership2 {ESTABLISHED_EPOCH_GOALS}")
 class PromiseUnrecorded(Rules):
     """A follower does not keep the epoch that it accepts, and so takes NEWLEADER for another's."""
 
@@ -126,7 +128,9 @@ class PromiseUnrecorded(Rules):
         return accepted
 
 
-@variant("leader-keeps-its-history", "P1s LeaderLogCompleteness PrefixConsistency Agreement", transactions=2)
+@register_variant(
+    "leader-keeps-its-history", "P1s LeaderLogCompleteness PrefixConsistency Agreement", transactions=2
+)
 class LeaderKeepsItsHistory(Rules):
     """A leader starts its epoch with its own log, even if others report a more recent one."""
 
@@ -134,7 +138,7 @@ class LeaderKeepsItsHistory(Rules):
         return reports[leader].txns
 
 
-@variant("zxid-before-epoch", "P2", timeouts=2, epochs=3)
+@register_variant("zxid-before-epoch", "P2", timeouts=2, epochs=3)
 class ZxidBeforeEpoch(Rules):
     """The log with the highest zxid wins, even one whose owner missed a later epoch."""
 
@@ -143,7 +147,7 @@ class ZxidBeforeEpoch(Rules):
         return max(report.txns for report in reports.values() if report.summary[1] == best)
 
 
-@variant("histories-merged", "P2", timeouts=2, epochs=3)
+@register_variant("histories-merged", "P2", timeouts=2, epochs=3)
 class HistoriesMerged(Rules):
     """A leader puts transactions that only others have logged after the best log instead of dropping them."""
 
@@ -156,7 +160,7 @@ class HistoriesMerged(Rules):
 # Mutants of synchronization
 
 
-@variant(
+@register_variant(
     "sync-skips-committed",
     "PrefixConsistency Agreement TotalOrder LocalPrimaryOrder HistoryConsistency ProcessConsistency "
     "LogContiguity PublishedAgreement PublishedTotalOrder CommitConsistency CommittedLogKept InitialHistoryIntegrity",
@@ -169,7 +173,7 @@ class SyncSkipsCommitted(Rules):
         return leader.history.value[leader.last_committed.index :]
 
 
-@variant("follower-keeps-its-tail", "ProcessConsistency P2 OrphanDiscarded", epochs=3)
+@register_variant("follower-keeps-its-tail", "ProcessConsistency P2 OrphanDiscarded", epochs=3)
 class FollowerKeepsItsTail(Rules):
     """A follower adds the leader's history to its own log instead of replacing it."""
 
@@ -178,7 +182,7 @@ class FollowerKeepsItsTail(Rules):
         history.value = tuple(entry for entry in history.value if entry.txn.zxid not in new) + received
 
 
-@variant(
+@register_variant(
     "leader-delivers-late",
     "PrimaryIntegrity PublishedPrimaryIntegrity CommittedLogMonotonicity",
     transactions=2,
@@ -190,7 +194,7 @@ class LeaderDeliversLate(Rules):
         return leader.last_committed.index
 
 
-@variant("follower-ignores-commitld", "CommitConsistency")
+@register_variant("follower-ignores-commitld", "CommitConsistency")
 class FollowerIgnoresCommitld(Rules):
     """A follower starts to broadcast without delivering the initial history."""
 
@@ -198,7 +202,7 @@ class FollowerIgnoresCommitld(Rules):
         return False
 
 
-@variant("commitld-forgotten", "Deadlock LeaderInBroadcast")
+@register_variant("commitld-forgotten", "Deadlock LeaderInBroadcast")
 class CommitldForgotten(Rules):
     """The leader does not tell followers that the epoch is established."""
 
@@ -209,7 +213,7 @@ class CommitldForgotten(Rules):
 # Mutants of broadcast
 
 
-@variant("epoch-falls", "GlobalPrimaryOrder", transactions=2)
+@register_variant("epoch-falls", "GlobalPrimaryOrder", transactions=2)
 class EpochFalls(Rules):
     """A leader stamps its second and later transactions with the epoch before its own."""
 
@@ -217,7 +221,7 @@ class EpochFalls(Rules):
         return Zxid(epoch - 1, last.counter + 1) if last.epoch == epoch else Zxid(epoch, 1)
 
 
-@variant("redundant-proposal-acknowledged", "AckConsistent")
+@register_variant("redundant-proposal-acknowledged", "AckConsistent")
 class RedundantProposalAcknowledged(Rules):
     """A follower acknowledges a proposal again that it got with NEWLEADER already."""
 
@@ -225,7 +229,7 @@ class RedundantProposalAcknowledged(Rules):
         return True
 
 
-@variant("acknowledged-before-logged", "P1s")
+@register_variant("acknowledged-before-logged", "P1s")
 class AcknowledgedBeforeLogged(Rules):
     """A follower acknowledges a proposal and never logs it."""
 
@@ -233,7 +237,7 @@ class AcknowledgedBeforeLogged(Rules):
         pass
 
 
-@variant("value-mangled", "Integrity PublishedIntegrity")
+@register_variant("value-mangled", "Integrity PublishedIntegrity")
 class ValueMangled(Rules):
     """A follower logs another value under the zxid that it is proposed."""
 
@@ -241,7 +245,7 @@ class ValueMangled(Rules):
         history.append(LogEntry(Txn(txn.zxid, -1), frozenset()))
 
 
-@variant("committed-out-of-order", "CommitConsistent", transactions=2)
+@register_variant("committed-out-of-order", "CommitConsistent", transactions=2)
 class CommittedOutOfOrder(Rules):
     """A leader commits any transaction that a quorum has, also before an earlier one."""
 
@@ -249,7 +253,7 @@ class CommittedOutOfOrder(Rules):
         return self.is_quorum(acks, servers)
 
 
-@variant("never-committed", "Deadlock CommittedEverywhere CommitSeenByLeaderOnly")
+@register_variant("never-committed", "Deadlock CommittedEverywhere CommitSeenByLeaderOnly")
 class NeverCommitted(Rules):
     """A leader commits nothing but initial histories."""
 
@@ -260,7 +264,7 @@ class NeverCommitted(Rules):
 # Mutants of what happens at faults
 
 
-@variant("messages-survive", "MessageLegal StateConsistent")
+@register_variant("messages-survive", "MessageLegal StateConsistent")
 class MessagesSurvive(Rules):
     """A message that was in transit when the connection broke is delivered later."""
 
@@ -268,7 +272,7 @@ class MessagesSurvive(Rules):
         return False
 
 
-@variant("restart-loses-accepted-epoch", "EpochFiles EpochsMonotone", restarts=1)
+@register_variant("restart-loses-accepted-epoch", "EpochFiles EpochsMonotone", restarts=1)
 class RestartLosesAcceptedEpoch(Rules):
     """The accepted epoch is not on disk."""
 
@@ -277,7 +281,7 @@ class RestartLosesAcceptedEpoch(Rules):
         server.accepted_epoch = 0
 
 
-@variant("restart-loses-current-epoch", "EpochsMonotone EpochFiles", restarts=1)
+@register_variant("restart-loses-current-epoch", "EpochsMonotone EpochFiles", restarts=1)
 class RestartLosesCurrentEpoch(Rules):
     """The current epoch is not on disk."""
 
@@ -286,7 +290,7 @@ class RestartLosesCurrentEpoch(Rules):
         server.current_epoch = 0
 
 
-@variant("restart-loses-log", "P1s LeaderLogCompleteness CommittedLogKept", restarts=1)
+@register_variant("restart-loses-log", "P1s LeaderLogCompleteness CommittedLogKept", restarts=1)
 class RestartLosesLog(Rules):
     """The log is not on disk."""
 

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
-from zabcheck.model.formatting import zxids
+from zabcheck.model.formatting import format_zxids
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zookeeper.assertions import initial_history_integrity, leadership
-from zabcheck.model.zookeeper.catalog.versions import FIXED, is_among
-from zabcheck.model.zookeeper.protocol.election import look, without_futile
+from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
+from zabcheck.model.zookeeper.protocol.election import ensure_round_started, without_futile
 from zabcheck.model.zookeeper.protocol.learner import continue_sync
 from zabcheck.model.zookeeper.protocol.threads import apply_next, write_next
 from zabcheck.model.zookeeper.scope import Scope, voter
@@ -24,8 +24,8 @@ from zabcheck.model.zookeeper.state.events import (
     TxnCommitted,
     TxnProposed,
 )
-from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Stored, log_of
-from zabcheck.model.zookeeper.state.messages import ENDED, Link, Mailbox, Notification, Packet, Role
+from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Stored, make_log
+from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Link, Mailbox, Notification, Packet, Role
 from zabcheck.model.zookeeper.state.server import Handler, Membership, Phase, Server
 from zabcheck.model.zookeeper.state.storage import Files
 
@@ -138,12 +138,12 @@ class State:
         me = self.servers[sid]
         self.let(me, action)
         if self.scope.election == "fine":
-            self.let(me, look)
+            self.let(me, ensure_round_started)
             self.drop_futile(sid)
-            if me.is_learning:
+            if me.is_learner:
                 self.ghosts.late[sid] = False
         if self.scope.grain == "coarse":
-            while (task := next_task(me)) is not None:
+            while (task := find_next_task(me)) is not None:
                 self.let(me, task)
 
     def let(self, me: Server, action: Callable[[Server, EnsembleOutbox], None]) -> None:
@@ -155,7 +155,7 @@ class State:
         return number
 
 
-def next_task(me: Server) -> Callable[[Server, EnsembleOutbox], None] | None:
+def find_next_task(me: Server) -> Callable[[Server, EnsembleOutbox], None] | None:
     """The next task of a server's threads, the packet thread first; ``None`` if they have come to rest."""
     if me.steps:
         return continue_sync
@@ -208,8 +208,10 @@ class EnsembleOutbox:
                 latest = epoch > ghosts.established_epoch
                 shorter, longer = ghosts.initial_history, history
                 initial_history_integrity.check(
-                    shorter.begins(longer) if latest else longer.begins(shorter),
-                    lambda: f"epoch {epoch} begins with {zxids(history)}, another one with {zxids(shorter)}",
+                    shorter.is_prefix_of(longer) if latest else longer.is_prefix_of(shorter),
+                    lambda: (
+                        f"epoch {epoch} begins with {format_zxids(history)}, another one with {format_zxids(shorter)}"
+                    ),
                 )
                 if latest:
                     ghosts.established_epoch = epoch
@@ -227,12 +229,12 @@ class EnsembleOutbox:
                     changes.latest = new
 
 
-def first_history(scope: Scope) -> Log:
+def make_initial_log(scope: Scope) -> Log:
     """The log that every server has on disk in the beginning: that of an epoch 1 in which all took part."""
-    return log_of(*(Txn(Zxid(1, number), -number) for number in range(1, scope.history + 1)))
+    return make_log(*(Txn(Zxid(1, number), -number) for number in range(1, scope.history + 1)))
 
 
-def first_list(scope: Scope, sid: int) -> Configuration:
+def make_initial_configuration(scope: Scope, sid: int) -> Configuration:
     """The configuration that a server begins with: a spare one lists itself beside the others, as the manual says."""
     if sid in scope.members or scope.rolls:
         return scope.configuration
@@ -249,14 +251,14 @@ class Disk(NamedTuple):
 
 def make_cold_disks(scope: Scope) -> dict[int, Disk]:
     """Give every server the first history."""
-    return dict.fromkeys(scope.sids, Disk(1 if scope.history else 0, first_history(scope)))
+    return dict.fromkeys(scope.sids, Disk(1 if scope.history else 0, make_initial_log(scope)))
 
 
 def new_server(scope: Scope, sid: int, disk: Disk | None = None) -> Server:
     """A server that has just started, by default with the first history."""
     peers = [other for other in scope.sids if other != sid]
     epoch, log = disk or make_cold_disks(scope)[sid]
-    listed = first_list(scope, sid)
+    listed = make_initial_configuration(scope, sid)
     return Server(
         scope=scope,
         handlers={peer: Handler() for peer in peers},
@@ -290,18 +292,18 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
             if scope.absent
             else f"{voters} have no quorum"
         )
-    if scope.reconfig_enabled and scope.release != FIXED and not is_among(scope.release, "since 3.5.0"):
+    if scope.reconfig_enabled and scope.release != FIXED and not is_in_ranges(scope.release, "since 3.5.0"):
         raise UsageError(
             f"ZooKeeper {scope.release} has no reconfig, which came with 3.5.0: try --change-by restart"
         )
-    proposed, first, sids = first_history(scope), scope.configuration, scope.sids
+    proposed, first, sids = make_initial_log(scope), scope.configuration, scope.sids
     holders = {txn: frozenset(sid for sid in scope.voters if txn in disks[sid].log) for txn in proposed}
-    log = log_of(*(txn for txn in proposed if scope.is_quorum(holders[txn])))
+    log = make_log(*(txn for txn in proposed if scope.is_quorum(holders[txn])))
     epoch = max(disk.epoch for disk in disks.values())
     state = State(
         scope=scope,
         servers={sid: new_server(scope, sid, disks[sid]) for sid in sids},
-        links={to: {sender: Link(ENDED) for sender in sids if sender != to} for to in sids},
+        links={to: {sender: Link(CLOSED_LINK) for sender in sids if sender != to} for to in sids},
         mail={to: {sender: Mailbox() for sender in sids if sender != to} for to in sids},
         last_votes={to: dict.fromkeys(sid for sid in sids if sid != to) for to in sids},
         apart={(one, other): False for one in sids for other in sids if one < other},

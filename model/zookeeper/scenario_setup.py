@@ -21,7 +21,7 @@ def keep_down(state: State, sid: int) -> None:
             boxes[sid].clear()
 
 
-def take_last(state: State, *sids: int) -> None:
+def remove_last_txn(state: State, *sids: int) -> None:
     """Let these servers lack the last transaction of the first history."""
     before = Zxid(1, state.scope.history - 1)
     for sid in sids:
@@ -31,7 +31,7 @@ def take_last(state: State, *sids: int) -> None:
         me.committed_log.value = me.tree.log.txns
 
 
-def serve(state: State, leader: int, *followers: int, epoch: int = 1) -> None:
+def set_up_serving(state: State, leader: int, *followers: int, epoch: int = 1) -> None:
     """Let one server lead an epoch that began with its log, and these followers serve in it.
 
     All others are about to join: they have accepted the epoch and are not synchronized yet.
@@ -58,7 +58,7 @@ def serve(state: State, leader: int, *followers: int, epoch: int = 1) -> None:
     lead.role = Role.LEADING
     lead.epoch = epoch
     lead.connecting = lead.electing = frozenset({leader, *followers})
-    lead.tree.mark(begin)
+    lead.tree.set_zxid(begin)
     lead.last_proposed = lead.last_committed = begin
     state.ghosts.established_epoch = epoch
     state.ghosts.initial_history = lead.tree.log

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Act, Claim, Do, Let, Script
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.properties.reachability import serves
-from zabcheck.model.zookeeper.scenario_setup import keep_down, serve, take_last
+from zabcheck.model.zookeeper.properties.reachability import is_serving_as
+from zabcheck.model.zookeeper.scenario_setup import keep_down, remove_last_txn, set_up_serving
 from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.state.messages import Role
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.ensemble import State
 
-PROVOKED = frozenset(
+SCRIPTED_TRANSITIONS = frozenset(
     {
         "crash",
         "restart",
@@ -43,28 +43,28 @@ def _do(transition: str, *arguments: Any) -> Do:
     return Do(transition, arguments)
 
 
-def _let(*servers: int) -> Let:
-    return Let(frozenset(servers), PROVOKED)
+def _run_until_idle(*servers: int) -> Let:
+    return Let(frozenset(servers), SCRIPTED_TRANSITIONS)
 
 
 # Predicates for the claims
 
 
-def _follow(state: State, leader: int, *followers: int) -> bool:
+def _are_following(state: State, leader: int, *followers: int) -> bool:
     """True if these servers follow the leader, and it knows that it leads."""
     return state.servers[leader].role is Role.LEADING and all(
         state.servers[sid].leader == leader for sid in followers
     )
 
 
-def _proposal(number: int) -> Txn:
+def _make_proposal(number: int) -> Txn:
     """The proposal that a client's write ``number`` was made into, by the leader of epoch 1."""
     return Txn(Zxid(1, number), number)
 
 
-def _has(state: State, sid: int, *numbers: int) -> bool:
+def _has_exactly(state: State, sid: int, *numbers: int) -> bool:
     """True if exactly these proposals are in a server's tree and on its disk."""
-    wanted = tuple(map(_proposal, numbers))
+    wanted = tuple(map(_make_proposal, numbers))
     me = state.servers[sid]
     return me.tree.log.txns == wanted == me.disk.log.txns
 
@@ -74,12 +74,12 @@ def _serves_in(state: State, epoch: int, *sids: int) -> bool:
     leader, *followers = (state.servers[sid] for sid in sids)
     return (
         state.ghosts.established_epoch == leader.epoch == epoch
-        and serves(leader, Role.LEADING)
-        and all(serves(me, Role.FOLLOWING) and me.leader == leader.sid for me in followers)
+        and is_serving_as(leader, Role.LEADING)
+        and all(is_serving_as(me, Role.FOLLOWING) and me.leader == leader.sid for me in followers)
     )
 
 
-STARTUP = Script(
+STARTUP_ELECTION = Script(
     "startup-election",
     "Servers 1 and 2 of 3 start empty. 2 leads, by its number; 3 comes later, and follows.",
     Scope(election="fine", history=0, reduced=False),
@@ -110,7 +110,7 @@ STARTUP = Script(
         ),
     ),
     (
-        Claim("2 leads; 1 and 3 follow it.", lambda state: _follow(state, 2, 1, 3)),
+        Claim("2 leads; 1 and 3 follow it.", lambda state: _are_following(state, 2, 1, 3)),
         Claim(
             "Nobody needed a second round.",
             lambda state: all(me.round == 1 for me in state.servers.values()),
@@ -119,20 +119,20 @@ STARTUP = Script(
 )
 
 
-def _lag(state: State) -> None:
+def _set_up_lagging_follower(state: State) -> None:
     """2 leads epoch 1; 3 lacks the last transaction that was proposed in it."""
-    take_last(state, 3)
-    serve(state, 2, 1, 3)
+    remove_last_txn(state, 3)
+    set_up_serving(state, 2, 1, 3)
     state.ghosts.initial_history = state.servers[3].tree.log
 
 
-def _know_less(state: State) -> None:
+def _set_up_missed_epoch(state: State) -> None:
     """2 and 3 are in epoch 2, which began without the last transaction of 1; 1 is about to join."""
-    take_last(state, 2, 3)
-    serve(state, 2, 3, epoch=2)
+    remove_last_txn(state, 2, 3)
+    set_up_serving(state, 2, 3, epoch=2)
 
 
-def _runtime_election(
+def _make_runtime_election(
     name: str, sentence: str, prepare: Callable[[State], None], winner: int, before: str, reason: str
 ) -> Script:
     """Leader 2 dies; 1 has zxid 123, 3 has 122."""
@@ -167,7 +167,7 @@ def _runtime_election(
             ),
         ),
         (
-            Claim(f"{winner} leads, {loser} follows it.", lambda state: _follow(state, winner, loser)),
+            Claim(f"{winner} leads, {loser} follows it.", lambda state: _are_following(state, winner, loser)),
             Claim(
                 "1 has zxid 1.123, 3 has 1.122.",
                 lambda state: [state.servers[sid].tree.zxid.counter for sid in (1, 3)] == [123, 122],
@@ -176,36 +176,36 @@ def _runtime_election(
     )
 
 
-RUNTIME = _runtime_election(
+RUNTIME_ELECTION = _make_runtime_election(
     "runtime-election",
     "The leader dies. 1 has one transaction more than 3: 1 leads.",
-    _lag,
+    _set_up_lagging_follower,
     winner=1,
     before="2 leads epoch 1. 1 has all that was proposed, 3 lacks the last transaction.",
     reason="its zxid is larger. That comes before the number.",
 )
-RUNTIME_EPOCH = _runtime_election(
+RUNTIME_ELECTION_EPOCH = _make_runtime_election(
     "runtime-election-epoch",
     "The leader dies. 1 has a later transaction, 3 a later epoch: the epoch counts first, and 3 leads.",
-    _know_less,
+    _set_up_missed_epoch,
     winner=3,
     before="2 leads epoch 2, and 3 is in it. 1 was away: it has a transaction of epoch 1 that nobody else has, and is "
     "not synchronized yet.",
     reason="its epoch is 2, that of 1 is 1. That comes before the zxid.",
 )
 
-_BROADCAST = Scope(history=0, transactions=3, grain="coarse", reduced=False)
-_LEADER_IS_LOST = (
+_BROADCAST_SCOPE = Scope(history=0, transactions=3, grain="coarse", reduced=False)
+_LEADER_CRASH_STEPS = (
     _do("crash", 3),
     _do("learner_notice_end", 1, 3),
     _do("learner_notice_end", 2, 3),
 )
 
-AFTER_C2 = Script(
+LEADER_DIES_AFTER_C2 = Script(
     "leader-dies-after-c2",
     "A leader dies as it sends a commit. What it committed survives, though nobody heard of it.",
-    _BROADCAST,
-    lambda state: serve(state, 3, 1, 2),
+    _BROADCAST_SCOPE,
+    lambda state: set_up_serving(state, 3, 1, 2),
     (
         Act("3 leads. It proposes P1 and P2, and logs them.", (_do("leader_process_request", 3),) * 2),
         Act(
@@ -217,41 +217,44 @@ AFTER_C2 = Script(
             "1 logs P2 and acknowledges it: C2.",
             (_do("learner_process_proposal", 1, 3), _do("leader_process_ack", 3, 1)),
         ),
-        Act("3 dies. C1, P3 and C2, and all that was on its way to 2, never arrive.", _LEADER_IS_LOST),
+        Act("3 dies. C1, P3 and C2, and all that was on its way to 2, never arrive.", _LEADER_CRASH_STEPS),
         Act("1 has P1 and P2 on disk, 2 has nothing: 1 leads.", (_do("elect", 1, (1, 2)),)),
-        Act("1 brings 2 up to date, and epoch 2 begins with what 1 has.", (_let(1, 2),)),
+        Act("1 brings 2 up to date, and epoch 2 begins with what 1 has.", (_run_until_idle(1, 2),)),
     ),
     (
         Claim(
             "P1 and P2 are in the trees and on the disks of 1 and 2, P3 is not.",
-            lambda state: _has(state, 1, 1, 2) and _has(state, 2, 1, 2),
+            lambda state: _has_exactly(state, 1, 1, 2) and _has_exactly(state, 2, 1, 2),
         ),
         Claim("1 and 2 serve in epoch 2.", lambda state: _serves_in(state, 2, 1, 2)),
         Claim(
             "P3 was proposed and never committed.",
             lambda state: (
-                _proposal(3) in state.ghosts.proposed and _proposal(3) not in state.ghosts.committed
+                _make_proposal(3) in state.ghosts.proposed and _make_proposal(3) not in state.ghosts.committed
             ),
         ),
     ),
 )
 
-_ORPHAN = (
-    Act("3 leads. P1 reaches everybody and is committed.", (_do("leader_process_request", 3), _let(1, 2, 3))),
+_ORPHAN_PROPOSAL_ACTS = (
+    Act(
+        "3 leads. P1 reaches everybody and is committed.",
+        (_do("leader_process_request", 3), _run_until_idle(1, 2, 3)),
+    ),
     Act("3 proposes P2 and logs it.", (_do("leader_process_request", 3),)),
-    Act("3 dies before P2 has reached anybody.", _LEADER_IS_LOST),
+    Act("3 dies before P2 has reached anybody.", _LEADER_CRASH_STEPS),
 )
 
-DISCARDED = Script(
+ORPHAN_DISCARDED = Script(
     "orphan-discarded",
     "Only a crashed leader has a proposal. The others went on without it: it must be discarded.",
-    _BROADCAST,
-    lambda state: serve(state, 3, 1, 2),
+    _BROADCAST_SCOPE,
+    lambda state: set_up_serving(state, 3, 1, 2),
     (
-        *_ORPHAN,
+        *_ORPHAN_PROPOSAL_ACTS,
         Act(
             "1 and 2 do not wait: 2 leads, and epoch 2 begins without P2.",
-            (_do("elect", 2, (1, 2)), _let(1, 2)),
+            (_do("elect", 2, (1, 2)), _run_until_idle(1, 2)),
         ),
         Act("3 returns with P2 on its disk, and follows 2.", (_do("restart", 3), _do("join", 3, 2))),
         Act(
@@ -264,38 +267,46 @@ DISCARDED = Script(
             ),
         ),
         Act("2 does not have that: 3 must cut its log.", (_do("learner_process_trunc", 3, 2),)),
-        Act("3 serves again.", (_let(2, 3),)),
+        Act("3 serves again.", (_run_until_idle(2, 3),)),
     ),
     (
         Claim(
             "All have P1 and nothing else, 3 too.",
-            lambda state: all(_has(state, sid, 1) for sid in (1, 2, 3)),
+            lambda state: all(_has_exactly(state, sid, 1) for sid in (1, 2, 3)),
         ),
         Claim("All serve in epoch 2.", lambda state: _serves_in(state, 2, 2, 1, 3)),
-        Claim("P2 was never committed.", lambda state: _proposal(2) not in state.ghosts.committed),
+        Claim("P2 was never committed.", lambda state: _make_proposal(2) not in state.ghosts.committed),
     ),
 )
 
-SURVIVES = Script(
+ORPHAN_SURVIVES = Script(
     "orphan-survives",
     "Only a crashed leader has a proposal. It returns in time, leads again, and commits it.",
-    _BROADCAST,
-    lambda state: serve(state, 3, 1, 2),
+    _BROADCAST_SCOPE,
+    lambda state: set_up_serving(state, 3, 1, 2),
     (
-        *_ORPHAN,
+        *_ORPHAN_PROPOSAL_ACTS,
         Act("3 returns at once, with P2 on its disk.", (_do("restart", 3),)),
         Act("Its zxid is the largest: it leads again.", (_do("elect", 3, (1, 3)),)),
-        Act("1 gets P2 with what it lacks, and epoch 2 begins with P2.", (_let(1, 3),)),
-        Act("2 joins.", (_do("join", 2, 3), _let(1, 2, 3))),
+        Act("1 gets P2 with what it lacks, and epoch 2 begins with P2.", (_run_until_idle(1, 3),)),
+        Act("2 joins.", (_do("join", 2, 3), _run_until_idle(1, 2, 3))),
     ),
     (
-        Claim("All have P1 and P2.", lambda state: all(_has(state, sid, 1, 2) for sid in (1, 2, 3))),
+        Claim("All have P1 and P2.", lambda state: all(_has_exactly(state, sid, 1, 2) for sid in (1, 2, 3))),
         Claim("All serve in epoch 2.", lambda state: _serves_in(state, 2, 3, 1, 2)),
-        Claim("P2 is committed.", lambda state: _proposal(2) in state.ghosts.committed),
+        Claim("P2 is committed.", lambda state: _make_proposal(2) in state.ghosts.committed),
     ),
 )
 
-EXAMPLES = {
-    example.name: example for example in (STARTUP, RUNTIME, RUNTIME_EPOCH, AFTER_C2, DISCARDED, SURVIVES)
+SCENARIOS = {
+    example.name: example
+    for example in (
+        STARTUP_ELECTION,
+        RUNTIME_ELECTION,
+        RUNTIME_ELECTION_EPOCH,
+        LEADER_DIES_AFTER_C2,
+        ORPHAN_DISCARDED,
+        ORPHAN_SURVIVES,
+    )
 }
 """All of them, by name."""

@@ -8,12 +8,12 @@ from itertools import chain, combinations, permutations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Model, UsageError, option
-from zabcheck.model.configuration import KINDS, Change, Configuration
-from zabcheck.model.properties import OF_MODELS
+from zabcheck.model.configuration import CHANGE_KINDS, Change, Configuration
+from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.quorums import Majority
-from zabcheck.model.transaction import NONE, Zxid
-from zabcheck.model.zookeeper.catalog.releases import DEFAULT, RELEASES
-from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASED, known
+from zabcheck.model.transaction import ZERO_ZXID, Zxid
+from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE, RELEASE_SWITCHES
+from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASE_NAMES, resolve_release
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator, Mapping
@@ -62,7 +62,7 @@ class Scope:
     change: str = option(
         "any",
         "the kind of those changes; role: between voter and observer; weight: one server outweighs the others",
-        choices=("any", *KINDS),
+        choices=("any", *CHANGE_KINDS),
         minor=True,
     )
     change_by: str = option(
@@ -107,7 +107,10 @@ class Scope:
         minor=True,
     )
     release: str = option(
-        DEFAULT, "the release of ZooKeeper (zabcheck releases)", choices=RELEASED, known=known
+        DEFAULT_RELEASE,
+        "the release of ZooKeeper (zabcheck releases)",
+        choices=RELEASE_NAMES,
+        known=resolve_release,
     )
     start: str = option(
         "cold",
@@ -128,7 +131,7 @@ class Scope:
     def switches(self) -> Switches:
         """The switches of the release, with those that were ``changed``."""
         changed: dict[str, Any] = dict(self.changed)
-        return replace(RELEASES[self.release], **changed)
+        return replace(RELEASE_SWITCHES[self.release], **changed)
 
     @cached_property
     def quorums(self) -> QuorumVerifier:
@@ -169,14 +172,14 @@ class Scope:
         """The first configuration; it has a version if the leader of an epoch 1 has given it one."""
         is_numbered = self.reconfig_enabled and self.history and self.switches.numbers_first_list
         observers = frozenset(self.members) - frozenset(self.voters)
-        return Configuration(self.quorums, observers, Zxid(1, 0) if is_numbered else NONE)
+        return Configuration(self.quorums, observers, Zxid(1, 0) if is_numbered else ZERO_ZXID)
 
     @cached_property
     def changes(self) -> tuple[Change, ...]:
         """The changes that can be asked for, in some configuration."""
         return tuple(
             Change(kind, sid, joiner)
-            for kind in KINDS
+            for kind in CHANGE_KINDS
             if self.change in ("any", kind)
             for sid in self.sids
             for joiner in (self.sids[len(self.members) :] if kind == "replace" else (0,))
@@ -218,12 +221,12 @@ class Scope:
 
 
 model = Model(
-    "zookeeper", "FastLeaderElection and Zab 1.0 as ZooKeeper's releases run them", Scope, OF_MODELS
+    "zookeeper", "FastLeaderElection and Zab 1.0 as ZooKeeper's releases run them", Scope, MODEL_GLOSSARY
 )
 
 
 @model.called("release")
-def called(scope: Scope) -> str:
+def describe_release(scope: Scope) -> str:
     """The release, which has no number where all known bugs are fixed but those that were switched on."""
     if scope.release != FIXED:
         return f"ZooKeeper {scope.release}"
@@ -265,7 +268,7 @@ def pair(scope: Scope) -> tuple[tuple[int, int], ...]:
     return tuple(combinations(scope.sids, 2))
 
 
-def subsets(sids: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+def nonempty_subsets(sids: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
     """All sets of these servers but the empty one, the smallest first."""
     return chain.from_iterable(combinations(sids, size) for size in range(1, len(sids) + 1))
 
@@ -273,6 +276,8 @@ def subsets(sids: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
 def leader_and_supporters(scope: Scope) -> tuple[tuple[int, tuple[int, ...]], ...]:
     """Each set that is a quorum, or may come to be one, with each of its members."""
     quorums = (
-        sids for sids in subsets(voter(scope)) if scope.reconfigurations or scope.is_quorum(frozenset(sids))
+        sids
+        for sids in nonempty_subsets(voter(scope))
+        if scope.reconfigurations or scope.is_quorum(frozenset(sids))
     )
     return tuple((leader, quorum) for quorum in quorums for leader in quorum)

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.checker.dsl.primitives import try_step
-from zabcheck.model.zookeeper.ensemble import Disk, boot, first_history, make_cold_disks
-from zabcheck.model.zookeeper.properties.liveness import elected, recovered
+from zabcheck.model.zookeeper.ensemble import Disk, boot, make_cold_disks, make_initial_log
+from zabcheck.model.zookeeper.properties.liveness import is_election_complete, is_recovered
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.scope import Scope, model
-from zabcheck.model.zookeeper.state.log import log_of
+from zabcheck.model.zookeeper.state.log import make_log
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -72,8 +72,8 @@ def _make_disks(scope: Scope, sid: int, own: Disk, others: Disk) -> dict[int, Di
 
 def _split_history(scope: Scope) -> tuple[Disk, Disk]:
     """Return a disk of epoch 1 with the whole first history, and one without its last transaction."""
-    log = first_history(scope)
-    return Disk(1, log), Disk(1, log_of(*log.txns[:-1]))
+    log = make_initial_log(scope)
+    return Disk(1, log), Disk(1, make_log(*log.txns[:-1]))
 
 
 def _list_divergent_disks(scope: Scope) -> Iterator[dict[int, Disk]]:
@@ -110,14 +110,14 @@ def _run_startup(state: State, leader: int) -> list[Instance]:
     """Run the servers that prefer ``leader`` until they are idle, then all servers; return the steps taken."""
     scope, vote = state.scope, state.servers[leader].vote
     supporters = {
-        sid for sid, me in state.servers.items() if sid == leader or election.prefers(me, vote, me.vote)
+        sid for sid, me in state.servers.items() if sid == leader or election.prefers_vote(me, vote, me.vote)
     }
     instances = [
         instance
         for transition in model.transitions.values()
         if transition.fair
         and not (transition.fault or transition.environment or transition.name in NOT_AT_STARTUP)
-        for instance in transition.instances(scope)
+        for instance in transition.instantiate(scope)
         if instance.name != "elect" or instance.arguments[0] == leader
     ]
     steps: list[Instance] = []
@@ -136,5 +136,5 @@ def _list_servers(step: Instance) -> set[int]:
 
 
 def _has_started(state: State, leader: int) -> bool:
-    is_complete = elected if state.scope.phases == "election" else recovered
+    is_complete = is_election_complete if state.scope.phases == "election" else is_recovered
     return state.servers[leader].is_leading and is_complete(state)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Bug, HarmlessMutant
-from zabcheck.model.zookeeper.catalog.switches import SETTINGS
+from zabcheck.model.zookeeper.catalog.switches import SWITCH_SETTINGS
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import model
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 SWITCH_USERS = {
     name: tuple(bug.name for bug in (*BUGS, *MUTANTS) if setting in bug.switches.items())
-    for name, setting in SETTINGS.items()
+    for name, setting in SWITCH_SETTINGS.items()
 }
 """The variants that only set a configuration switch, each with the bugs and mutants that use the same setting."""
 SWITCH_USERS["log-writes-fail=yes"] = SWITCH_USERS["stops-when-log-fails=no"]
@@ -44,7 +44,7 @@ for _bug in (*BUGS, *MUTANTS):
         harmless=_bug.reason if isinstance(_bug, HarmlessMutant) else "",
     )
 
-for _words, (_switch, _value) in SETTINGS.items():
+for _words, (_switch, _value) in SWITCH_SETTINGS.items():
     _sentence = f"The switch {_switch} is {_words.partition('=')[2]}, whatever the release."
     _register(_words, _sentence, {_switch: _value})
 

@@ -6,17 +6,17 @@ import re
 from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import EXPORT
-from zabcheck.reports.ci_formats.suite import LEVELS
-from zabcheck.reports.text.sanitize import bounded, legible, passage
+from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS
+from zabcheck.reports.text.sanitize import replace_controls, sanitize_line, sanitize_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from zabcheck.reports.ci_formats.suite import Suite
 
-_MEANT = re.compile(r"[\\`*\[\]|~@!]|(?<![^\W_])_|_(?![^\W_])|:(?=\S)|(?<=\])\(|^[-+=#]")
+_MARKDOWN_SYNTAX = re.compile(r"[\\`*\[\]|~@!]|(?<![^\W_])_|_(?![^\W_])|:(?=\S)|(?<=\])\(|^[-+=#]")
 """Characters that could mean something; a ``_`` inside of a word is one like others."""
-_MARKS = {
+_STATUS_LABELS = {
     "failed": "✗ failed",
     "mistaken": "✗ mistaken",
     "undecided": "? undecided",
@@ -24,45 +24,45 @@ _MARKS = {
     "skipped": "– skipped",
 }
 """The sign of each status, in the order in which they are told."""
-_LONGEST_CELL = 300
+_MAX_CELL_LENGTH = 300
 """Characters of a message in a table."""
-_MOST = 40
+_MAX_DETAILED_CASES = 40
 """Cases whose details are told: GitHub drops a summary of more than a megabyte."""
 
 
-def markdown(suites: Sequence[Suite]) -> bytes:
+def render_markdown(suites: Sequence[Suite]) -> bytes:
     """Suites as a table for each, and the details of what failed."""
-    lines = [line for suite in suites for line in _section(suite)]
+    lines = [line for suite in suites for line in _render_suite(suite)]
     versions = f"[//]: # ({EXPORT.comment})"  # an unused link definition, which is not rendered
     return "\n".join([*lines, versions, ""]).encode()
 
 
-def _section(suite: Suite) -> Iterator[str]:
-    yield f"### {_harmless(bounded(suite.name))}"
+def _render_suite(suite: Suite) -> Iterator[str]:
+    yield f"### {_escape_markdown(sanitize_line(suite.name))}"
     yield ""
     for remark in suite.remarks:
-        yield _harmless(legible(passage(remark)))
+        yield _escape_markdown(replace_controls(sanitize_text(remark)))
         yield ""
     yield "| | asked | found |"
     yield "|---|---|---|"
-    for mark, names, message in _rows(suite):
-        said = legible(passage(message, _LONGEST_CELL).replace("\n", " "))
-        yield f"| {mark} | {_harmless(', '.join(map(bounded, names)))} | {_harmless(said)} |"
+    for mark, names, message in _group_table_rows(suite):
+        said = replace_controls(sanitize_text(message, _MAX_CELL_LENGTH).replace("\n", " "))
+        yield f"| {mark} | {_escape_markdown(', '.join(map(sanitize_line, names)))} | {_escape_markdown(said)} |"
     yield ""
-    told = [case for case in suite.cases if case.status in LEVELS and case.details]
-    for case in told[:_MOST]:
-        yield f"**{_harmless(bounded(case.name))}**"
+    told = [case for case in suite.cases if case.status in LEVEL_BY_STATUS and case.details]
+    for case in told[:_MAX_DETAILED_CASES]:
+        yield f"**{_escape_markdown(sanitize_line(case.name))}**"
         yield ""
-        yield from (f"    {line}".rstrip() for line in passage(case.details).split("\n"))
+        yield from (f"    {line}".rstrip() for line in sanitize_text(case.details).split("\n"))
         yield ""
-    if len(told) > _MOST:
-        yield f"There are {len(told) - _MOST} more, which the other reports tell of."
+    if len(told) > _MAX_DETAILED_CASES:
+        yield f"There are {len(told) - _MAX_DETAILED_CASES} more, which the other reports tell of."
         yield ""
 
 
-def _rows(suite: Suite) -> Iterator[tuple[str, list[str], str]]:
+def _group_table_rows(suite: Suite) -> Iterator[tuple[str, list[str], str]]:
     """A row for each case; one for all that passed without a word, or were skipped for the same reason."""
-    for status, mark in _MARKS.items():
+    for status, mark in _STATUS_LABELS.items():
         rows: dict[object, tuple[list[str], str]] = {}
         for number, case in enumerate(suite.cases):
             if case.table_status == status:
@@ -71,7 +71,7 @@ def _rows(suite: Suite) -> Iterator[tuple[str, list[str], str]]:
         yield from ((mark, *row) for row in rows.values())
 
 
-def _harmless(text: str) -> str:
+def _escape_markdown(text: str) -> str:
     """Text in which nothing means anything to Markdown or HTML; nothing else is escaped, so that it reads well raw."""
     shown = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-    return _MEANT.sub(r"\\\g<0>", shown)
+    return _MARKDOWN_SYNTAX.sub(r"\\\g<0>", shown)

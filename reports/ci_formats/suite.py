@@ -9,7 +9,7 @@ import textwrap
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal
 
-from zabcheck.reports.text.sanitize import legible
+from zabcheck.reports.text.sanitize import replace_controls
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -20,11 +20,11 @@ Status = Literal["passed", "failed", "undecided", "mistaken", "skipped"]
 """``skipped`` was not asked, cannot be decided from what there is, or follows from another case; ``undecided`` was
 asked and is never a pass; ``mistaken`` made no sense."""
 
-AGAIN = "to see it again: "
+REPRODUCE_PREFIX = "to see it again: "
 """The words before the command line that finds the same."""
-WIDTH = 76
+DETAILS_WIDTH = 76
 """Columns of details, which every reader has room for, also where they are indented."""
-LEVELS = {"failed": "error", "mistaken": "error", "undecided": "warning"}
+LEVEL_BY_STATUS = {"failed": "error", "mistaken": "error", "undecided": "warning"}
 """The level of a message, in SARIF and of GitHub; of other cases there is none."""
 
 
@@ -39,9 +39,9 @@ class Case:
     locations: tuple[Location, ...] = ()
     """the best first"""
     seconds: float = 0.0
-    about: str = ""
+    description: str = ""
     """the demand, in a sentence"""
-    picture: str = ""
+    diagram_path: str = ""
     """a file that shows what was found"""
     vacuous: bool = False
     """true for a pass that CI services are to show as a warning"""
@@ -54,7 +54,7 @@ class Case:
     @property
     def level(self) -> str:
         """The level in SARIF and in GitHub's annotations; empty for a case that needs no attention."""
-        return LEVELS.get(self.status, "warning" if self.vacuous else "")
+        return LEVEL_BY_STATUS.get(self.status, "warning" if self.vacuous else "")
 
     @property
     def headline(self) -> str:
@@ -70,7 +70,7 @@ class Suite:
     cases: tuple[Case, ...]
     remarks: tuple[str, ...] = ()
     """sentences that belong to every reading of the cases; the details of a failure have them already"""
-    asked: str = ""
+    subject: str = ""
     """the file, or the name of the model, that the question is about: the place of what has no better one"""
 
     @property
@@ -84,32 +84,34 @@ class Suite:
         return sum(case.seconds for case in self.cases)
 
 
-def prose(sentences: Iterable[str]) -> list[str]:
+def wrap_sentences(sentences: Iterable[str]) -> list[str]:
     """Sentences as lines that no reader has to scroll through."""
     return [
         line
         for said in sentences
         for line in textwrap.wrap(
-            said, WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
+            said, DETAILS_WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
         )
     ]
 
 
-def paragraphs(*parts: Iterable[str], command: str = "") -> str:
+def join_paragraphs(*parts: Iterable[str], command: str = "") -> str:
     """Parts of lines with space between them, and last the command line that finds the same, if it is known.
 
     One with a name that has line breaks or other controls is left out: CI services take lines of a log for orders.
     """
-    again = [f"{AGAIN}{command}"] if command and legible(command) == command else []
+    again = [f"{REPRODUCE_PREFIX}{command}"] if command and replace_controls(command) == command else []
     return "\n\n".join(filter(None, ("\n".join(part) for part in (*parts, again))))
 
 
-def told(*suites: Suite) -> str:
+def describe_problems(*suites: Suite) -> str:
     """The text of all that is not as it should be."""
-    cases = (case for suite in suites for case in suite.cases if case.status in LEVELS)
-    return paragraphs(*([paragraphs(prose([case.headline]), [case.details])] for case in cases))
+    cases = (case for suite in suites for case in suite.cases if case.status in LEVEL_BY_STATUS)
+    return join_paragraphs(
+        *([join_paragraphs(wrap_sentences([case.headline]), [case.details])] for case in cases)
+    )
 
 
-def timed(cases: Sequence[Case], seconds: float) -> tuple[Case, ...]:
+def distribute_time(cases: Sequence[Case], seconds: float) -> tuple[Case, ...]:
     """The cases of a question that was asked for all of them at once: each takes an equal part of the time."""
     return tuple(replace(case, seconds=seconds / len(cases)) for case in cases)

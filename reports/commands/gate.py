@@ -10,19 +10,19 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
-from zabcheck.reports.ci_formats.suite import AGAIN
+from zabcheck.reports.ci_formats.suite import REPRODUCE_PREFIX
 from zabcheck.reports.commands.guarantees import describe_vacuous
-from zabcheck.reports.text.humanize import count
-from zabcheck.reports.text.sanitize import bounded
-from zabcheck.reports.tty.console import say
-from zabcheck.reports.tty.summary import Brief, show_verdict
+from zabcheck.reports.text.humanize import format_count
+from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.tty.console import print_wrapped
+from zabcheck.reports.tty.summary import Summary, print_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from zabcheck.reports.ci_formats.suite import Case, Status
 
-MARKS: dict[Status, tuple[str, str]] = {
+STATUS_MARKS: dict[Status, tuple[str, str]] = {
     "passed": ("✓", "green"),
     "failed": ("✗", "bold red"),
     "undecided": ("?", "yellow"),
@@ -30,7 +30,7 @@ MARKS: dict[Status, tuple[str, str]] = {
 }
 
 
-WORDS = {
+STATUS_DESCRIPTIONS = {
     "failed": "not as expected",
     "mistaken": "that cannot be asked",
     "undecided": "not decided",
@@ -39,16 +39,16 @@ WORDS = {
 """The words for each status, in the order of their weight."""
 
 
-STORY = 3
+SUMMARY_PARAGRAPHS = 3
 """Paragraphs of details in which the story is told: what is wrong comes before it, and what is known of that."""
 
 
 @dataclass(frozen=True)
-class Answer:
+class GateResult:
     """The answer to a check, and the reason in a few words."""
 
     status: Status
-    said: str
+    reason: str
     cached: bool = False
     """True if it was known before"""
     seconds: float = 0.0
@@ -59,22 +59,22 @@ class Answer:
     bounds: Mapping[str, Any] = field(default_factory=dict)
 
     @property
-    def found(self) -> str:
+    def description(self) -> str:
         """The result in a few words, marked if it is vacuous."""
-        return self.said + describe_vacuous(self.vacuous)
+        return self.reason + describe_vacuous(self.vacuous)
 
 
-class Board:
+class ProgressBoard:
     """A line for each check: one table on a terminal, else a line for each answer as it comes."""
 
     def __init__(self, checks: Sequence[tuple[str, str]], stream: TextIO, *, quiet: bool) -> None:
         self._checks = checks
-        self._states: list[Text] = [Text("")] * len(checks)
-        self._found: list[str] = [""] * len(checks)
+        self._marks: list[Text] = [Text("")] * len(checks)
+        self._descriptions: list[str] = [""] * len(checks)
         self._quiet = quiet
         self._console = Console(file=stream, highlight=False)
         self._live = Live(
-            console=self._console, get_renderable=self._table, refresh_per_second=4, transient=True
+            console=self._console, get_renderable=self._render_table, refresh_per_second=4, transient=True
         )
 
     def __enter__(self) -> Self:
@@ -85,82 +85,90 @@ class Board:
     def __exit__(self, *_: object) -> None:
         self._live.stop()
 
-    def tell(self, number: int, answer: Answer | None) -> None:
+    def update(self, number: int, answer: GateResult | None) -> None:
         """A check begins, or has its answer."""
         if answer is None:
-            self._states[number] = Text("…")
+            self._marks[number] = Text("…")
             return
-        self._states[number] = Text(*MARKS[answer.status])
-        self._found[number] = bounded(answer.found) + (" (as before)" if answer.cached else "")
+        self._marks[number] = Text(*STATUS_MARKS[answer.status])
+        self._descriptions[number] = sanitize_line(answer.description) + (
+            " (as before)" if answer.cached else ""
+        )
         if not self._quiet and not self._console.is_terminal:
             title, expected = self._checks[number]
-            line = f"{self._states[number]} {bounded(title)}: {self._found[number]}, expected: {bounded(expected)}"
+            line = f"{self._marks[number]} {sanitize_line(title)}: {self._descriptions[number]}, expected: {sanitize_line(expected)}"
             self._console.print(Text(line), soft_wrap=True)
 
-    def _table(self) -> Table:
+    def _render_table(self) -> Table:
         table = Table("", "check", "expected", "found", box=None, pad_edge=False)
-        for (title, expected), state, found in zip(self._checks, self._states, self._found, strict=True):
-            table.add_row(state, Text(bounded(title)), Text(bounded(expected)), Text(found))
+        for (title, expected), state, found in zip(
+            self._checks, self._marks, self._descriptions, strict=True
+        ):
+            table.add_row(state, Text(sanitize_line(title)), Text(sanitize_line(expected)), Text(found))
         return table
 
 
-def brief_of_gate(found: Mapping[str, int], cases: Sequence[Case], evidence: str) -> Brief:
+def summarize_gate(found: Mapping[str, int], cases: Sequence[Case], evidence: str) -> Summary:
     """The short answer; ``evidence`` is the page that shows why checks failed, if any did."""
-    lines = (line for case in _worst_first(cases) for line in case.details.splitlines())
-    again = next((line.removeprefix(AGAIN) for line in lines if line.startswith(AGAIN)), "")
+    lines = (line for case in _sort_by_severity(cases) for line in case.details.splitlines())
+    again = next(
+        (line.removeprefix(REPRODUCE_PREFIX) for line in lines if line.startswith(REPRODUCE_PREFIX)), ""
+    )
     vacuous = sum(case.vacuous for case in cases)
-    return Brief(
-        f"gate {verdict(found)}",
-        claim(found) + (f" ({vacuous} vacuous)" if vacuous else ""),
-        story=lambda console: show_cases(console, cases, told=1),
-        next=(("the first of them", again),) if again else (),
-        open=(f"pages, pictures and runs of what failed: {evidence}",) if evidence else (),
+    return Summary(
+        f"gate {decide_gate_verdict(found)}",
+        _describe_counts(found) + (f" ({vacuous} vacuous)" if vacuous else ""),
+        print_body=lambda console: _print_cases(console, cases, told=1),
+        next_commands=(("the first of them", again),) if again else (),
+        caveats=(f"pages, pictures and runs of what failed: {evidence}",) if evidence else (),
     )
 
 
-def show_gate(console: Console, brief: Brief, cases: Sequence[Case]) -> None:
+def print_gate(console: Console, brief: Summary, cases: Sequence[Case]) -> None:
     """Print the same with the story of each check that is not as expected."""
-    show_verdict(console, brief)
-    show_cases(console, cases)
-    for sentence in brief.open:
-        say(console, Text(sentence), hanging=2)
+    print_verdict(console, brief)
+    _print_cases(console, cases)
+    for sentence in brief.caveats:
+        print_wrapped(console, Text(sentence), hanging=2)
 
 
-def claim(found: Mapping[str, int]) -> str:
+def _describe_counts(found: Mapping[str, int]) -> str:
     """The numbers of checks by their outcome."""
     total = sum(found.values())
     if found.get("passed") == total:
-        return f"{count(total, 'check')} as expected"
-    (worst, number), *others = ((WORDS[name], found[name]) for name in WORDS if found.get(name))
+        return f"{format_count(total, 'check')} as expected"
+    (worst, number), *others = (
+        (STATUS_DESCRIPTIONS[name], found[name]) for name in STATUS_DESCRIPTIONS if found.get(name)
+    )
     return ", ".join(
-        (f"{number} of {count(total, 'check')} {worst}", *(f"{n} {words}" for words, n in others))
+        (f"{number} of {format_count(total, 'check')} {worst}", *(f"{n} {words}" for words, n in others))
     )
 
 
-def show_cases(console: Console, cases: Sequence[Case], told: int | None = None) -> None:
+def _print_cases(console: Console, cases: Sequence[Case], told: int | None = None) -> None:
     """Print a line for each check, the failed ones first; so many of them are ``told`` in short, or all whole."""
-    for number, case in enumerate(_worst_first(cases)):
-        mark, style = MARKS[case.status]
+    for number, case in enumerate(_sort_by_severity(cases)):
+        mark, style = STATUS_MARKS[case.status]
         line = Text(f"{mark} ", style=style).append(case.name, style="none")
         if case.level:
             line.append(f": {case.message}", style="none")
-        say(console, line, hanging=2)
+        print_wrapped(console, line, hanging=2)
         if told is None or (case.status != "passed" and number < told):
-            parts = case.details.split("\n\n")[: None if told is None else STORY]
+            parts = case.details.split("\n\n")[: None if told is None else SUMMARY_PARAGRAPHS]
             for passage in "\n".join(parts).splitlines():
                 margin = len(passage) - len(passage.lstrip())
-                say(console, Text(passage.lstrip()), indent=4 + margin)
+                print_wrapped(console, Text(passage.lstrip()), indent=4 + margin)
 
 
-def _worst_first(cases: Sequence[Case]) -> list[Case]:
-    return sorted(cases, key=lambda case: list(WORDS).index(case.status))
+def _sort_by_severity(cases: Sequence[Case]) -> list[Case]:
+    return sorted(cases, key=lambda case: list(STATUS_DESCRIPTIONS).index(case.status))
 
 
-def verdict(found: Mapping[str, int]) -> str:
+def decide_gate_verdict(found: Mapping[str, int]) -> str:
     """Passed, if every check did."""
     return next((name for name in ("mistaken", "failed", "undecided") if found.get(name)), "passed")
 
 
-def document(checks: list[dict[str, Any]], found: Mapping[str, int]) -> dict[str, Any]:
+def serialize_gate(checks: list[dict[str, Any]], found: Mapping[str, int]) -> dict[str, Any]:
     """The result as JSON: nothing of times, so that the same answers are the same file."""
-    return {"verdict": verdict(found), "cells": checks}
+    return {"verdict": decide_gate_verdict(found), "cells": checks}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.dsl.scope import typed
+from zabcheck.checker.dsl.scope import format_flags
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -27,7 +27,7 @@ def list_exercised(result: CheckResult) -> dict[str, str]:
 
 def describe_bounds(result: CheckResult) -> tuple[str, ...]:
     """Return the line with the bounds of a pass; nothing for other verdicts, or for a model without bounds."""
-    return (f"bounds: {typed(result.bounds)}",) if result.verdict == "holds" and result.bounds else ()
+    return (f"bounds: {format_flags(result.bounds)}",) if result.verdict == "holds" and result.bounds else ()
 
 
 def describe_vacuous(names: Sequence[str]) -> str:

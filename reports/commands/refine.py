@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
-from zabcheck.reports.json import trace_document
-from zabcheck.reports.text.humanize import count, duration
-from zabcheck.reports.text.sanitize import bounded
-from zabcheck.reports.tty.console import flow, heading, say
-from zabcheck.reports.tty.summary import Brief, show_verdict, unfinished
-from zabcheck.reports.tty.trace import show_steps, show_story
+from zabcheck.reports.json import serialize_trace
+from zabcheck.reports.text.humanize import format_count, format_duration
+from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.tty.console import print_heading, print_inline_list, print_wrapped
+from zabcheck.reports.tty.summary import Summary, describe_incomplete, print_verdict
+from zabcheck.reports.tty.trace import print_trace_steps, print_trace_summary
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -19,42 +19,46 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.result import RefinementResult
 
 
-def brief_of_refinement(result: RefinementResult) -> Brief:
+def summarize_refinement(result: RefinementResult) -> Summary:
     """The short answer."""
-    wrong, about = result.misstep, bounded(result.subject or result.model)
+    wrong, about = result.misstep, sanitize_line(result.subject or result.model)
     claim = f"{about} takes only steps that the proved protocol allows"
     if wrong:
-        claim = f"{about} takes a step that the proved protocol does not allow: {bounded(wrong.trace.steps[-1].words)}"
+        claim = f"{about} takes a step that the proved protocol does not allow: {sanitize_line(wrong.trace.steps[-1].words)}"
     elif result.verdict == "incomplete":
-        claim = unfinished(about, "no forbidden step found", result.reason)
-    return Brief(
+        claim = describe_incomplete(about, "no forbidden step found", result.reason)
+    return Summary(
         result.verdict,
         claim,
-        story=(lambda console: show_story(console, wrong.trace, wrong.plain)) if wrong else None,
-        size=f"{count(result.edges, 'step')}, {duration(result.seconds)}",
+        print_body=(lambda console: print_trace_summary(console, wrong.trace, wrong.plain))
+        if wrong
+        else None,
+        statistics=f"{format_count(result.edges, 'step')}, {format_duration(result.seconds)}",
     )
 
 
-def show_refinement(console: Console, result: RefinementResult) -> None:
+def print_refinement(console: Console, result: RefinementResult) -> None:
     """Print the verdict, what was seen, and the run that leads to a wrong step."""
-    show_verdict(console, brief_of_refinement(result))
-    flow(
+    print_verdict(console, summarize_refinement(result))
+    print_inline_list(
         console,
-        count(result.edges, "step"),
-        f"{count(result.pairs, 'state')} with what the protocol remembers" if result.pairs else "",
-        f"{count(result.structures, 'state')} of the protocol",
-        duration(result.seconds),
+        format_count(result.edges, "step"),
+        f"{format_count(result.pairs, 'state')} with what the protocol remembers" if result.pairs else "",
+        f"{format_count(result.structures, 'state')} of the protocol",
+        format_duration(result.seconds),
     )
     taken = (f"{name} {times:,}" for name, times in sorted(result.taken.items()))
-    say(console, Text(f"steps of the protocol: {', '.join(taken)}", style="dim"), hanging=2)
+    print_wrapped(console, Text(f"steps of the protocol: {', '.join(taken)}", style="dim"), hanging=2)
     if result.misstep:
-        heading(console, "The way to the wrong step", count(len(result.misstep.trace.steps), "step"))
-        show_steps(console, result.misstep.trace, whole=True)
+        print_heading(
+            console, "The way to the wrong step", format_count(len(result.misstep.trace.steps), "step")
+        )
+        print_trace_steps(console, result.misstep.trace, with_changes=True)
         for reason in result.misstep.reasons:
-            say(console, Text(reason, style="bold red"), hanging=2)
+            print_wrapped(console, Text(reason, style="bold red"), hanging=2)
 
 
-def refinement_document(result: RefinementResult) -> dict[str, Any]:
+def serialize_refinement(result: RefinementResult) -> dict[str, Any]:
     """A refinement as plain JSON values."""
     misstep = result.misstep
     return {
@@ -74,7 +78,7 @@ def refinement_document(result: RefinementResult) -> dict[str, Any]:
             "step": misstep.step,
             "reasons": list(misstep.reasons),
             "plain": misstep.plain,
-            "trace": trace_document(misstep.trace),
+            "trace": serialize_trace(misstep.trace),
         },
         "seconds": result.seconds,
     }

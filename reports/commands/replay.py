@@ -8,25 +8,30 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from rich.text import Text
 
-from zabcheck.reports.commands.check_summary import brief_of, wrong
-from zabcheck.reports.json import document, trace_document
-from zabcheck.reports.text.humanize import count, listed
-from zabcheck.reports.text.sanitize import bounded
-from zabcheck.reports.tty.console import beside, heading, say
-from zabcheck.reports.tty.summary import Brief, show_verdict
-from zabcheck.reports.tty.trace import clause_of, show_clause, show_steps, show_story
+from zabcheck.reports.commands.check_summary import describe_violation, summarize_check
+from zabcheck.reports.json import serialize_check_result, serialize_trace
+from zabcheck.reports.text.humanize import format_count, join_with_and
+from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
+from zabcheck.reports.tty.summary import Summary, print_verdict
+from zabcheck.reports.tty.trace import (
+    format_conclusion,
+    print_conclusion,
+    print_trace_steps,
+    print_trace_summary,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from rich.console import Console
 
-    from zabcheck.checker.result import Replay, Verdict
-    from zabcheck.conformance.result import Reenactment
+    from zabcheck.checker.result import ReplayResult, Verdict
+    from zabcheck.conformance.result import ServerReplayResult
     from zabcheck.traces.results.outcome import Outcome
 
 
-def _decide_verdict(again: Replay, played: Reenactment | None) -> Verdict | Literal["reached"]:
+def _decide_verdict(again: ReplayResult, played: ServerReplayResult | None) -> Verdict | Literal["reached"]:
     """Return the verdict for the text, the JSON and the exit code. Only a complete search gives ``holds``."""
     if played and not played.agrees:
         return "incomplete"
@@ -37,112 +42,122 @@ def _decide_verdict(again: Replay, played: Reenactment | None) -> Verdict | Lite
     return "incomplete"
 
 
-def brief_of_replay(again: Replay, about: str, played: Reenactment | None, outcome: Outcome | None) -> Brief:
+def summarize_replay(
+    again: ReplayResult, about: str, played: ServerReplayResult | None, outcome: Outcome | None
+) -> Summary:
     """Summarize whether ``about`` still has a violation, and whether servers agree with the model."""
     verdict, run = _decide_verdict(again, played), again.trace
     if again.search:
-        brief = brief_of(again.search)
+        brief = summarize_check(again.search)
         if not again.search.distinct_states:  # a simulation does not count states
-            brief = replace(brief, size="")
+            brief = replace(brief, statistics="")
     elif run and again.is_witness:
-        brief = Brief(
+        brief = Summary(
             verdict,
             f"{about} still reaches {again.property}: {again.sentence}",
-            story=lambda console: show_story(console, run, clause_of(run, "", "is reached")),
+            print_body=lambda console: print_trace_summary(
+                console, run, format_conclusion(run, "", "is reached")
+            ),
         )
     elif run:
-        what = wrong(again.property, again.fault, again.sentence)
-        brief = Brief(
+        what = describe_violation(again.property, again.fault, again.sentence)
+        brief = Summary(
             verdict,
             f"{about} can still {what.removeprefix('can ')}" if again.fault else f"{about} still {what}",
-            known=tuple(map(str, again.known_bugs)),
-            story=lambda console: show_story(console, run, clause_of(run, "", "is false")),
+            details=tuple(map(str, again.known_bugs)),
+            print_body=lambda console: print_trace_summary(
+                console, run, format_conclusion(run, "", "is false")
+            ),
         )
     else:
-        brief = Brief(verdict, f"{about} was not searched: {again.reason}")
-    claim = brief.claim
+        brief = Summary(verdict, f"{about} was not searched: {again.reason}")
+    claim = brief.headline
     if played and not played.agrees:
-        claim = f"servers do not do what the model does in this run: {_parting(played)}"
-    notes = (*_besides(again, played, outcome), *brief.open)
-    return replace(brief, verdict=verdict, claim=bounded(claim), open=notes)
+        claim = f"servers do not do what the model does in this run: {_describe_divergence(played)}"
+    notes = (*_list_caveats(again, played, outcome), *brief.caveats)
+    return replace(brief, verdict=verdict, headline=sanitize_line(claim), caveats=notes)
 
 
-def _besides(again: Replay, played: Reenactment | None, outcome: Outcome | None) -> Iterator[str]:
+def _list_caveats(
+    again: ReplayResult, played: ServerReplayResult | None, outcome: Outcome | None
+) -> Iterator[str]:
     """Describe how the replay differs from the stored trace, and its outcome on real servers."""
     if again.search:
-        yield bounded(
+        yield sanitize_line(
             f"the query was run again, because the stored trace no longer "
             f"{'reaches' if again.is_witness else 'violates'} {again.property}: {again.reason}"
         )
-    if again.parted and again.parted != again.reason:
-        yield f"it is another run than the one in the file: {again.parted}"
+    if again.first_difference and again.first_difference != again.reason:
+        yield f"it is another run than the one in the file: {again.first_difference}"
     if played and played.agrees:
-        yield f"{played.by} took the same {count(played.steps, 'step')}, with the same outcome"
+        yield f"{played.executed_by} took the same {format_count(played.steps, 'step')}, with the same outcome"
         yield from played.clients
     if outcome and _shows_witness(again):
         yield f"validation of their recording: {outcome.verdict}"
     elif outcome and again.trace:
         found = [finding.property for finding in outcome.findings if not finding.doubt]
-        shown = f"shows it too, as {listed(found)}" if found else "does not show it"
+        shown = f"shows it too, as {join_with_and(found)}" if found else "does not show it"
         yield f"what these servers recorded {shown}"
 
 
-def _shows_witness(again: Replay) -> bool:
+def _shows_witness(again: ReplayResult) -> bool:
     return again.is_witness and again.trace is not None and again.trace.property == again.property
 
 
-def _parting(played: Reenactment) -> str:
+def _describe_divergence(played: ServerReplayResult) -> str:
     """The first difference between servers and model."""
-    row = next((row for row in played.rows if row.model != row.files), None)
+    row = next((row for row in played.disk_comparisons if row.model != row.files), None)
     return played.difference or (
         f"{row.what} of server {row.server} is {row.files}, not {row.model}" if row else "it was not taken"
     )
 
 
-def show_replay(
+def print_replay(
     console: Console,
-    again: Replay,
+    again: ReplayResult,
     about: str,
-    played: Reenactment | None,
+    played: ServerReplayResult | None,
     outcome: Outcome | None,
     folder: str | None,
 ) -> None:
     """Print the verdict, the whole run, and the disks of servers that took it."""
-    brief = brief_of_replay(again, about, played, outcome)
-    show_verdict(console, brief)
-    for sentence in (*brief.known, *brief.open):
-        say(console, Text(sentence), hanging=2)
+    brief = summarize_replay(again, about, played, outcome)
+    print_verdict(console, brief)
+    for sentence in (*brief.details, *brief.caveats):
+        print_wrapped(console, Text(sentence), hanging=2)
     if run := again.trace:
         kind = "witness" if _shows_witness(again) else "counterexample"
-        heading(console, f"The new {kind}" if again.search else "The run", count(len(run.steps), "step"))
-        show_steps(console, run, whole=True)
+        print_heading(
+            console, f"The new {kind}" if again.search else "The run", format_count(len(run.steps), "step")
+        )
+        print_trace_steps(console, run, with_changes=True)
         sentence = again.search.properties[run.property].sentence if again.search else again.sentence
-        show_clause(console, run, sentence, "is reached" if _shows_witness(again) else "is false")
+        print_conclusion(console, run, sentence, "is reached" if _shows_witness(again) else "is false")
     if played is not None:
-        (_show_servers if played.rows else _show_clients)(
-            console, len(run.steps) if run else again.taken, played
+        (_print_disk_comparison if played.disk_comparisons else _print_client_results)(
+            console, len(run.steps) if run else again.replayed_steps, played
         )
     if outcome is not None:
-        _show_outcome(console, outcome, folder)
+        _print_validation(console, outcome, folder)
 
 
-def _progress(taken: int, asked: int) -> str:
-    return count(asked, "step") if taken == asked else f"{taken} of {count(asked, 'step')}"
+def _format_progress(taken: int, asked: int) -> str:
+    return format_count(asked, "step") if taken == asked else f"{taken} of {format_count(asked, 'step')}"
 
 
-def _show_servers(console: Console, steps: int, played: Reenactment) -> None:
-    heading(console, "The same by servers", "files, databases and packets are real, only time is not")
-    same = f"{_progress(played.steps, steps)}, and after each of them all was as in the model"
-    say(console, Text(same, style="green" if played.agrees else "default"))
+def _print_disk_comparison(console: Console, steps: int, played: ServerReplayResult) -> None:
+    print_heading(console, "The same by servers", "files, databases and packets are real, only time is not")
+    same = f"{_format_progress(played.steps, steps)}, and after each of them all was as in the model"
+    print_wrapped(console, Text(same, style="green" if played.agrees else "default"))
     if played.difference:
-        say(console, Text(f"not any more in {played.difference}", style="bold red"), hanging=2)
+        print_wrapped(console, Text(f"not any more in {played.difference}", style="bold red"), hanging=2)
     console.print()
-    wide, before = max(len(row.what) for row in played.rows), None
-    for row in played.rows:
+    wide, before = max(len(row.what) for row in played.disk_comparisons), None
+    for row in played.disk_comparisons:
         server = "" if row.server == before else f"server {row.server}"
         front = Text(f"{server:<10}{row.what:<{wide}}  ", style="dim")
         is_same = row.model == row.files
-        beside(
+        print_with_prefix(
             console,
             front,
             Text(
@@ -153,31 +168,35 @@ def _show_servers(console: Console, steps: int, played: Reenactment) -> None:
         before = row.server
 
 
-def _show_clients(console: Console, steps: int, played: Reenactment) -> None:
-    heading(console, "The same on real servers", "kazoo's clients wait for their steps, links are held up")
+def _print_client_results(console: Console, steps: int, played: ServerReplayResult) -> None:
+    print_heading(
+        console, "The same on real servers", "kazoo's clients wait for their steps, links are held up"
+    )
     if played.difference:
-        say(console, Text(f"Not shown: {played.difference}", style="bold red"), hanging=2)
+        print_wrapped(console, Text(f"Not shown: {played.difference}", style="bold red"), hanging=2)
     else:
-        same = f"{_progress(played.steps, steps)}, and each client was told what it is in the model"
-        say(console, Text(same, style="green"))
+        same = f"{_format_progress(played.steps, steps)}, and each client was told what it is in the model"
+        print_wrapped(console, Text(same, style="green"))
     for line in played.clients:
-        say(console, Text(line), hanging=2)
+        print_wrapped(console, Text(line), hanging=2)
 
 
-def _show_outcome(console: Console, outcome: Outcome, folder: str | None) -> None:
-    heading(
+def _print_validation(console: Console, outcome: Outcome, folder: str | None) -> None:
+    print_heading(
         console,
         "What these servers recorded",
         f"zabcheck validate {quote(folder)}" if folder else "--data DIR keeps it",
     )
-    say(console, Text(f"{outcome.verdict}: {outcome.reason}"), hanging=2)
+    print_wrapped(console, Text(f"{outcome.verdict}: {outcome.reason}"), hanging=2)
     for finding in outcome.findings:
-        say(console, Text(f"{finding.property}: ", style="bold").append(finding.observed, style="not bold"))
+        print_wrapped(
+            console, Text(f"{finding.property}: ", style="bold").append(finding.observed, style="not bold")
+        )
 
 
-def replay_document(
-    again: Replay,
-    played: Reenactment | None,
+def serialize_replay(
+    again: ReplayResult,
+    played: ServerReplayResult | None,
     outcome: Outcome | None,
     folder: str | None,
 ) -> dict[str, Any]:
@@ -187,20 +206,20 @@ def replay_document(
         "property": again.property,
         "verdict": _decide_verdict(again, played),
         "reason": again.reason,
-        "steps": again.steps,
-        "taken": again.taken,
-        "parted": again.parted,
-        "counterexample": None if _shows_witness(again) else trace_document(again.trace),
-        "witness": trace_document(again.trace) if _shows_witness(again) else None,
-        "search": None if again.search is None else document(again.search),
+        "steps": again.stored_steps,
+        "taken": again.replayed_steps,
+        "parted": again.first_difference,
+        "counterexample": None if _shows_witness(again) else serialize_trace(again.trace),
+        "witness": serialize_trace(again.trace) if _shows_witness(again) else None,
+        "search": None if again.search is None else serialize_check_result(again.search),
         "servers": None
         if played is None
         else {
             "agree": played.agrees,
             "taken": played.steps,
             "difference": played.difference,
-            "failed": sorted(played.failed),
-            "disk": [asdict(row) for row in played.rows],
+            "failed": sorted(played.failed_assertions),
+            "disk": [asdict(row) for row in played.disk_comparisons],
             "clients": played.clients,
             "data": folder,
         },

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any
 from rich.table import Table
 from rich.text import Text
 
-from zabcheck.checker.dsl.scope import flag
+from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.text.humanize import count, duration
-from zabcheck.reports.text.sanitize import bounded
-from zabcheck.reports.tty.console import STYLES
-from zabcheck.reports.tty.summary import Brief
+from zabcheck.reports.text.humanize import format_count, format_duration
+from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.tty.console import VERDICT_STYLES
+from zabcheck.reports.tty.summary import Summary
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import CheckResult
 
-WORST_FIRST = ("violated", "incomplete", "holds")
-NOT_ASKED = "not asked: interrupted"
+VERDICTS_BY_SEVERITY = ("violated", "incomplete", "holds")
+NOT_RUN_MESSAGE = "not asked: interrupted"
 
 
 @dataclass(frozen=True)
-class Row:
+class SweepRow:
     """A scope, by the bounds in which it differs from the others, and its answer; nothing if it was not asked."""
 
     bounds: Mapping[str, int | str]
@@ -43,61 +43,65 @@ class Row:
         return self.result.verdict if self.result else "incomplete"
 
     @property
-    def why(self) -> str:
+    def explanation(self) -> str:
         """The properties that are violated or vacuous, or the reason why it is not decided."""
         if self.result is None:
-            return NOT_ASKED
+            return NOT_RUN_MESSAGE
         broken = [name for name, each in self.result.properties.items() if each.verdict == "violated"]
         vacuous = f"vacuous: {', '.join(self.result.vacuous)}" if self.result.vacuous else ""
         return self.result.reason or ", ".join(broken) or vacuous
 
 
-def brief_of_sweep(model: str, rows: Sequence[Row]) -> Brief:
+def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     """The short answer: the worst verdict, how many have which, and the table."""
     found = Counter(row.verdict for row in rows)
-    worst = next(verdict for verdict in WORST_FIRST if found[verdict])
-    having = ", ".join(f"{verdict} in {found[verdict]}" for verdict in WORST_FIRST if found[verdict])
+    worst = next(verdict for verdict in VERDICTS_BY_SEVERITY if found[verdict])
+    having = ", ".join(f"{verdict} in {found[verdict]}" for verdict in VERDICTS_BY_SEVERITY if found[verdict])
     missing = sum(row.result is None for row in rows)
     left = f" ({missing} not asked)" if missing else ""
     if vacuous := sum(bool(row.result and row.result.vacuous) for row in rows):
         left += f" ({vacuous} vacuous)"
     first = next(row for row in rows if row.verdict == worst)
-    return Brief(
+    return Summary(
         worst,
-        f"{model} in {count(len(rows), 'scope')}: {having}{left}",
-        story=lambda console: _show_table(console, rows),
-        next=((f"the first that is {worst}" if worst != "holds" else "one alone", first.command),),
+        f"{model} in {format_count(len(rows), 'scope')}: {having}{left}",
+        print_body=lambda console: _print_table(console, rows),
+        next_commands=((f"the first that is {worst}" if worst != "holds" else "one alone", first.command),),
     )
 
 
-def _show_table(console: Console, rows: Sequence[Row]) -> None:
+def _print_table(console: Console, rows: Sequence[SweepRow]) -> None:
     names = list(rows[0].bounds)
     table = Table(box=None, pad_edge=False, header_style="dim")
     for name in names:
-        table.add_column(flag(name), justify="right")
+        table.add_column(format_flag(name), justify="right")
     table.add_column("verdict")
     table.add_column("states", justify="right")
     table.add_column("time", justify="right")
-    if any(row.why for row in rows):
+    if any(row.explanation for row in rows):
         table.add_column("", overflow="fold")
     for row in rows:
-        size = (count(row.result.distinct_states), duration(row.result.seconds)) if row.result else ("", "")
-        verdict = Text(row.verdict, style=STYLES[row.verdict])
+        size = (
+            (format_count(row.result.distinct_states), format_duration(row.result.seconds))
+            if row.result
+            else ("", "")
+        )
+        verdict = Text(row.verdict, style=VERDICT_STYLES[row.verdict])
         table.add_row(
             *(str(row.bounds[name]) for name in names),
             verdict,
             *size,
-            *([Text(bounded(row.why))] if row.why else []),
+            *([Text(sanitize_line(row.explanation))] if row.explanation else []),
         )
     console.print(table)
 
 
-def unasked(title: str, asked: str) -> Suite:
+def build_interrupted_suite(title: str, asked: str) -> Suite:
     """A question that an interruption left, for CI."""
-    return Suite(title, (Case("search", "undecided", NOT_ASKED),), (), asked)
+    return Suite(title, (Case("search", "undecided", NOT_RUN_MESSAGE),), (), asked)
 
 
-def document(verdict: str, rows: Sequence[Row]) -> dict[str, Any]:
+def serialize_sweep(verdict: str, rows: Sequence[SweepRow]) -> dict[str, Any]:
     """The table as plain JSON values; ``result`` is what a check of one scope writes."""
     return {
         "verdict": verdict,
@@ -105,8 +109,8 @@ def document(verdict: str, rows: Sequence[Row]) -> dict[str, Any]:
             {
                 "bounds": dict(row.bounds),
                 "verdict": row.verdict,
-                "why": row.why,
-                "result": json.document(row.result) if row.result else None,
+                "why": row.explanation,
+                "result": json.serialize_check_result(row.result) if row.result else None,
             }
             for row in rows
         ],

@@ -9,18 +9,18 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
-from zabcheck.checker.result import Change
+from zabcheck.checker.result import FieldChange
 
 if TYPE_CHECKING:
-    from zabcheck.checker.counterexample.lifecycle import Followed
+    from zabcheck.checker.counterexample.lifecycle import Lifecycle
 
-Kind = Literal["step", "fault", "environment", "event", "context"]
+RowKind = Literal["step", "fault", "environment", "event", "context"]
 """``environment``: something that happens to several. ``event``: of a recording, and part of what shows the finding;
 ``context``: of a recording, around it."""
 
 
 @dataclass(frozen=True)
-class Changed(Change):
+class RowChange(FieldChange):
     """A field of the state that a row changes; a ``durable`` one outlives a crash."""
 
     durable: bool = False
@@ -35,11 +35,11 @@ class Row:
     """its arguments, or what was observed"""
     sentence: str
     """its meaning, or the file and line that it is from"""
-    kind: Kind
+    kind: RowKind
     lanes: tuple[int, ...]
     """the lanes that take it; those that it concerns if it is one of the environment"""
     fault: bool = False
-    changes: tuple[Changed, ...] = ()
+    changes: tuple[RowChange, ...] = ()
     down: frozenset[int] = frozenset()
     """lanes of those who do not run after it"""
     remark: str = ""
@@ -53,7 +53,7 @@ class Row:
         return self.story or self.name
 
     @property
-    def writes(self) -> tuple[str, ...]:
+    def durable_writes(self) -> tuple[str, ...]:
         """The fields on disk that it changes."""
         return tuple(changed.field for changed in self.changes if changed.durable)
 
@@ -73,7 +73,7 @@ class Arrow:
 
 
 @dataclass(frozen=True)
-class Beside:
+class BaselineColumn:
     """The same steps without the bug, to be read beside those of a run."""
 
     title: str
@@ -81,7 +81,7 @@ class Beside:
     """for each row, `SAME` or what is else there; as many as were tried"""
 
 
-SAME = "the same"
+SAME_AS_BASELINE = "the same"
 
 
 @dataclass(frozen=True)
@@ -103,23 +103,23 @@ class Diagram:
     """the fields that the verdict rests on"""
     cycle_from: int | None = None
     """after this row begins what is repeated for ever; after the last one, where the run may stop there"""
-    followed: Followed | None = None
+    followed: Lifecycle | None = None
     """the course of the thing that it is about, if that has moments"""
-    beside: Beside | None = None
+    beside: BaselineColumn | None = None
     known: tuple[str, ...] = ()
     """sentences that belong to the headline, such as the name of the known bug that is seen"""
 
     @property
-    def is_run(self) -> bool:
+    def is_model_trace(self) -> bool:
         """True if the rows are steps of a model, and not events of a recording."""
         return bool(self.initial)
 
     @property
-    def tells(self) -> bool:
+    def has_step_descriptions(self) -> bool:
         """True if the model says in words what its steps do."""
         return any(row.story for row in self.rows)
 
     @property
-    def stops(self) -> bool:
+    def ends_in_stuttering(self) -> bool:
         """True if the run may stop for ever after its last row."""
         return self.cycle_from == len(self.rows)

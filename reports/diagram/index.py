@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from markupsafe import Markup
 
-from zabcheck.reports.diagram.page import SHEET, TEMPLATES, policy_hash
-from zabcheck.reports.text.humanize import count
-from zabcheck.reports.text.sanitize import bounded, passage
+from zabcheck.reports.diagram.page import PAGE_STYLE, TEMPLATES, compute_csp_hash
+from zabcheck.reports.text.humanize import format_count
+from zabcheck.reports.text.sanitize import sanitize_line, sanitize_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -17,30 +17,33 @@ if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Case
 
 STYLE = (
-    SHEET
+    PAGE_STYLE
     + "pre { overflow-x: auto; font-size: 13px } img { max-width: 100%; height: auto; background: #fff }\n"
 )
 
 
-def index(question: str, failed: Iterable[tuple[str, Case]]) -> bytes:
+def render_index_page(question: str, failed: Iterable[tuple[str, Case]]) -> bytes:
     """The page of what failed; each case comes with the folder that has its files."""
     cases = [
         (
             folder,
             replace(
-                case, name=bounded(case.name), message=bounded(case.message), details=passage(case.details)
+                case,
+                name=sanitize_line(case.name),
+                message=sanitize_line(case.message),
+                details=sanitize_text(case.details),
             ),
         )
         for folder, case in failed
     ]
     made = TEMPLATES.get_template("index.html").render(
         verdict="failed",
-        question=bounded(question),
-        title=f"{count(len(cases), 'check')} not as expected",
+        question=sanitize_line(question),
+        title=f"{format_count(len(cases), 'check')} not as expected",
         cases=cases,
         picture="picture.svg",
         allowed="img-src 'self' file:",
         style=Markup(STYLE),  # noqa: S704 - our own
-        style_hash=policy_hash(STYLE),
+        style_hash=compute_csp_hash(STYLE),
     )
     return made.encode("utf-8", "replace")

@@ -22,24 +22,24 @@ from markupsafe import Markup
 from zabcheck import __version__
 from zabcheck.format_versions import EXPORT
 from zabcheck.reports.diagram import lifecycle_svg
-from zabcheck.reports.diagram.svg import STYLE, drawn, heads
-from zabcheck.reports.text.sanitize import bounded, named
-from zabcheck.reports.text.value_diff import difference
+from zabcheck.reports.diagram.svg import STYLE, render_lane_header_svg, render_sequence_svg
+from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
+from zabcheck.reports.text.value_diff import format_diff
 
 if TYPE_CHECKING:
     from zabcheck.reports.diagram.charts import Chart
-    from zabcheck.reports.diagram.data import Changed, Diagram
+    from zabcheck.reports.diagram.data import Diagram, RowChange
 
-_FILES = resources.files("zabcheck.reports.diagram")
-_LEGEND_OF_EVENTS = (
+_RESOURCES = resources.files("zabcheck.reports.diagram")
+_RECORDING_LEGEND = (
     "✕ the place of a finding · ● another event that shows it · ○ something became of the transaction"
 )
-_LEGEND = (
+_TRACE_LEGEND = (
     "● a step · ✕ a fault · ○ back again · a small disk: what is on disk was written · solid arrows are received in "
     "the row in which they cross · dashed ones were lost (✕) or are still in transit at the end"
 )
 
-_COLUMNS = {
+_COLUMN_CLASSES = {
     "meaning": "prose",
     **dict.fromkeys(("observed", "allowed", "required"), "prose told"),
     "verdict": "verdict",
@@ -54,13 +54,13 @@ class Table:
     """A table below the diagram."""
 
     title: str
-    head: tuple[str, ...]
+    header: tuple[str, ...]
     rows: tuple[tuple[str, ...], ...]
 
     @property
-    def kinds(self) -> tuple[str, ...]:
+    def column_classes(self) -> tuple[str, ...]:
         """The class of each column, by its name."""
-        return tuple(_COLUMNS.get(name, "value") for name in self.head)
+        return tuple(_COLUMN_CLASSES.get(name, "value") for name in self.header)
 
 
 @dataclass(frozen=True)
@@ -68,7 +68,7 @@ class Page:
     """The content of a page: the verdict on a question, a diagram if there is one, and tables and charts below."""
 
     verdict: str
-    question: str
+    query: str
     diagram: Diagram | None
     title: str = ""
     """of a page without a diagram"""
@@ -82,62 +82,62 @@ class Page:
 SCRIPTS = ("folding.js", "expression.js", "watching.js", "page.js")
 
 
-def document(page: Page) -> bytes:
+def render_page(page: Page) -> bytes:
     """The HTML file."""
-    diagram, script = page.diagram, "".join(map(_read, SCRIPTS))
-    style = SHEET + STYLE + lifecycle_svg.STYLE
+    diagram, script = page.diagram, "".join(map(_read_resource, SCRIPTS))
+    style = PAGE_STYLE + STYLE + lifecycle_svg.STYLE
     return (
         TEMPLATES.get_template("page.html")
         .render(
             verdict=page.verdict,
-            question=bounded(page.question),
-            title=diagram.headline if diagram else bounded(page.title),
-            sentences=_sentences(diagram) if diagram else (bounded(page.summary),),
-            remarks=tuple(map(bounded, page.remarks)),
+            question=sanitize_line(page.query),
+            title=diagram.headline if diagram else sanitize_line(page.title),
+            sentences=_list_summary_sentences(diagram) if diagram else (sanitize_line(page.summary),),
+            remarks=tuple(map(sanitize_line, page.remarks)),
             facts=diagram.facts if diagram else (),
-            courses=_courses(diagram),
+            courses=_render_lifecycles(diagram),
             diagram=diagram,
             names=sorted({row.name for row in diagram.rows}) if diagram else (),
-            picture=Markup(drawn(diagram, names=False, style=False)) if diagram else "",  # noqa: S704 - escaped there
-            heads=Markup(heads(diagram)) if diagram else "",  # noqa: S704 - as above
-            legend=_LEGEND if diagram is None or diagram.is_run else _LEGEND_OF_EVENTS,
-            tables=[_legible(table) for table in (*_steps(diagram), *page.tables)],
-            charts=[(chart.title, Markup(chart.picture)) for chart in page.charts],  # noqa: S704 - as above
+            picture=Markup(render_sequence_svg(diagram, standalone=False, style=False)) if diagram else "",  # noqa: S704 - escaped there
+            heads=Markup(render_lane_header_svg(diagram)) if diagram else "",  # noqa: S704 - as above
+            legend=_TRACE_LEGEND if diagram is None or diagram.is_model_trace else _RECORDING_LEGEND,
+            tables=[_sanitize_table(table) for table in (*_build_step_table(diagram), *page.tables)],
+            charts=[(chart.title, Markup(chart.svg)) for chart in page.charts],  # noqa: S704 - as above
             version=__version__,
             style=Markup(style),  # noqa: S704 - our own
             script=Markup(script),  # noqa: S704 - our own
-            style_hash=policy_hash(style),
-            allowed=Markup(f"script-src {policy_hash(script)}"),  # noqa: S704 - our own
-            data=_data(diagram) if diagram else "",
+            style_hash=compute_csp_hash(style),
+            allowed=Markup(f"script-src {compute_csp_hash(script)}"),  # noqa: S704 - our own
+            data=_embed_diagram_json(diagram) if diagram else "",
         )
         .encode("utf-8", "replace")
     )
 
 
-def _sentences(diagram: Diagram) -> tuple[str, ...]:
+def _list_summary_sentences(diagram: Diagram) -> tuple[str, ...]:
     """The sentences below the headline, without what the picture says in the same words."""
-    is_told = diagram.followed is not None and bounded(diagram.followed.reason) == diagram.clause
+    is_told = diagram.followed is not None and sanitize_line(diagram.followed.reason) == diagram.clause
     return diagram.known if is_told else (*diagram.known, diagram.clause)
 
 
-def _courses(diagram: Diagram | None) -> tuple[Markup, ...]:
+def _render_lifecycles(diagram: Diagram | None) -> tuple[Markup, ...]:
     """The picture of what was followed, for a wide window and for a narrow one."""
     if diagram is None or diagram.followed is None:
         return ()
     followed = diagram.followed
     return tuple(
-        Markup(lifecycle_svg.drawn(followed, narrow=narrow, style=False))  # noqa: S704
+        Markup(lifecycle_svg.render_lifecycle_svg(followed, narrow=narrow, style=False))  # noqa: S704
         for narrow in (False, True)
     )
 
 
-def _read(name: str) -> str:
-    return _FILES.joinpath(name).read_text(encoding="utf-8")
+def _read_resource(name: str) -> str:
+    return _RESOURCES.joinpath(name).read_text(encoding="utf-8")
 
 
-FRAME = _read("time.css")
+FRAME_STYLE = _read_resource("time.css")
 """The style of what is around a diagram in a page, and of its colours."""
-SHEET = FRAME + _read("page.css")
+PAGE_STYLE = FRAME_STYLE + _read_resource("page.css")
 """The style of a page, without that of its pictures."""
 
 TEMPLATES = Environment(
@@ -151,23 +151,23 @@ TEMPLATES = Environment(
 TEMPLATES.globals["generator"] = EXPORT.comment
 
 
-def policy_hash(text: str) -> str:
+def compute_csp_hash(text: str) -> str:
     """``text`` as a content security policy names it."""
     return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
-def _legible(table: Table) -> Table:
-    return dataclasses.replace(table, rows=tuple(tuple(map(bounded, row)) for row in table.rows))
+def _sanitize_table(table: Table) -> Table:
+    return dataclasses.replace(table, rows=tuple(tuple(map(sanitize_line, row)) for row in table.rows))
 
 
-def _steps(diagram: Diagram | None) -> tuple[Table, ...]:
+def _build_step_table(diagram: Diagram | None) -> tuple[Table, ...]:
     """The rows of a diagram as a table: for paper, and for whoever cannot see the picture."""
     if diagram is None:
         return ()
     told: list[tuple[str, ...]]
-    if diagram.is_run:
+    if diagram.is_model_trace:
         title, head = "Steps", ("#", "step", "taken by", "changes")
-        told = [("; ".join(_change(c) for c in row.changes),) for row in diagram.rows]
+        told = [("; ".join(_format_change(c) for c in row.changes),) for row in diagram.rows]
     else:
         title, head = "Events", ("#", "event", "track", "observation and place")
         told = [(f"{row.detail} ({row.sentence})",) for row in diagram.rows]
@@ -178,42 +178,44 @@ def _steps(diagram: Diagram | None) -> tuple[Table, ...]:
     return (Table(title, head, rows),)
 
 
-def _change(changed: Changed) -> str:
-    return f"{changed.field} {difference(changed.before, changed.after)}"
+def _format_change(changed: RowChange) -> str:
+    return f"{changed.field} {format_diff(changed.before, changed.after)}"
 
 
-def _data(diagram: Diagram) -> Markup:
+def _embed_diagram_json(diagram: Diagram) -> Markup:
     """The diagram for the script, as JSON that cannot end the element it is in."""
     made = dataclasses.asdict(dataclasses.replace(diagram, followed=None)) | {
-        "owners": _owners(diagram),
-        "unit": "steps" if diagram.is_run else "events",
-        "begin": _begin(diagram),
-        "story": _story(diagram),
+        "owners": _map_fields_to_lanes(diagram),
+        "unit": "steps" if diagram.is_model_trace else "events",
+        "begin": _choose_initial_row(diagram),
+        "story": _list_lifecycle_steps(diagram),
     }
     text = json.dumps(made, ensure_ascii=False, separators=(",", ":"), default=sorted)
     return Markup(text.replace("&", "\\u0026").replace("<", "\\u003c").replace(">", "\\u003e"))  # noqa: S704
 
 
-def _story(diagram: Diagram) -> list[int]:
+def _list_lifecycle_steps(diagram: Diagram) -> list[int]:
     """The steps after which something of the story is another."""
-    if diagram.followed is None or not diagram.is_run:
+    if diagram.followed is None or not diagram.is_model_trace:
         return []
     return sorted({moment.number for moment in diagram.followed.moments} - {0})
 
 
-def _begin(diagram: Diagram) -> int:
+def _choose_initial_row(diagram: Diagram) -> int:
     """The row that is chosen at first: the mistake, the place in a recording, or else the last."""
-    if diagram.is_run and diagram.followed and diagram.followed.turning_point:
+    if diagram.is_model_trace and diagram.followed and diagram.followed.turning_point:
         return diagram.followed.turning_point
-    places = () if diagram.is_run else (place for place, row in enumerate(diagram.rows, 1) if row.fault)
+    places = (
+        () if diagram.is_model_trace else (place for place, row in enumerate(diagram.rows, 1) if row.fault)
+    )
     return next(iter(places), len(diagram.rows))
 
 
-def _owners(diagram: Diagram) -> dict[str, str]:
+def _map_fields_to_lanes(diagram: Diagram) -> dict[str, str]:
     """The fields that belong to one lane, each with its title."""
     owners = {}
     for field, _ in diagram.initial:
-        keys = [named(key) for key in re.split(r"[.\[\]]+", field)[:2]]
+        keys = [sanitize_name(key) for key in re.split(r"[.\[\]]+", field)[:2]]
         titles = [title for title in diagram.lanes for key in keys if key in (title, title.removeprefix("s"))]
         if titles:
             owners[field] = titles[0]

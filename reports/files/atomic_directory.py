@@ -15,20 +15,20 @@ from zabcheck.format_versions import EVIDENCE_FOLDER, FormatVersionError
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-_IGNORED, _MARK = ".gitignore", "# Made by zabcheck, which replaces all of this folder.\n*\n"
+_MARKER_FILE, _MARKER_TEXT = ".gitignore", "# Made by zabcheck, which replaces all of this folder.\n*\n"
 """A file that keeps the folder out of commits, and by which it is known as one that may be replaced."""
-_VERSIONED_MARK = re.compile(re.escape(_MARK) + r"(?:# zabcheck \S+, format version (\d{1,9})\n)?")
+_MARKER_PATTERN = re.compile(re.escape(_MARKER_TEXT) + r"(?:# zabcheck \S+, format version (\d{1,9})\n)?")
 """Folders written by 0.1.0 have no version line. Changing `_MARK` would make them unrecognisable."""
 
 
-class Folder:
+class OutputDirectory:
     """The destination of several files: it has those of one run, or it is not there."""
 
     def __init__(self, name: str) -> None:
         self.name = name
         self._path = Path(os.path.realpath(name))
 
-    def check(self) -> None:
+    def check_writable(self) -> None:
         """Raise the `OSError` that writing would raise, as far as it can be known now."""
         self._require_replaceable()
         parent = next(folder for folder in self._path.parents if folder.exists())
@@ -45,8 +45,8 @@ class Folder:
         self._path.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix=f".{self._path.name[:60]}.", dir=self._path.parent) as made:
             whole = Path(made, "whole")
-            mark = f"{_MARK}# {EVIDENCE_FOLDER.comment}\n".encode()
-            for name, content in {_IGNORED: mark, **files}.items():
+            mark = f"{_MARKER_TEXT}# {EVIDENCE_FOLDER.comment}\n".encode()
+            for name, content in {_MARKER_FILE: mark, **files}.items():
                 (whole / name).parent.mkdir(parents=True, exist_ok=True)
                 (whole / name).write_bytes(content)
             self.remove()
@@ -58,7 +58,7 @@ class Folder:
         with suppress(OSError, UnicodeDecodeError):
             if not self._path.exists() or not any(self._path.iterdir()):
                 return
-            mark = _VERSIONED_MARK.fullmatch((self._path / _IGNORED).read_text(encoding="utf-8-sig"))
+            mark = _MARKER_PATTERN.fullmatch((self._path / _MARKER_FILE).read_text(encoding="utf-8-sig"))
         if mark is None:
             raise FileExistsError("it is there already, and was not made by zabcheck; take another name")
         try:

@@ -8,44 +8,48 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from zabcheck.traces.event import Ballot, Sent
-from zabcheck.traces.results.finding import cut, looks_like
+from zabcheck.traces.results.finding import describe_known_bug, find_consistent_prefix
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
 
-_PLACE = frozenset({"track", "seq", "server", "wall", "at", "kind"})
-_LONGEST = 60
+_COMMON_FIELDS = frozenset({"track", "seq", "server", "wall", "at", "kind"})
+_MAX_VALUE_CHARS = 60
 
 
-def sentence(event: Base) -> str:
+def describe_event(event: Base) -> str:
     """The event as a sentence: its server, its kind, and every observed field."""
     server = f"server {event.server}" if event.server is not None else ""
-    return " ".join(filter(None, (server, kind_of(event), observed(event))))
+    return " ".join(filter(None, (server, format_event_kind(event), format_event_fields(event))))
 
 
-def kind_of(event: Base) -> str:
+def format_event_kind(event: Base) -> str:
     """The kind of an event, in words."""
     return str(type(event).__struct_config__.tag).replace("_", " ")
 
 
-def observed(event: Base, known: frozenset[str] = frozenset()) -> str:
+def format_event_fields(event: Base, known: frozenset[str] = frozenset()) -> str:
     """Every observed field that is not ``known``, with its value; not those that are as always."""
-    given = plain(event).items()
-    return " ".join(f"{name}={_short(value)}" for name, value in given if name not in _PLACE | known)
+    given = serialize_event(event).items()
+    return " ".join(
+        f"{name}={_format_value(value)}" for name, value in given if name not in _COMMON_FIELDS | known
+    )
 
 
-def clock(wall: float | None) -> str:
+def format_time_of_day(wall: float | None) -> str:
     """The time of day as logs write it; empty if there is none."""
-    return "" if (moment := _moment(wall)) is None else f"{moment:%H:%M:%S}.{moment.microsecond // 1000:03}"
+    return (
+        "" if (moment := _to_datetime(wall)) is None else f"{moment:%H:%M:%S}.{moment.microsecond // 1000:03}"
+    )
 
 
-def day(wall: float | None) -> str:
+def format_date(wall: float | None) -> str:
     """The date; empty if there is none, or if the log writes times without dates."""
-    return "" if (moment := _moment(wall)) is None or moment.year == 1970 else f"{moment:%Y-%m-%d}"
+    return "" if (moment := _to_datetime(wall)) is None or moment.year == 1970 else f"{moment:%Y-%m-%d}"
 
 
-def _moment(wall: float | None) -> datetime | None:
+def _to_datetime(wall: float | None) -> datetime | None:
     """The time, or none if no calendar has it."""
     try:
         return None if wall is None else datetime.fromtimestamp(wall, UTC)
@@ -53,14 +57,14 @@ def _moment(wall: float | None) -> datetime | None:
         return None
 
 
-def _short(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, float):  # all of them are times
-        return clock(value)
+        return format_time_of_day(value)
     text = ",".join(map(str, value)) if isinstance(value, (list, tuple)) else str(value)
-    return text if len(text) <= _LONGEST else text[: _LONGEST - 1] + "…"
+    return text if len(text) <= _MAX_VALUE_CHARS else text[: _MAX_VALUE_CHARS - 1] + "…"
 
 
-def track_title(event: Base) -> str:
+def format_track_title(event: Base) -> str:
     """The track of an event in words: whose it is, and what kind of evidence."""
     _, *parts = event.track.split("/")
     if isinstance(event, (Sent, Ballot)):
@@ -70,26 +74,28 @@ def track_title(event: Base) -> str:
     return f"server {event.server}, {' '.join(reversed(parts))}"
 
 
-def finding_facts(finding: Finding) -> list[tuple[str, str]]:
+def list_finding_facts(finding: Finding) -> list[tuple[str, str]]:
     """The facts of a finding, each with its label; those that are empty are left out."""
     facts = (
         ("observed", finding.observed),
         ("allowed", finding.allowed),
         ("required", finding.guard),
         ("unless", finding.doubt),
-        ("looks like", looks_like(finding)),
+        ("looks like", describe_known_bug(finding)),
     )
     return [(label, words) for label, words in facts if words]
 
 
-def reached(finding: Finding) -> str:
+def describe_consistent_prefix(finding: Finding) -> str:
     """The last event of each track up to which a recording is consistent."""
-    titles = {event.track: track_title(event) for event in finding.events}
-    before = [f"{seq} of {titles[track]}" for track, seq in cut(finding).items() if seq >= 0]
+    titles = {event.track: format_track_title(event) for event in finding.events}
+    before = [
+        f"{seq} of {titles[track]}" for track, seq in find_consistent_prefix(finding).items() if seq >= 0
+    ]
     return f"up to event {', '.join(before)}" if before else "with nothing before it"
 
 
-def plain(event: Base) -> dict[str, object]:
+def serialize_event(event: Base) -> dict[str, object]:
     """The event as it stands in a recording, as plain JSON values."""
     made: dict[str, object] = msgspec.to_builtins(event, enc_hook=str)
     return made

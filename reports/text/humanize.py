@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-_BINARY = ("bytes", "KiB", "MiB", "GiB", "TiB")
+_BINARY_UNITS = ("bytes", "KiB", "MiB", "GiB", "TiB")
 
 
-def count(number: float, noun: str = "") -> str:
+def format_count(number: float, noun: str = "") -> str:
     """``12,345 states``; the noun gets an s unless there is exactly one."""
     shown = f"{number:,.0f}"
     if not noun:
@@ -20,24 +20,24 @@ def count(number: float, noun: str = "") -> str:
     return f"{shown} {noun if shown == '1' else noun[:-1] + plural}"
 
 
-def rough(number: float) -> str:
+def format_approximate(number: float) -> str:
     """Three digits and a unit, for numbers that move: ``1.23 M``."""
     for unit, size in (("G", 1e9), ("M", 1e6), ("k", 1e3)):
         if number >= 0.9995 * size:
-            return f"{_three_digits(number / size)} {unit}"
+            return f"{_format_three_digits(number / size)} {unit}"
     return f"{number:.0f}"
 
 
-def size(number: float) -> str:
+def format_bytes(number: float) -> str:
     """Bytes in binary units: ``45.2 MiB``."""
     unit = 0
-    while number >= 1023.5 and unit < len(_BINARY) - 1:
+    while number >= 1023.5 and unit < len(_BINARY_UNITS) - 1:
         number /= 1024
         unit += 1
-    return f"{_three_digits(number) if unit else f'{number:.0f}'} {_BINARY[unit]}"
+    return f"{_format_three_digits(number) if unit else f'{number:.0f}'} {_BINARY_UNITS[unit]}"
 
 
-def duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """``0.4 s``, ``12 s``, ``3:05`` or ``1:02:03``."""
     if seconds < 9.95:
         return f"{seconds:.1f} s"
@@ -48,21 +48,21 @@ def duration(seconds: float) -> str:
     return f"{hours}:{minutes:02}:{rest:02}" if hours else f"{minutes}:{rest:02}"
 
 
-def rate(number: float, seconds: float, noun: str) -> str:
+def format_rate(number: float, seconds: float, noun: str) -> str:
     """A number per second; empty when there was too little time to tell."""
-    return f"{rough(number / seconds)} {noun}/s" if seconds > 0.001 else ""
+    return f"{format_approximate(number / seconds)} {noun}/s" if seconds > 0.001 else ""
 
 
-def probability_below(bound: float) -> str:
+def format_probability_bound(bound: float) -> str:
     """The next power of ten above a bound: ``1e-20``."""
     return f"1e{math.ceil(math.log10(bound))}"
 
 
-def _three_digits(number: float) -> str:
+def _format_three_digits(number: float) -> str:
     return f"{number:.0f}" if number >= 99.95 else f"{number:.1f}" if number >= 9.995 else f"{number:.2f}"
 
 
-def listed(items: Iterable[object]) -> str:
+def join_with_and(items: Iterable[object]) -> str:
     """Some things as words: ``1, 2 and 3``."""
     *others, last = map(str, items)
     return f"{', '.join(others)} and {last}" if others else last

@@ -6,18 +6,20 @@ import re
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.reports.text.humanize import listed
+from zabcheck.reports.text.humanize import join_with_and
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from zabcheck.traces.results.incident import Complaint, Incident
+    from zabcheck.traces.results.incident import Incident, ReportedError
     from zabcheck.traces.results.outcome import Outcome
 
-MOST_REASONS = 4
+MAX_ERROR_GROUPS = 4
 """Reasons that are said; JSON has all."""
 
-FOLLOWERS = re.compile("Not sufficient followers|Only [0-9]+ followers|epoch from quorum|acked by quorum")
+NO_QUORUM_PATTERN = re.compile(
+    "Not sufficient followers|Only [0-9]+ followers|epoch from quorum|acked by quorum"
+)
 """The reasons of a leader that has no quorum: that is the outage itself."""
 
 RESOLVE = "make {host} resolve where server {server} runs."
@@ -30,7 +32,7 @@ class Remedy(NamedTuple):
     """matched against the `Complaint` as ``ABOUT REASON ADDRESS``"""
     step: str
 
-    def matches(self, complaint: Complaint) -> bool:
+    def matches(self, complaint: ReportedError) -> bool:
         """Return whether this remedy applies to the complaint."""
         return bool(re.search(self.pattern, f"{complaint.about} {complaint.reason} {complaint.address}"))
 
@@ -83,13 +85,13 @@ stored data: an error message cannot show that another server has a complete cop
 """
 
 
-def answer(outcome: Outcome) -> tuple[str, ...]:
+def describe_incident(outcome: Outcome) -> tuple[str, ...]:
     """The sentences, the first one about the leader and losses; none if no log tells."""
     found = outcome.incident
-    return () if found is None else tuple(_sentences(found, outcome))
+    return () if found is None else tuple(_generate_sentences(found, outcome))
 
 
-def _sentences(found: Incident, outcome: Outcome) -> Iterator[str]:
+def _generate_sentences(found: Incident, outcome: Outcome) -> Iterator[str]:
     missing = (
         f for f in outcome.findings if f.property == "P1s" and not f.doubt and not outcome.has_returned
     )
@@ -98,25 +100,29 @@ def _sentences(found: Incident, outcome: Outcome) -> Iterator[str]:
     if lost or outcome.has_lost:
         loss = "committed data is lost"
     if found.is_outage and len(found.voters) == 1:
-        yield f"The server is down{_when(' since', found.since)}; {loss}."
+        yield f"The server is down{_format_time_clause(' since', found.since)}; {loss}."
     elif found.is_outage:
-        yield f"No leader{_when(' since', found.since)}; {loss}."
+        yield f"No leader{_format_time_clause(' since', found.since)}; {loss}."
     elif found.leader is not None:
         yield f"Server {found.leader} leads; {loss}."
     else:
         yield f"No leader yet when the logs end; {loss}."
     if found.leader is not None:
         follow = (
-            f"{servers(found.followers)} {_verb(found.followers, 'follow')} it" if found.followers else ""
+            f"{format_servers(found.followers)} {_verb(found.followers, 'follow')} it"
+            if found.followers
+            else ""
         )
-        yield f"{follow or 'It leads'}{_when(', since', found.since)}."
+        yield f"{follow or 'It leads'}{_format_time_clause(', since', found.since)}."
         for sid, when in found.parted:
-            yield f"Server {sid} followed it{_when(' until', when)}, and did not come back."
+            yield f"Server {sid} followed it{_format_time_clause(' until', when)}, and did not come back."
     if lost:
         yield f"{lost.observed}."
-    yield from _replaced(found)
+    yield from _describe_replaced_disks(found)
     damaged = {damage.server: damage for damage in found.damages}
-    grouped = _grouped(c for c in _causes(found) if c.about != "start" or c.server not in damaged)
+    grouped = _group_errors(
+        c for c in _filter_root_errors(found) if c.about != "start" or c.server not in damaged
+    )
     for damage in damaged.values():
         before = f", after {damage.last}" if damage.last else ""
         verb = "does not start" if damage.server in found.out else "has a damaged file"
@@ -125,47 +131,49 @@ def _sentences(found: Incident, outcome: Outcome) -> Iterator[str]:
         sid, end = found.sound
         whole = all(damage.last is None or damage.last <= end for damage in found.damages)
         yield f"Server {sid} has {'all that can be read there' if whole else 'less'}, up to {end}."
-    yield from (_complaint(same, found.since.rpartition(" ")[0]) for same in grouped[:MOST_REASONS])
-    if len(grouped) > MOST_REASONS:
-        yield f"There are {len(grouped) - MOST_REASONS} more reasons, which --json FILE lists."
-    yield from _one_way(found)
+    yield from (
+        _describe_error_group(same, found.since.rpartition(" ")[0]) for same in grouped[:MAX_ERROR_GROUPS]
+    )
+    if len(grouped) > MAX_ERROR_GROUPS:
+        yield f"There are {len(grouped) - MAX_ERROR_GROUPS} more reasons, which --json FILE lists."
+    yield from _describe_one_way_partitions(found)
     if found.changed and (found.needs_help or any(f.doubt == found.changed for f in outcome.findings)):
         differ = "name different" in found.changed
         word, space, more = found.changed.partition(" ")
         step = ": unless somebody reconfigured it, give all servers the same list" if differ else ""
         yield f"{word.capitalize() if word.isalpha() else word}{space}{more}{step}."
     if found.is_outage and not found.needed:
-        yield f"{servers(found.left)} may be up: no quorum, which is a majority in each of most groups."
+        yield f"{format_servers(found.left)} may be up: no quorum, which is a majority in each of most groups."
     if found.is_outage and found.needed > 1:
-        yield f"A leader needs {found.needed} of the servers {listed(found.voters)}."
-    step = next_step(found, grouped)
+        yield f"A leader needs {found.needed} of the servers {join_with_and(found.voters)}."
+    step = recommend_next_step(found, grouped)
     if (lost or outcome.has_lost) and not step:
         step = "copy all data directories now: one of them, or a backup, may have it."
     if step:
         yield f"Next: {step}"
 
 
-def _when(word: str, time: str) -> str:
+def _format_time_clause(word: str, time: str) -> str:
     """A word and a time; nothing if the logs have no times."""
     return f"{word} {time}" if time else ""
 
 
-def _causes(found: Incident) -> Iterator[Complaint]:
+def _filter_root_errors(found: Incident) -> Iterator[ReportedError]:
     """The complaints that are not due to a server that is down, which another one is about."""
     down = {c.server for c in found.complaints if c.about in ("start", "stop")}
     for complaint in found.complaints:
-        if complaint.to not in down and not (found.is_outage and FOLLOWERS.search(complaint.reason)):
+        if complaint.to not in down and not (found.is_outage and NO_QUORUM_PATTERN.search(complaint.reason)):
             yield complaint
 
 
-def _one_way(found: Incident) -> Iterator[str]:
+def _describe_one_way_partitions(found: Incident) -> Iterator[str]:
     """Connections that are possible in one direction only."""
     blocked = {(c.server, c.to) for c in found.complaints if c.about == "reach" and "refused" not in c.reason}
     for server, to in sorted((a, b) for a, b in blocked if b in found.out and (b, a) not in blocked):
         yield f"Server {to} does reach server {server}: the way from {server} to {to} is blocked."
 
 
-def _replaced(found: Incident) -> Iterator[str]:
+def _describe_replaced_disks(found: Incident) -> Iterator[str]:
     for disk, why in (
         ("empty", "deleted, or started without the volume"),
         ("older", "a backup, or another volume"),
@@ -174,24 +182,24 @@ def _replaced(found: Incident) -> Iterator[str]:
         if back:
             sids = tuple(sorted(r.server for r in back))
             disks = f"{disk} disks" if len(sids) > 1 else f"an {disk} disk"
-            yield f"{servers(sids)} came back with {disks}{_when(' at', min(r.when for r in back))}: {why}."
+            yield f"{format_servers(sids)} came back with {disks}{_format_time_clause(' at', min(r.when for r in back))}: {why}."
     if found.loss:
         yield (
-            f"What came after {found.loss.after} is gone{_when(' since', found.loss.when)}, "
+            f"What came after {found.loss.after} is gone{_format_time_clause(' since', found.loss.when)}, "
             f"at least up to {found.loss.until}, the last that the logs show."
         )
 
 
-def _grouped(complaints: Iterable[Complaint]) -> list[list[Complaint]]:
+def _group_errors(complaints: Iterable[ReportedError]) -> list[list[ReportedError]]:
     """The complaints that differ only in who cannot reach whom, together; they come last."""
 
-    def key(complaint: Complaint) -> tuple[int, str, str]:
+    def key(complaint: ReportedError) -> tuple[int, str, str]:
         return 1 << 64 if complaint.about == "reach" else complaint.server, complaint.about, complaint.reason
 
     return [list(same) for _, same in groupby(sorted(complaints, key=key), key)]
 
 
-def _complaint(same: list[Complaint], day: str) -> str:
+def _describe_error_group(same: list[ReportedError], day: str) -> str:
     """The sentence for complaints of one kind; times of this day are without it."""
     one, times = same[0], sum(c.times for c in same)
     first, last = (
@@ -199,12 +207,14 @@ def _complaint(same: list[Complaint], day: str) -> str:
     )
     when = [f"{times} times"] if times > 1 else []
     if first:
-        when.append(f"at {first}" if times == 1 else first + _when(" to", last if first != last else ""))
+        when.append(
+            f"at {first}" if times == 1 else first + _format_time_clause(" to", last if first != last else "")
+        )
     what = {
         "start": "does not start",
         "stop": "ended by itself",
         "join": "cannot join",
-        "reach": _unreached(same),
+        "reach": _describe_unreachable_peers(same),
         "listen": "cannot listen for elections",
         "id": "is not alone",
     }[one.about]
@@ -212,12 +222,12 @@ def _complaint(same: list[Complaint], day: str) -> str:
     return f"Server {one.server} {what}: {one.reason}{often}."
 
 
-def _unreached(same: list[Complaint]) -> str:
+def _describe_unreachable_peers(same: list[ReportedError]) -> str:
     """The servers that cannot reach others, and those others, without the first word and number."""
     by_server = {
         server: [c for c in same if c.server == server] for server in sorted({c.server for c in same})
     }
-    clauses = [f"{server} cannot reach {_targets(found)}" for server, found in by_server.items()]
+    clauses = [f"{server} cannot reach {_format_targets(found)}" for server, found in by_server.items()]
     return (
         ", ".join(clauses)
         .removeprefix(f"{same[0].server} ")
@@ -226,18 +236,18 @@ def _unreached(same: list[Complaint]) -> str:
     )
 
 
-def _targets(same: list[Complaint]) -> str:
+def _format_targets(same: list[ReportedError]) -> str:
     """The servers that another cannot reach, or an address where no server is named."""
     sids = tuple(sorted({c.to for c in same if c.to is not None}))
-    return servers(sids).lower() if sids else listed(sorted({str(c.address) for c in same}))
+    return format_servers(sids).lower() if sids else join_with_and(sorted({str(c.address) for c in same}))
 
 
-def next_step(found: Incident, grouped: list[list[Complaint]]) -> str:
+def recommend_next_step(found: Incident, grouped: list[list[ReportedError]]) -> str:
     """Return the next safe step, or an empty string if none is needed or the cause is unknown."""
     if found.changed and "a myid of its own" in found.changed:
         return ""
     if found.loss and found.loss.still_on:
-        having = servers(found.loss.still_on).lower()
+        having = format_servers(found.loss.still_on).lower()
         return f"stop the clients and back up all data directories: the lost writes are still on {having}."
     if found.loss:
         return "stop the clients, back up all data directories, and keep every remaining volume and backup."
@@ -252,14 +262,14 @@ def next_step(found: Incident, grouped: list[list[Complaint]]) -> str:
                 addresses = sorted({str(c.address) for c in fitting})
                 return remedy.step.format(
                     server=fitting[0].server,
-                    to=_targets(fitting),
-                    address=listed(addresses),
-                    host=listed(address.rpartition(":")[0] or address for address in addresses),
+                    to=_format_targets(fitting),
+                    address=join_with_and(addresses),
+                    host=join_with_and(address.rpartition(":")[0] or address for address in addresses),
                 )
     return ""
 
 
-def _is_superseded(complaint: Complaint, others: Iterable[Complaint]) -> bool:
+def _is_superseded(complaint: ReportedError, others: Iterable[ReportedError]) -> bool:
     """Return whether the server later reported a fatal error, or another error for the same connection."""
     return any(
         other.about in ("start", "stop") or (other.about == "reach" and other.to == complaint.to)
@@ -268,9 +278,9 @@ def _is_superseded(complaint: Complaint, others: Iterable[Complaint]) -> bool:
     )
 
 
-def servers(sids: tuple[int, ...]) -> str:
+def format_servers(sids: tuple[int, ...]) -> str:
     """Some servers, as the beginning of a sentence."""
-    return f"Server{'s' * (len(sids) > 1)} {listed(sids)}"
+    return f"Server{'s' * (len(sids) > 1)} {join_with_and(sids)}"
 
 
 def _verb(sids: tuple[int, ...], verb: str) -> str:

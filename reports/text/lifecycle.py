@@ -12,94 +12,96 @@ from itertools import pairwise, starmap
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.lifecycle import Standing
-from zabcheck.reports.text.humanize import listed
-from zabcheck.reports.text.sanitize import bounded
+from zabcheck.reports.text.humanize import join_with_and
+from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from zabcheck.checker.counterexample.lifecycle import Followed, Moment
+    from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent
 
-MOST = 10
+MAX_UNMERGED_EVENTS = 10
 """Moments that are told one by one; of more, neighbours that say little are told together."""
-MISTAKE = "here it goes wrong"
-EXPECTED = "should have been"
+ROOT_CAUSE_LABEL = "here it goes wrong"
+EXPECTED_LABEL = "should have been"
 
 
-def lines(followed: Followed, width: int) -> list[str]:
+def format_lifecycle(followed: Lifecycle, width: int) -> list[str]:
     """The course in lines of plain text, wrapped at words: a heading, the moments, and what should have happened.
 
     A line that begins with ``^``, and with `MISTAKE`, says why the step above it is the mistake.
     """
-    moments = told(followed)
-    column = max((len(when(moment)) for moment, _ in moments), default=1)
-    made = textwrap.wrap(heading(followed), width)
+    moments = describe_lifecycle_events(followed)
+    column = max((len(format_event_time(moment)) for moment, _ in moments), default=1)
+    made = textwrap.wrap(format_lifecycle_heading(followed), width)
     for moment, sentence in moments:
-        made += _wrapped(f"  {when(moment):>{column}}  ", sentence, width)
+        made += _wrap_with_prefix(f"  {format_event_time(moment):>{column}}  ", sentence, width)
         if moment.number == followed.turning_point:
-            made += _wrapped(f"  {'^':>{column}}  ", mistake(followed), width)
+            made += _wrap_with_prefix(f"  {'^':>{column}}  ", format_root_cause(followed), width)
     if followed.expected:
-        made += _wrapped("  ", f"{EXPECTED}: {bounded(followed.expected)}", width)
+        made += _wrap_with_prefix("  ", f"{EXPECTED_LABEL}: {sanitize_line(followed.expected)}", width)
     return made
 
 
-def heading(followed: Followed) -> str:
+def format_lifecycle_heading(followed: Lifecycle) -> str:
     """The question that the course answers, with the meaning of the name in it, and of the times."""
     asked = f"What became of {followed.subject}" if followed.subject else "What happened"
     meaning = "; ".join(filter(None, (followed.meaning, followed.clock)))
-    return bounded(f"{asked} ({meaning})" if meaning else asked)
+    return sanitize_line(f"{asked} ({meaning})" if meaning else asked)
 
 
-def thing(followed: Followed) -> str:
+def format_subject(followed: Lifecycle) -> str:
     """The name of what is followed within a sentence: of a transaction its zxid alone."""
-    return bounded(followed.subject.removeprefix("transaction "))
+    return sanitize_line(followed.subject.removeprefix("transaction "))
 
 
-def mistake(followed: Followed) -> str:
+def format_root_cause(followed: Lifecycle) -> str:
     """The remark at the turning point."""
-    return f"{MISTAKE}: {bounded(followed.reason)}" if followed.reason else MISTAKE
+    return f"{ROOT_CAUSE_LABEL}: {sanitize_line(followed.reason)}" if followed.reason else ROOT_CAUSE_LABEL
 
 
-def told(followed: Followed) -> list[tuple[Moment, str]]:
+def describe_lifecycle_events(followed: Lifecycle) -> list[tuple[LifecycleEvent, str]]:
     """The moments that are worth a line, each with its sentence."""
     moments = list(followed.moments)
-    for is_little in (_moves_no_copy, _loses_nothing):
-        if len(moments) > MOST:
-            moments = _joined(moments, is_little, followed.turning_point)
-    teller = _Teller(followed)
+    for is_little in (_changes_only_roles, _loses_nothing):
+        if len(moments) > MAX_UNMERGED_EVENTS:
+            moments = _merge_minor_events(moments, is_little, followed.turning_point)
+    teller = _ChangeDescriber(followed)
     begin = tuple(s if s.active or s.place else Standing() for s in moments[0].standings)
     nothing = replace(moments[0], standings=(Standing(),) * len(begin), status="")
-    first = teller.sentence(nothing, replace(moments[0], standings=begin))
-    sentences = [f"at first, {first}" if first else "", *starmap(teller.sentence, pairwise(moments))]
+    first = teller.describe_change(nothing, replace(moments[0], standings=begin))
+    sentences = [f"at first, {first}" if first else "", *starmap(teller.describe_change, pairwise(moments))]
     return [(moment, said) for moment, said in zip(moments, sentences, strict=True) if said]
 
 
-def when(moment: Moment) -> str:
+def format_event_time(moment: LifecycleEvent) -> str:
     """The time of a moment on the clock, or the number of its step; empty for how it began."""
-    return bounded(moment.time) or str(moment.number or "")
+    return sanitize_line(moment.time) or str(moment.number or "")
 
 
-def is_missed(moment: Moment) -> bool:
+def is_relied_on(moment: LifecycleEvent) -> bool:
     """True if somebody counts on the thing: who has it no longer has lost it. Nobody misses what was discarded."""
     return moment.status not in {"", "discarded"}
 
 
-def actor(lane: str) -> str:
+def format_actor(lane: str) -> str:
     """The name of who acts: a server by its number, anybody else as the model has it."""
     number = lane.removeprefix("s")
-    return f"server {number}" if number.isdecimal() else bounded(lane)
+    return f"server {number}" if number.isdecimal() else sanitize_line(lane)
 
 
-def _wrapped(front: str, text: str, width: int) -> list[str]:
+def _wrap_with_prefix(front: str, text: str, width: int) -> list[str]:
     """``text`` behind ``front``, and below itself where it needs more than a line."""
     return textwrap.wrap(
         text, max(width, len(front) + 20), initial_indent=front, subsequent_indent=" " * len(front)
     )
 
 
-def _joined(
-    moments: Sequence[Moment], is_little: Callable[[Moment, Moment], bool], turning_point: int | None
-) -> list[Moment]:
+def _merge_minor_events(
+    moments: Sequence[LifecycleEvent],
+    is_little: Callable[[LifecycleEvent, LifecycleEvent], bool],
+    turning_point: int | None,
+) -> list[LifecycleEvent]:
     """``moments`` without those that say little, where the next one says as little: it tells of both."""
     kept = [moments[0]]
     for before, moment, after in zip(moments, moments[1:], moments[2:], strict=False):
@@ -109,7 +111,7 @@ def _joined(
     return [*kept, *moments[1:][-1:]]
 
 
-def _loses_nothing(before: Moment, after: Moment) -> bool:
+def _loses_nothing(before: LifecycleEvent, after: LifecycleEvent) -> bool:
     """True if nobody crashes, loses the thing or looks for it in vain, and its status stays."""
     is_missed_now = bool(after.time) and after.happening.startswith("client ")
     return (
@@ -122,39 +124,43 @@ def _loses_nothing(before: Moment, after: Moment) -> bool:
     )
 
 
-def _moves_no_copy(before: Moment, after: Moment) -> bool:
+def _changes_only_roles(before: LifecycleEvent, after: LifecycleEvent) -> bool:
     """True if nothing changes but who plays which part."""
     places = [[standing.place for standing in moment.standings] for moment in (before, after)]
     return places[0] == places[1] and _loses_nothing(before, after)
 
 
-class _Teller:
+class _ChangeDescriber:
     """The sentences of one course."""
 
-    def __init__(self, followed: Followed) -> None:
-        self._lanes = tuple(map(actor, followed.lanes))
-        self._thing = thing(followed)
-        self._turning_point = followed.turning_point
+    def __init__(self, followed: Lifecycle) -> None:
+        self._actors = tuple(map(format_actor, followed.lanes))
+        self._subject = format_subject(followed)
+        self._root_cause_number = followed.turning_point
 
-    def sentence(self, before: Moment, after: Moment) -> str:
+    def describe_change(self, before: LifecycleEvent, after: LifecycleEvent) -> str:
         """The difference, with its cause where that says more.
 
         Parts on which nobody else depends are named where nothing else happens.
         """
         changed = [
             (lane, old, new)
-            for lane, old, new in zip(self._lanes, before.standings, after.standings, strict=True)
+            for lane, old, new in zip(self._actors, before.standings, after.standings, strict=True)
             if old != new
         ]
-        loses = f"{'loses' if is_missed(before) else 'no longer has'} {self._thing}"
+        loses = f"{'loses' if is_relied_on(before) else 'no longer has'} {self._subject}"
         lost = [(lane, loses) for lane, old, new in changed if old.place and not new.place]
         active = [
-            (lane, "still " * old.role.startswith(f"{new.role} ") + self._role(lane, before, after, new))
+            (
+                lane,
+                "still " * old.role.startswith(f"{new.role} ")
+                + self._describe_new_role(lane, before, after, new),
+            )
             for lane, old, new in changed
             if new.active and new.role != old.role
         ]
         gained = [
-            (lane, f"has {self._thing} {new.place}")
+            (lane, f"has {self._subject} {new.place}")
             for lane, old, new in changed
             if new.place not in ("", old.place)
         ]
@@ -164,50 +170,56 @@ class _Teller:
             if new.role not in ("", old.role) and not new.active
         ]
         status = "" if after.status == before.status else after.status or f"no longer {before.status}"
-        if after.happening and after.number == self._turning_point and not lost:
+        if after.happening and after.number == self._root_cause_number and not lost:
             active = gained = others = []
         elif after.happening and any(old.down != new.down for _, old, new in changed):
             others = []
-        said = _together([*lost, *active, *gained]) or _together(others)
+        said = _group_by_action([*lost, *active, *gained]) or _group_by_action(others)
         effect = "; ".join(filter(None, (", ".join(said), status)))
         goes_on = any(old.active and new.active and old.role != new.role for _, old, new in changed)
         falls = any(new.down and not old.down for _, old, new in changed)
-        is_explained = lost or falls or goes_on or after.number == self._turning_point or not said
-        return bounded(self._because(after.happening, effect) if is_explained else effect)
+        is_explained = lost or falls or goes_on or after.number == self._root_cause_number or not said
+        return sanitize_line(self._join_cause_and_effect(after.happening, effect) if is_explained else effect)
 
-    def _because(self, cause: str, effect: str) -> str:
+    def _join_cause_and_effect(self, cause: str, effect: str) -> str:
         """Both in one sentence; who is the subject of both is named once, and nothing said twice."""
         if effect and effect in cause:
             return cause
-        for lane in self._lanes:
+        for lane in self._actors:
             if cause.startswith(f"{lane} ") and effect.startswith(f"{lane} "):
                 return f"{cause}{',' * (' and ' in cause)} and{effect.removeprefix(lane)}"
         return ": ".join(filter(None, (cause, effect)))
 
-    def _role(self, who: str, before: Moment, after: Moment, new: Standing) -> str:
+    def _describe_new_role(
+        self, who: str, before: LifecycleEvent, after: LifecycleEvent, new: Standing
+    ) -> str:
         """The part that somebody begins to play, and what is wrong with it at a glance."""
-        if new.active and is_missed(before) and not new.place:
-            return f"{new.role} without {self._thing}"
+        if new.active and is_relied_on(before) and not new.place:
+            return f"{new.role} without {self._subject}"
         others = [
             f"{lane} {other.role}"
-            for lane, old, other in zip(self._lanes, before.standings, after.standings, strict=True)
+            for lane, old, other in zip(self._actors, before.standings, after.standings, strict=True)
             if new.active and old.active and other.active and lane != who
         ]
         return f"{new.role} while {' and '.join(others)}" if others else new.role
 
 
-def _together(said: Iterable[tuple[str, str]]) -> list[str]:
+def _group_by_action(said: Iterable[tuple[str, str]]) -> list[str]:
     """Sentences of who does what; those who do the same stand together."""
     doing: dict[str, list[str]] = {}
     for lane, what in said:
         doing.setdefault(what, []).append(lane)
     return [
-        f"{first} {what}" + (f", {several(more)} too" if more else "")
+        f"{first} {what}" + (f", {format_actors(more)} too" if more else "")
         for what, (first, *more) in doing.items()
     ]
 
 
-def several(names: Sequence[str]) -> str:
+def format_actors(names: Sequence[str]) -> str:
     """The actors by name: ``servers 1 and 3``."""
     numbers = [name.removeprefix("server ") for name in names]
-    return f"servers {listed(numbers)}" if names[1:] and all(map(str.isdecimal, numbers)) else listed(names)
+    return (
+        f"servers {join_with_and(numbers)}"
+        if names[1:] and all(map(str.isdecimal, numbers))
+        else join_with_and(names)
+    )

@@ -9,15 +9,15 @@ from __future__ import annotations
 
 import unicodedata
 
-LONGEST = 2_000
+MAX_LINE_LENGTH = 2_000
 """Characters of a value in a page; the JSON report has all of them."""
-LONGEST_NAME = 200
+MAX_NAME_LENGTH = 200
 """Characters of a name in a page."""
-LONGEST_PASSAGE = 20_000
+MAX_TEXT_LENGTH = 20_000
 """Characters of a passage."""
 
 
-class _Shown(dict[int, int]):
+class _ReplacementTable(dict[int, int]):
     """Every character, by its number, as it is shown."""
 
     def __missing__(self, number: int) -> int:
@@ -33,27 +33,27 @@ class _Shown(dict[int, int]):
         return shown
 
 
-_SHOWN = _Shown()
+_REPLACEMENTS = _ReplacementTable()
 
 
-def legible(text: str) -> str:
+def replace_controls(text: str) -> str:
     """``text`` on one line, with a visible character for each that controls something."""
-    return text if text.isascii() and text.isprintable() else text.translate(_SHOWN)
+    return text if text.isascii() and text.isprintable() else text.translate(_REPLACEMENTS)
 
 
-def bounded(text: str, longest: int = LONGEST) -> str:
+def sanitize_line(text: str, max_length: int = MAX_LINE_LENGTH) -> str:
     """``text``, legible, and cut with a remark if it is very long."""
-    if len(text) <= longest:
-        return legible(text)
-    return f"{legible(text[:longest])}… ({len(text):,} characters)"
+    if len(text) <= max_length:
+        return replace_controls(text)
+    return f"{replace_controls(text[:max_length])}… ({len(text):,} characters)"
 
 
-def named(text: str) -> str:
+def sanitize_name(text: str) -> str:
     """The same of a name, which is very long much earlier."""
-    return bounded(text, LONGEST_NAME)
+    return sanitize_line(text, MAX_NAME_LENGTH)
 
 
-def passage(text: str, longest: int = LONGEST_PASSAGE) -> str:
+def sanitize_text(text: str, max_length: int = MAX_TEXT_LENGTH) -> str:
     """``text`` of several lines, each legible, for formats that keep them; cut with a remark if it is very long."""
-    shown = "\n".join(map(legible, text[:longest].split("\n")))
-    return shown if len(text) <= longest else f"{shown}… ({len(text):,} characters)"
+    shown = "\n".join(map(replace_controls, text[:max_length].split("\n")))
+    return shown if len(text) <= max_length else f"{shown}… ({len(text):,} characters)"

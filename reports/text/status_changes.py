@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 
-def change(event: Base) -> str:
+def describe_status_change(event: Base) -> str:
     """The change that an event is; empty if it is none that an operator asks for."""
     match event:
         case Started(server=server, release=release):
@@ -31,7 +31,7 @@ def change(event: Base) -> str:
     return ""
 
 
-def violations(outcome: Outcome) -> set[str]:
+def describe_violations(outcome: Outcome) -> set[str]:
     """The violations that were found, a sentence each."""
     return {
         f"{found.property} is violated: {found.observed}." for found in outcome.findings if not found.doubt

@@ -12,9 +12,9 @@ from typing import TextIO
 from rich.console import Console
 from rich.text import Text
 
-from zabcheck.reports.text.sanitize import LONGEST_PASSAGE, bounded
+from zabcheck.reports.text.sanitize import MAX_TEXT_LENGTH, sanitize_line
 
-STYLES = {
+VERDICT_STYLES = {
     **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), "green"),
     **dict.fromkeys(("violated", "unreached", "violates", "refuted", "failed", "mistaken"), "bold red"),
     **dict.fromkeys(("incomplete", "not checked", "inconclusive", "unknown", "undecided"), "yellow"),
@@ -24,7 +24,7 @@ STYLES = {
 
 PIPE_WIDTH = 100
 """Columns for output that no terminal limits and no ``COLUMNS`` sets."""
-NARROWEST = 20
+MIN_WIDTH = 20
 """Columns that are used even where there are fewer: with less, text would be lost."""
 
 
@@ -39,27 +39,27 @@ class PlainConsole(Console):
         raise  # noqa: PLE0704 - rich calls this while it handles the BrokenPipeError
 
 
-def console_for(stream: TextIO, width: int | None = None) -> Console:
+def create_console(stream: TextIO, width: int | None = None) -> Console:
     """A console on ``stream``; its width is that of the terminal, or enough for a log."""
     if width is None and not stream.isatty() and not os.environ.get("COLUMNS", "").isdigit():
         width = PIPE_WIDTH
     console = PlainConsole(stream, width)
-    return console if console.width >= NARROWEST else PlainConsole(stream, NARROWEST)
+    return console if console.width >= MIN_WIDTH else PlainConsole(stream, MIN_WIDTH)
 
 
-def say(console: Console, text: Text, *, indent: int = 2, hanging: int = 0) -> None:
+def print_wrapped(console: Console, text: Text, *, indent: int = 2, hanging: int = 0) -> None:
     """Print a sentence, wrapped where it must be; lines after the first are indented by ``hanging`` more."""
-    text.plain = bounded(text.plain, LONGEST_PASSAGE)
+    text.plain = sanitize_line(text.plain, MAX_TEXT_LENGTH)
     for i, line in enumerate(text.wrap(console, console.width - indent - hanging)):
         line.rstrip()
         console.print(Text(" " * (indent + hanging * (i > 0))).append_text(line), no_wrap=True, crop=True)
 
 
-def beside(console: Console, front: Text, text: Text) -> None:
+def print_with_prefix(console: Console, front: Text, text: Text) -> None:
     """Print ``text`` behind ``front``, wrapped under itself; further to the left where that leaves little room."""
-    front.plain = bounded(front.plain)
+    front.plain = sanitize_line(front.plain)
     column = front.cell_len if front.cell_len < console.width // 2 else 4
-    text.plain = bounded(text.plain, LONGEST_PASSAGE)
+    text.plain = sanitize_line(text.plain, MAX_TEXT_LENGTH)
     first = (text.wrap(console, max(console.width - front.cell_len - 2, 1)) or [Text()])[0]
     rest = text[len(first) :]
     under = (rest[1:] if rest.plain.startswith(" ") else rest).wrap(console, console.width - column - 2)
@@ -68,29 +68,29 @@ def beside(console: Console, front: Text, text: Text) -> None:
         console.print(Text("  ").append_text(line), no_wrap=True, crop=True)
 
 
-def flow(console: Console, *facts: str) -> None:
+def print_inline_list(console: Console, *facts: str) -> None:
     """Print short facts side by side, as many on a line as fit; empty ones are left out."""
     line = ""
     for fact in filter(None, facts):
         if line and len(line) + len(fact) + 5 > console.width:
-            say(console, Text(line))
+            print_wrapped(console, Text(line))
             line = ""
         line += f" · {fact}" if line else fact
-    say(console, Text(line))
+    print_wrapped(console, Text(line))
 
 
-def cut(console: Console, line: Text) -> None:
+def print_truncated(console: Console, line: Text) -> None:
     """Print one line of a table, cut at the edge of the console with ``…``."""
-    line.plain = bounded(line.plain)
+    line.plain = sanitize_line(line.plain)
     line.rstrip()
     line.truncate(console.width, overflow="ellipsis")
     console.print(line, no_wrap=True, crop=True)
 
 
-def heading(console: Console, title: str, explanation: str = "") -> None:
+def print_heading(console: Console, title: str, explanation: str = "") -> None:
     """Print an empty line and the heading of a part."""
     console.print()
     line = Text(title, style="bold")
     if explanation:
         line.append(f"  {explanation}", style="not bold dim")
-    say(console, line, indent=0, hanging=2)
+    print_wrapped(console, line, indent=0, hanging=2)

@@ -13,9 +13,15 @@ from typing import TYPE_CHECKING, Self, TextIO
 from rich.live import Live
 from rich.text import Text
 
-from zabcheck.reports.text.humanize import count, duration, rate, rough, size
-from zabcheck.reports.tty.console import console_for
-from zabcheck.reports.tty.size_estimate import states_left
+from zabcheck.reports.text.humanize import (
+    format_approximate,
+    format_bytes,
+    format_count,
+    format_duration,
+    format_rate,
+)
+from zabcheck.reports.tty.console import create_console
+from zabcheck.reports.tty.size_estimate import estimate_remaining_states
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -24,32 +30,32 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import Progress
 
-BARS = "▁▂▃▄▅▆▇█"
-REFRESH = 0.1
+SPARKLINE_BARS = "▁▂▃▄▅▆▇█"
+REFRESH_SECONDS = 0.1
 """Seconds between two updates of the live display."""
 
-INTERVAL = 5.0
+LOG_INTERVAL_SECONDS = 5.0
 """Seconds between two lines in a log."""
 
-RECENT = 5.0
+RATE_WINDOW_SECONDS = 5.0
 """Seconds over which the rate is taken."""
 
 
-def reporter_for(stream: TextIO | None, title: str, *, quiet: bool = False) -> Silent:
+def create_reporter(stream: TextIO | None, title: str, *, quiet: bool = False) -> ProgressReporter:
     """The reporter that suits ``stream``: live when it is a terminal that can move its cursor."""
     if quiet or stream is None or stream.closed:
-        return Silent()
-    console = console_for(stream)
+        return ProgressReporter()
+    console = create_console(stream)
     if console.is_terminal and not console.is_dumb_terminal:
-        return LiveDisplay(console, title)
-    return LogLines(stream)
+        return LiveReporter(console, title)
+    return LogReporter(stream)
 
 
-class Silent:
+class ProgressReporter:
     """A reporter that shows nothing; the others are kinds of it."""
 
     def __init__(self) -> None:
-        self._told: set[str] = set()
+        self._printed_remarks: set[str] = set()
 
     def __enter__(self) -> Self:
         return self
@@ -60,25 +66,25 @@ class Silent:
     def __call__(self, progress: Progress) -> None:
         """Show the progress, if it is time."""
 
-    def _untold(self, progress: Progress) -> list[str]:
+    def _take_new_remarks(self, progress: Progress) -> list[str]:
         """A line for each remark that was not made before."""
-        new = [remark for remark in progress.remarks if remark not in self._told]
-        self._told.update(new)
+        new = [remark for remark in progress.remarks if remark not in self._printed_remarks]
+        self._printed_remarks.update(new)
         return [f"zabcheck: {remark}" for remark in new]
 
 
-class Pace:
+class RateEstimator:
     """The rate of the last seconds, and from it the time that is left."""
 
     def __init__(self) -> None:
         self._samples: deque[tuple[float, int]] = deque()
 
-    def add(self, progress: Progress) -> None:
+    def add_sample(self, progress: Progress) -> None:
         """Take another sample; a search may begin anew."""
         if self._samples and progress.distinct_states < self._samples[-1][1]:
             self._samples.clear()
         self._samples.append((progress.seconds, progress.distinct_states))
-        while len(self._samples) > 2 and progress.seconds - self._samples[1][0] >= RECENT:
+        while len(self._samples) > 2 and progress.seconds - self._samples[1][0] >= RATE_WINDOW_SECONDS:
             self._samples.popleft()
 
     @property
@@ -89,63 +95,77 @@ class Pace:
             start, before = 0.0, 0
         return (after - before) / (end - start) if end > start else 0.0
 
-    def left(self, progress: Progress) -> str:
+    def describe_remaining(self, progress: Progress) -> str:
         """The states and the time that are left, in words."""
         levels = progress.states_by_depth
         if not levels or progress.phase:
             return ""
-        if (estimate := states_left(levels[:-1])) is None:
+        if (estimate := estimate_remaining_states(levels[:-1])) is None:
             if len(levels) > 2 and levels[-3] > 0:
                 growth = levels[-2] / levels[-3]
                 return f"left unknown, levels still grow ×{growth:.2f}" if growth >= 1 else "left unknown yet"
             return "left unknown yet"
         states = max(estimate - levels[-1], 0.0)
-        about = f"about {rough(states)} states left"
-        return f"{about}, {duration(states / self.rate)}" if self.rate else about
+        about = f"about {format_approximate(states)} states left"
+        return f"{about}, {format_duration(states / self.rate)}" if self.rate else about
 
 
-def _facts(progress: Progress, pace: Pace) -> list[str]:
+def _format_statistics(progress: Progress, pace: RateEstimator) -> list[str]:
     if not progress.depth:  # random walks, which remember no states
-        pace_of_steps = rate(progress.generated_states, progress.seconds, "steps")
-        return [duration(progress.seconds), count(progress.generated_states, "step"), pace_of_steps]
+        pace_of_steps = format_rate(progress.generated_states, progress.seconds, "steps")
+        return [
+            format_duration(progress.seconds),
+            format_count(progress.generated_states, "step"),
+            pace_of_steps,
+        ]
     if progress.phase:
-        states = count(progress.distinct_states, "state")
-        return [duration(progress.seconds), states, progress.phase, size(progress.memory_bytes)]
+        states = format_count(progress.distinct_states, "state")
+        return [
+            format_duration(progress.seconds),
+            states,
+            progress.phase,
+            format_bytes(progress.memory_bytes),
+        ]
     facts = [
-        duration(progress.seconds),
-        count(progress.distinct_states, "state"),
-        f"{rough(pace.rate)}/s",
+        format_duration(progress.seconds),
+        format_count(progress.distinct_states, "state"),
+        f"{format_approximate(pace.rate)}/s",
         f"level {progress.depth}",
-        f"frontier {rough(progress.frontier)}",
-        size(progress.memory_bytes),
+        f"frontier {format_approximate(progress.frontier)}",
+        format_bytes(progress.memory_bytes),
     ]
     if progress.evaluations:
-        facts.append(f"{rough(progress.evaluations)} evaluations")
+        facts.append(f"{format_approximate(progress.evaluations)} evaluations")
     return facts
 
 
-class LogLines(Silent):
+class LogReporter(ProgressReporter):
     """A plain line every few seconds."""
 
     def __init__(self, stream: TextIO) -> None:
         super().__init__()
         self._stream: TextIO | None = stream
-        self._next = INTERVAL
-        self._pace = Pace()
+        self._next_line_at = LOG_INTERVAL_SECONDS
+        self._estimator = RateEstimator()
 
     def __call__(self, progress: Progress) -> None:
         """Print a line, if it is time."""
         if self._stream is None:
             return
-        self._pace.add(progress)
+        self._estimator.add_sample(progress)
         try:
-            for line in self._untold(progress):
+            for line in self._take_new_remarks(progress):
                 print(line, file=self._stream, flush=True)
-            if progress.seconds < self._next:
+            if progress.seconds < self._next_line_at:
                 return
-            self._next = progress.seconds + INTERVAL
+            self._next_line_at = progress.seconds + LOG_INTERVAL_SECONDS
             print(
-                "  ".join([*_facts(progress, self._pace), self._pace.left(progress)]).rstrip(),
+                "  ".join(
+                    [
+                        *_format_statistics(progress, self._estimator),
+                        self._estimator.describe_remaining(progress),
+                    ]
+                ).rstrip(),
                 file=self._stream,
                 flush=True,
             )
@@ -153,38 +173,38 @@ class LogLines(Silent):
             self._stream = None
 
 
-class LiveDisplay(Silent):
+class LiveReporter(ProgressReporter):
     """A few lines that are redrawn in place and erased at the end."""
 
     def __init__(self, console: Console, title: str) -> None:
         super().__init__()
         self._console = console
         self._title = title
-        self._pace = Pace()
-        self._drawn = -1.0
+        self._estimator = RateEstimator()
+        self._last_redraw_at = -1.0
         self._live: Live | None = Live(
             console=console, auto_refresh=False, transient=True, redirect_stdout=sys.stdout.isatty()
         )
 
     def __enter__(self) -> Self:
-        self._try(lambda live: live.start())
-        self._try(lambda live: live.update(self._line(self._title, "bold"), refresh=True))
+        self._try_draw(lambda live: live.start())
+        self._try_draw(lambda live: live.update(self._fit_line(self._title, "bold"), refresh=True))
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._try(lambda live: live.stop())
+        self._try_draw(lambda live: live.stop())
 
     def __call__(self, progress: Progress) -> None:
         """Redraw, if it is time."""
-        self._pace.add(progress)
-        if lines := self._untold(progress):
-            self._try(lambda live: live.console.print(*lines, sep="\n", highlight=False))
-        if progress.seconds - self._drawn < REFRESH:
+        self._estimator.add_sample(progress)
+        if lines := self._take_new_remarks(progress):
+            self._try_draw(lambda live: live.console.print(*lines, sep="\n", highlight=False))
+        if progress.seconds - self._last_redraw_at < REFRESH_SECONDS:
             return
-        self._drawn = progress.seconds
-        self._try(lambda live: live.update(self.drawn(progress), refresh=True))
+        self._last_redraw_at = progress.seconds
+        self._try_draw(lambda live: live.update(self.render(progress), refresh=True))
 
-    def _try(self, action: Callable[[Live], None]) -> None:
+    def _try_draw(self, action: Callable[[Live], None]) -> None:
         """Draw; when the terminal is gone, go on without."""
         if self._live is None:
             return
@@ -193,28 +213,31 @@ class LiveDisplay(Silent):
         except OSError:
             self._live = None
 
-    def drawn(self, progress: Progress) -> Text:
+    def render(self, progress: Progress) -> Text:
         """All the lines of one moment."""
-        facts = _facts(progress, self._pace)
+        facts = _format_statistics(progress, self._estimator)
         lines = [
-            self._line(self._title, "bold"),
-            self._line("  " + " · ".join(facts[:4])),
+            self._fit_line(self._title, "bold"),
+            self._fit_line("  " + " · ".join(facts[:4])),
         ]
         if progress.depth and not progress.phase:
             lines += [
-                self._line("  " + " · ".join(facts[4:])),
-                self._line("  " + self.curve(progress.states_by_depth), "cyan"),
-                self._line("  " + self._pace.left(progress), "dim"),
+                self._fit_line("  " + " · ".join(facts[4:])),
+                self._fit_line("  " + self.render_sparkline(progress.states_by_depth), "cyan"),
+                self._fit_line("  " + self._estimator.describe_remaining(progress), "dim"),
             ]
         return Text("\n").join(lines)
 
-    def curve(self, levels: list[int]) -> str:
+    def render_sparkline(self, levels: list[int]) -> str:
         """The sizes of the latest levels as bars, as many as fit on the line."""
         latest = levels[-(self._console.width - 4) :]
         most = max(latest, default=0)
-        return "".join(BARS[min(n * len(BARS) // (most + 1), len(BARS) - 1)] for n in latest)
+        return "".join(
+            SPARKLINE_BARS[min(n * len(SPARKLINE_BARS) // (most + 1), len(SPARKLINE_BARS) - 1)]
+            for n in latest
+        )
 
-    def _line(self, content: str, style: str = "") -> Text:
+    def _fit_line(self, content: str, style: str = "") -> Text:
         line = Text(content, style=style, no_wrap=True, overflow="ellipsis")
         line.truncate(self._console.width, overflow="ellipsis")
         return line

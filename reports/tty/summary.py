@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from zabcheck.reports.text.sanitize import bounded, legible
-from zabcheck.reports.tty.console import STYLES, say
+from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
+from zabcheck.reports.tty.console import VERDICT_STYLES, print_wrapped
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,60 +21,60 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Brief:
+class Summary:
     """An answer in few words; what is empty is left out."""
 
     verdict: str
     """the word that scripts read"""
-    claim: str
+    headline: str
     """the harm, or all that holds, with its subject"""
-    known: tuple[str, ...] = ()
+    details: tuple[str, ...] = ()
     """the known bug that it is, and the release that has the fix"""
-    story: Callable[[Console], None] | None = None
+    print_body: Callable[[Console], None] | None = None
     """prints what happened"""
-    open: tuple[str, ...] = ()
+    caveats: tuple[str, ...] = ()
     """questions that were not asked or not decided, each with the option that asks it"""
-    size: str = ""
+    statistics: str = ""
     """numbers for who compares this with another tool"""
-    next: tuple[tuple[str, str], ...] = ()
+    next_commands: tuple[tuple[str, str], ...] = ()
     """commands, each after what it is good for"""
 
     @property
-    def line(self) -> str:
+    def verdict_line(self) -> str:
         """The verdict in one line."""
-        return legible(f"{self.verdict}: {self.claim}")
+        return replace_controls(f"{self.verdict}: {self.headline}")
 
 
-def unfinished(about: str, nothing: str, reason: str) -> str:
+def describe_incomplete(about: str, nothing: str, reason: str) -> str:
     """The claim of an answer that a limit or somebody cut short: ``nothing`` was found until then."""
     return f"{about}: {nothing}, but {'it was interrupted' if reason == 'interrupted' else reason}"
 
 
-def show_brief(console: Console, brief: Brief) -> None:
+def print_summary(console: Console, brief: Summary) -> None:
     """Print the whole of a short answer."""
-    show_verdict(console, brief)
-    for sentence in brief.known:
-        say(console, Text(sentence), hanging=2)
-    if brief.story:
-        brief.story(console)
-    for sentence in brief.open:
-        say(console, Text(sentence), hanging=2)
-    if brief.size:
-        say(console, Text(brief.size, style="dim"), hanging=2)
-    show_next(console, brief.next)
+    print_verdict(console, brief)
+    for sentence in brief.details:
+        print_wrapped(console, Text(sentence), hanging=2)
+    if brief.print_body:
+        brief.print_body(console)
+    for sentence in brief.caveats:
+        print_wrapped(console, Text(sentence), hanging=2)
+    if brief.statistics:
+        print_wrapped(console, Text(brief.statistics, style="dim"), hanging=2)
+    print_next_commands(console, brief.next_commands)
 
 
-def show_next(console: Console, commands: tuple[tuple[str, str], ...]) -> None:
+def print_next_commands(console: Console, commands: tuple[tuple[str, str], ...]) -> None:
     """Print commands, each after what it is good for, but for one with a name that would harm the terminal."""
-    printable = [(what, command) for what, command in commands if bounded(command) == command]
+    printable = [(what, command) for what, command in commands if sanitize_line(command) == command]
     wide = max((len(what) for what, _ in printable), default=0)
     for what, command in printable:
         line = Text(f"  {what + ':':<{wide + 1}}  ", style="dim").append(command, style="not dim")
         console.print(line, soft_wrap=True)  # a line break would be pasted with it
 
 
-def show_verdict(console: Console, brief: Brief) -> None:
+def print_verdict(console: Console, brief: Summary) -> None:
     """Print the verdict alone, wrapped where it must be."""
-    style = STYLES[brief.verdict.rpartition(" ")[2]]
-    line = Text().append(brief.verdict, style=style).append(f": {brief.claim}", style="bold")
-    say(console, line, indent=0, hanging=2)
+    style = VERDICT_STYLES[brief.verdict.rpartition(" ")[2]]
+    line = Text().append(brief.verdict, style=style).append(f": {brief.headline}", style="bold")
+    print_wrapped(console, line, indent=0, hanging=2)

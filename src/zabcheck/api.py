@@ -10,29 +10,29 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import LIVENESS, Kind
-from zabcheck.checker.dsl.scope import typed
+from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
+from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.exploration.query import question as plain_question
-from zabcheck.checker.run import answer as plain_answer
-from zabcheck.model_loader import Asked, load
+from zabcheck.checker.exploration.query import build_query as plain_question
+from zabcheck.checker.run import run_query as plain_answer
+from zabcheck.model_loader import ModelSource, load_model
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.checker.dsl.model import Model, Variant
     from zabcheck.checker.exploration.problem import Limits, Options
-    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult
     from zabcheck.traces.results.outcome import Outcome
 
-ENSEMBLE = {"servers", "observers", "quorum_system", "observer_numbers"}
+ENSEMBLE_FIELDS = {"servers", "observers", "quorum_system", "observer_numbers"}
 """The fields of a scope that a ``zoo.cfg`` decides; a model that has them takes one."""
 
 
 def check(
-    model: Asked,
+    model: ModelSource,
     scope: object = None,
     options: Options | None = None,
     *,
@@ -56,29 +56,31 @@ def check(
         UsageError: an unknown name, an impossible scope, options that exclude each other, or an unreadable file.
         ContractError: a model that broke the rules for models.
     """
-    return answer(question(load(model), scope, options, variant), engine)
+    return run_and_explain(prepare_query(load_model(model), scope, options, variant), engine)
 
 
-def answer(asked: Question, engine: str | None = None, simulation: Simulation | None = None) -> CheckResult:
+def run_and_explain(
+    asked: Query, engine: str | None = None, simulation: Simulation | None = None
+) -> CheckResult:
     """The answer to a question that was put together before, with the turning point of what is violated.
 
     A known bug often violates something small long before it does harm: it is first asked by the property that tells
     what it is known for, and by all others only if that one holds. Likewise, a variant that only goals catch is first
     checked against those goals, because an unreached goal fails a check only if the goal is selected.
     """
-    from zabcheck.root_cause import explained  # noqa: PLC0415 - needs the engines
+    from zabcheck.root_cause import add_root_causes  # noqa: PLC0415 - needs the engines
 
     result = None
-    if simulation is None and (telling := _telling(asked)):
+    if simulation is None and (telling := _select_priority_properties(asked)):
         options = dataclasses.replace(asked.options, properties=telling)
         result = plain_answer(dataclasses.replace(asked, options=options), engine)
     if result is None or result.verdict == "holds":
         result = plain_answer(asked, engine, simulation)
     remarks = (*result.remarks, *_explain_variants(asked, result))
-    return explained(asked, dataclasses.replace(result, remarks=remarks))
+    return add_root_causes(asked, dataclasses.replace(result, remarks=remarks))
 
 
-def _telling(asked: Question) -> tuple[str, ...]:
+def _select_priority_properties(asked: Query) -> tuple[str, ...]:
     """Return the properties to check first for a single variant; none if the caller selected properties."""
     options = asked.options
     if (
@@ -91,13 +93,13 @@ def _telling(asked: Question) -> tuple[str, ...]:
     ):
         return ()
     bug, properties = asked.model.variants[asked.variants[0]], asked.model.properties
-    if all(name in properties and properties[name].kind is Kind.GOAL for name in bug.caught_by):
+    if all(name in properties and properties[name].kind is PropertyKind.GOAL for name in bug.caught_by):
         return bug.caught_by
-    is_about_runs = bug.caught_by and properties[bug.caught_by[0]].kind in LIVENESS
+    is_about_runs = bug.caught_by and properties[bug.caught_by[0]].kind in LIVENESS_KINDS
     return bug.caught_by[:1] if bug.affects and (options.liveness or not is_about_runs) else ()
 
 
-def _explain_variants(asked: Question, result: CheckResult) -> Iterator[str]:
+def _explain_variants(asked: Query, result: CheckResult) -> Iterator[str]:
     """Yield a remark for each harmless variant, and for each harmful variant that a passing check missed."""
     for name in asked.variants:
         variant = asked.model.variants[name]
@@ -107,7 +109,7 @@ def _explain_variants(asked: Question, result: CheckResult) -> Iterator[str]:
             yield from _explain_miss(asked, result, variant)
 
 
-def _explain_miss(asked: Question, result: CheckResult, variant: Variant) -> Iterator[str]:
+def _explain_miss(asked: Query, result: CheckResult, variant: Variant) -> Iterator[str]:
     """Yield the differences between a passing check and the check that catches ``variant``."""
     # `question` already reports conflicts with `variant.needs`; all other bounds are expected at their defaults.
     defaults = {f.name: f.default for f in dataclasses.fields(asked.model.scope)}
@@ -117,8 +119,8 @@ def _explain_miss(asked: Question, result: CheckResult, variant: Variant) -> Ite
         if name in defaults and name not in variant.needs and value != defaults[name]
     }
     if changed:
-        expected = typed({name: defaults[name] for name in changed})
-        yield f"{variant.name} is known to show with {expected}, but {typed(changed)} was asked for"
+        expected = format_flags({name: defaults[name] for name in changed})
+        yield f"{variant.name} is known to show with {expected}, but {format_flags(changed)} was asked for"
     checked = {name for name, each in result.properties.items() if each.verdict != "not checked"}
     if checked.isdisjoint(variant.caught_by):
         yield f"{variant.name} is caught by properties that were not checked: {', '.join(variant.caught_by)}"
@@ -148,32 +150,32 @@ def validate(
         UsageError: a file that cannot be read, an unknown release, or nothing that can be validated.
     """
     from zabcheck.traces.ingest.recording import open_recording  # noqa: PLC0415 - a check needs none of it
-    from zabcheck.traces.ingest.redaction import Names  # noqa: PLC0415 - as above
-    from zabcheck.traces.validate import judge  # noqa: PLC0415 - as above
+    from zabcheck.traces.ingest.redaction import Redactor  # noqa: PLC0415 - as above
+    from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - as above
 
     names = [paths] if isinstance(paths, (str, Path)) else paths
-    redaction = Names() if redact else None
+    redaction = Redactor() if redact else None
     whole = open_recording(
         map(str, names), release, None if config is None else str(config), locks, redaction
     )
-    return judge(whole, limits)
+    return validate_recording(whole, limits)
 
 
-def question(
+def prepare_query(
     model: Model[Any],
     scope: object = None,
     options: Options | None = None,
     variant: str | Sequence[str] = (),
-) -> Question:
+) -> Query:
     """The question that `check` answers, for a caller that needs its parts; arguments and errors are the same."""
-    if not (isinstance(scope, Mapping) and scope.get("quorum") and takes_ensemble(model)):
+    if not (isinstance(scope, Mapping) and scope.get("quorum") and accepts_zoo_cfg(model)):
         return plain_question(model, scope, options, variant)
-    from zabcheck.formats.config.zoo_cfg import read  # noqa: PLC0415 - as above
-    from zabcheck.reports.commands.quorum import rule  # noqa: PLC0415 - only where a file is named
+    from zabcheck.formats.config.zoo_cfg import read_ensemble  # noqa: PLC0415 - as above
+    from zabcheck.reports.commands.quorum import describe_quorum_rule  # noqa: PLC0415 - only where a file is named
 
     given = dict(scope)
     file = str(given.pop("quorum"))
-    ensemble = read(Path(file))
+    ensemble = read_ensemble(Path(file))
     for name, what, members in (
         ("servers", "voters", ensemble.voters),
         ("observers", "observers", ensemble.observers),
@@ -186,11 +188,14 @@ def question(
     given["quorum_system"] = ensemble.quorums
     given["observer_numbers"] = tuple(sorted(server.sid for server in ensemble.observers))
     asked = plain_question(model, given, options, variant)
-    about = (f"a quorum is {rule(ensemble)}", *(f"warning: {warning}" for warning in ensemble.warnings))
+    about = (
+        f"a quorum is {describe_quorum_rule(ensemble)}",
+        *(f"warning: {warning}" for warning in ensemble.warnings),
+    )
     remarks = (*asked.remarks, *(f"{file}: {remark}" for remark in about))
     return dataclasses.replace(asked, remarks=remarks, files={"quorum": file}, given=frozenset(scope))
 
 
-def takes_ensemble(model: Model[Any]) -> bool:
+def accepts_zoo_cfg(model: Model[Any]) -> bool:
     """True if the scope of a model can be that of a ``zoo.cfg``."""
-    return {f.name for f in dataclasses.fields(model.scope)} >= ENSEMBLE
+    return {f.name for f in dataclasses.fields(model.scope)} >= ENSEMBLE_FIELDS

@@ -8,15 +8,15 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.checker import Limits, Model, Options, check, native_available
-from zabcheck.checker.dsl.model import Kind
-from zabcheck.model_loader import load_file
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.model_loader import load_model_file
 
 if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
-TWO_PHASE_COMMIT: Model[Any] = load_file(Path(__file__).parents[1] / "model/two_phase_commit.py")
+TWO_PHASE_COMMIT: Model[Any] = load_model_file(Path(__file__).parents[1] / "model/two_phase_commit.py")
 TWO_PHASE_COUNTS = {3: 288, 5: 8_832, 6: 50_816, 7: 296_448, 8: 1_745_408, 9: 10_340_352}
 """Distinct states by the number of resource managers, as others have counted them."""
 
@@ -93,4 +93,4 @@ def bounded(model: Model[Any], scope: Any, states: int) -> Limits:
 
 def first_goal(model: Model[Any]) -> str | None:
     """A goal to ask a witness for."""
-    return next((name for name, p in model.properties.items() if p.kind is Kind.GOAL), None)
+    return next((name for name, p in model.properties.items() if p.kind is PropertyKind.GOAL), None)

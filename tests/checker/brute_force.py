@@ -20,11 +20,11 @@ def levels(model: Model[Any], scope: Any, limits: Limits | None = None) -> list[
     problem = Problem(model, scope, Options(limits=limits or Limits()))
     search = InterpretedSearch(problem)
     search.run()
-    paths = [field.path for field in problem.shape.fields]
-    found = iter(search.seen)
+    paths = [field.path for field in problem.schema.fields]
+    found = iter(search.visited)
     return [
         [frozenset(zip(paths, next(found), strict=True)) for _ in range(size)]
-        for size in search.levels
+        for size in search.level_sizes
         if size
     ]
 

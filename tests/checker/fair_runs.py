@@ -10,14 +10,14 @@ from itertools import chain, combinations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Model, Options
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.problem import Problem
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
-    from zabcheck.checker.evaluation.selection import Demand
+    from zabcheck.checker.evaluation.selection import LivenessInstance
 
 
 class Runs:
@@ -30,7 +30,9 @@ class Runs:
         search.run()
         self.level = dict(
             zip(
-                search.seen, (n for n, size in enumerate(search.levels, 1) for _ in range(size)), strict=False
+                search.visited,
+                (n for n, size in enumerate(search.level_sizes, 1) for _ in range(size)),
+                strict=False,
             )
         )
         evaluator, transitions = self.problem.evaluator, model.transitions
@@ -40,22 +42,22 @@ class Runs:
             state: [
                 (i, after) for i in usual for _, after in evaluator.successors(state, i) if after != state
             ]
-            for state in search.seen
+            for state in search.visited
         }
         possible = {i for steps in self.steps.values() for i, _ in steps}
         self.strong = [i for i in self.fair if transitions[i.name].fair == "strongly" and i in possible]
 
-    def depth(self, demand: Demand) -> int | None:
+    def depth(self, demand: LivenessInstance) -> int | None:
         """The first level with a state in which the demand is not fulfilled, or ``None``."""
         goals = self._where(demand.goal)
         demanded = set(self.steps) if demand.when is None else self._where(demand.when)
-        recovery = demand.prop.kind is Kind.RECOVERY
+        recovery = demand.prop.kind is PropertyKind.RECOVERY
         bad = demanded - self._can_reach(goals) if recovery else demanded & self._can_avoid(goals)
         return min((self.level[state] for state in bad), default=None)
 
     def _where(self, predicate: int) -> set[Any]:
         prop, instance = self.demands.predicates[predicate]
-        return {state for state in self.steps if self.problem.evaluator.holds(state, prop, instance)}
+        return {state for state in self.steps if self.problem.evaluator.evaluate(state, prop, instance)}
 
     def _can_reach(self, goals: set[Any], within: set[Any] | None = None) -> set[Any]:
         inside = set(self.steps) if within is None else within

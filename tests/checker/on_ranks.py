@@ -18,14 +18,14 @@ from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Model
 from zabcheck.checker.errors import CheckpointError
 from zabcheck.checker.native_engine import block_selection
-from zabcheck.checker.native_engine.mpi import World, launched, together
-from zabcheck.model import NAMES, shipped
+from zabcheck.checker.native_engine.mpi import MpiWorld, detect_rank, run_distributed
+from zabcheck.model import MODEL_NAMES, shipped
 
 if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
     from zabcheck.checker.result import Progress
 
-ALONE = patch.object(World, "current", None)
+ALONE = patch.object(MpiWorld, "current", None)
 
 
 def same(model: Model[Any], scope: Any, states: int = 0, **options: Any) -> CheckResult:
@@ -41,7 +41,7 @@ def same(model: Model[Any], scope: Any, states: int = 0, **options: Any) -> Chec
 
 
 def shipped_models() -> None:
-    for name in NAMES:
+    for name in MODEL_NAMES:
         same(shipped(name), None, 500)
 
 
@@ -60,7 +60,7 @@ def runs() -> None:
     assert same(zookeeper, None, variant="ZOOKEEPER-4685", properties=("AckConsistent",)).counterexample
     assert same(zookeeper, None, variant="ZOOKEEPER-3769", properties=("Join",)).counterexample
     assert same(model, model.scope(5), symmetry=True, witness=first_goal(model)).witness
-    with patch.object(block_selection, "AFTER", 2_000):
+    with patch.object(block_selection, "SELECT_AFTER_STATES", 2_000):
         assert same(model, model.scope(7), workers=2, witness=first_goal(model)).witness
 
 
@@ -90,7 +90,7 @@ def loss(file: str) -> None:
 
     with (
         patch.multiple("zabcheck.checker.native_engine.bfs", CHECKPOINT_EVERY=0, PAUSE=1e9, REPORT_EVERY=0),
-        patch("zabcheck.checker.exploration.problem.REPORT_EVERY", 0),
+        patch("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0),
     ):
         native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(6), checkpoint=Path(file), on_progress=listen)
 
@@ -102,6 +102,6 @@ def after_loss(file: str) -> None:
 
 if __name__ == "__main__":
     _, name, *arguments = sys.argv
-    if name == "loss" and launched() == 1:
+    if name == "loss" and detect_rank() == 1:
         Path(f"{arguments[0]}.pid").write_text(str(os.getpid()))
-    sys.exit(together(lambda: globals()[name](*arguments) or 0))
+    sys.exit(run_distributed(lambda: globals()[name](*arguments) or 0))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from zabcheck.checker.suggestions import closest
+from zabcheck.checker.suggestions import suggest_name
 
 
 @pytest.mark.parametrize(
@@ -17,4 +17,4 @@ from zabcheck.checker.suggestions import closest
     ],
 )
 def test_a_number_is_no_mistyped_other_number(typed: str, known: list[str], guess: str | None) -> None:
-    assert closest(typed, known) == (f", did you mean {guess}?" if guess else "")
+    assert suggest_name(typed, known) == (f", did you mean {guess}?" if guess else "")

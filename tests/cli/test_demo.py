@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.checker import Claim, native_available
-from zabcheck.cli.demo import BUGS, RECORDINGS
-from zabcheck.model.zookeeper.scenarios import EXAMPLES
+from zabcheck.cli.demo import BUG_DEMOS, RECORDING_DEMOS
+from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 def test_the_list(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("demo")
     assert outcome.status == 0
-    everything = [*RECORDINGS, *BUGS, *EXAMPLES]
+    everything = [*RECORDING_DEMOS, *BUG_DEMOS, *SCENARIOS]
     assert re.findall(r"^  (\S+)", outcome.out, re.MULTILINE) == everything
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
     assert [each["name"] for each in json.loads(zabcheck("demo", "--json", "-").out)] == everything
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", RECORDINGS)
+@pytest.mark.parametrize("name", RECORDING_DEMOS)
 def test_a_recording(
     zabcheck: Callable[..., Any], name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -40,7 +40,7 @@ def test_a_recording(
         assert f"$ zabcheck validate {name}\n" in outcome.out
         assert "zabcheck validate FOLDER" in outcome.out
     assert (tmp_path / "page.html").exists()
-    assert zabcheck("validate", name).status == RECORDINGS[name].status
+    assert zabcheck("validate", name).status == RECORDING_DEMOS[name].expected_status
 
 
 @pytest.mark.parametrize(
@@ -67,19 +67,19 @@ def test_the_cause(
 
 @pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
-@pytest.mark.parametrize("name", BUGS)
+@pytest.mark.parametrize("name", BUG_DEMOS)
 def test_a_bug(zabcheck: Callable[..., Any], name: str) -> None:
     outcome = zabcheck("demo", name)
     assert outcome.status == 0
-    assert outcome.out.startswith(BUGS[name].sentence[:50])
+    assert outcome.out.startswith(BUG_DEMOS[name].description[:50])
 
 
 def test_a_verdict_that_was_not_expected(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    shown = replace(RECORDINGS["lost-write"], command="validate discarded-write")
-    monkeypatch.setitem(RECORDINGS, "discarded-write", shown)
+    shown = replace(RECORDING_DEMOS["lost-write"], command="validate discarded-write")
+    monkeypatch.setitem(RECORDING_DEMOS, "discarded-write", shown)
     assert zabcheck("demo", "discarded-write", "--quiet").status == 1
 
 
@@ -94,14 +94,14 @@ def test_a_folder_that_cannot_be_written(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", EXAMPLES)
+@pytest.mark.parametrize("name", SCENARIOS)
 def test_an_example(zabcheck: Callable[..., Any], name: str) -> None:
     outcome = zabcheck("demo", name)
     assert (outcome.status, outcome.err) == (0, "")
     assert outcome.out.startswith(f"{name}: ")
     *_, end = outcome.out.split("\n\nIn the end\n")
     claims = [line for line in end.splitlines() if line.startswith("  ✓ ")]
-    assert len(claims) == len(EXAMPLES[name].claims)
+    assert len(claims) == len(SCENARIOS[name].claims)
     assert "✗" not in end
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
 
@@ -124,9 +124,9 @@ def test_json(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
 
 
 def test_a_claim_that_is_false(zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    example = EXAMPLES["startup-election"]
+    example = SCENARIOS["startup-election"]
     wrong = Claim("1 leads.", lambda state: state.servers[1].is_leading)
-    monkeypatch.setitem(EXAMPLES, example.name, replace(example, claims=(wrong,)))
+    monkeypatch.setitem(SCENARIOS, example.name, replace(example, claims=(wrong,)))
     outcome = zabcheck("demo", "startup-election")
     assert outcome.status == 1
     assert "\n\nIn the end\n  ✗ 1 leads.\n" in outcome.out

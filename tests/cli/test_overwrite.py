@@ -12,12 +12,12 @@ import pytest
 from tests.cli.conftest import COUNTER, HEADER, ROOT
 from tests.traces import outages
 from zabcheck.cli import completion
-from zabcheck.cli.commands import COMMANDS, switches
+from zabcheck.cli.commands import COMMANDS, list_flags
 from zabcheck.cli.ensemble.run import check_paths
 from zabcheck.cli.paths import FILE_OUTPUTS, FOLDER_OUTPUTS, INPUT_OPTIONS, CommandPaths
 from zabcheck.implementation.local.layout import EnsembleLayout
-from zabcheck.reports.file_kind import FileKind, classify
-from zabcheck.reports.files.atomic_directory import Folder
+from zabcheck.reports.file_kind import FileKind, classify_file
+from zabcheck.reports.files.atomic_directory import OutputDirectory
 
 LOG = "".join(outages.healthy()[1].lines)
 REPORT = '{"verdict": "holds", "format_version": 1, "zabcheck_version": "0.2.0"}\n'
@@ -56,7 +56,7 @@ def list_options():
     return [
         (command, option, action)
         for command in COMMANDS
-        for action in completion._parser(command, "").declared  # noqa: SLF001 - it covers the list commands too
+        for action in completion._build_command_parser(command, "").option_actions  # noqa: SLF001 - it covers the list commands too
         for option in action.option_strings
         if action.nargs != 0
     ]
@@ -115,7 +115,7 @@ def test_every_file_of_a_real_recording_is_protected():
     shutil.unpack_archive(archive)
     files = [path for path in Path("lost-write").rglob("*") if path.is_file()]
     assert {"myid", "currentEpoch", "snapshot.0", "peer-traffic.pcap"} <= {path.name for path in files}
-    assert {classify(path) for path in (archive, *files)} == {FileKind.OTHER}
+    assert {classify_file(path) for path in (archive, *files)} == {FileKind.OTHER}
 
 
 @pytest.mark.parametrize(
@@ -195,7 +195,7 @@ def test_generated_test_with_added_code_is_protected(zabcheck, refuses):
 
 
 def test_evidence_folder_with_an_input_or_a_log_is_protected(refuses):
-    Folder("out").write({"events.jsonl": b"{}\n"})
+    OutputDirectory("out").write({"events.jsonl": b"{}\n"})
     refuses("validate out/events.jsonl --evidence out", "contains the input")
     shutil.copy("zk1.log", "out")
     refuses("validate healthy --evidence out", "contains out/zk1.log")
@@ -203,7 +203,7 @@ def test_evidence_folder_with_an_input_or_a_log_is_protected(refuses):
 
 @pytest.mark.parametrize("ending", ["", "not TOML"])
 def test_inputs_of_a_gate_file_are_protected(ending, refuses):
-    Folder("zabcheck-evidence").write({"1/events.jsonl": b"{}\n"})
+    OutputDirectory("zabcheck-evidence").write({"1/events.jsonl": b"{}\n"})
     Path("zabcheck.toml").write_text(GATE.format("zabcheck-evidence/*/events.jsonl") + ending)
     refuses("gate --json old.json", "contains the input")
     Path("pod-0").touch()
@@ -221,7 +221,7 @@ def test_demo_does_not_unpack_over_other_files(refuses):
 def test_run_does_not_reconfigure_other_servers(name, text, refuses):
     EnsembleLayout(Path("own")).write()
     Path("own").rename("moved")
-    check_paths(CommandPaths.scan(["run", "--data", "moved"], switches("run")))
+    check_paths(CommandPaths.scan(["run", "--data", "moved"], list_flags("run")))
     Path("moved/s1/zoo.cfg").unlink()
     Path("moved/s1", name).write_text(text)
     refuses("run --data moved --tick 0")  # The invalid tick keeps servers from starting if the check fails.
@@ -269,8 +269,8 @@ def test_failing_gate_replaces_its_reports_and_evidence(zabcheck):
 @pytest.mark.parametrize("release", ["74528c5", "a4ecc25"])
 def test_outputs_of_earlier_releases_are_recognised(release):
     folder = ROOT / "tests/compatibility/data" / release
-    assert classify(folder / "result.json") is FileKind.REPORT
-    assert classify(folder / "generated.py") is FileKind.TEST
+    assert classify_file(folder / "result.json") is FileKind.REPORT
+    assert classify_file(folder / "generated.py") is FileKind.TEST
 
 
 @pytest.mark.parametrize("release", ["74528c5", "a4ecc25"])
@@ -278,7 +278,7 @@ def test_every_json_report_of_earlier_releases_is_recognised(release):
     with tarfile.open(ROOT / "tests/compatibility/data" / f"{release}-reports.tar.xz") as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
         archive.extractall("reports")  # noqa: S202 - our own files
-    kinds = {path.name: classify(path) for path in Path("reports").iterdir()}
+    kinds = {path.name: classify_file(path) for path in Path("reports").iterdir()}
     assert len(kinds) >= 18
     assert kinds == dict.fromkeys(kinds, FileKind.REPORT)
 

@@ -11,7 +11,7 @@ import pytest
 from tests.cli.conftest import COUNTER, ROOT, TWO_PHASE_COMMIT
 from zabcheck.cli import demo
 from zabcheck.cli.checking import check, explore, graph, prove, quorum, refine, replay, simulate
-from zabcheck.cli.report_cleanup import REPORTS, VERDICTS
+from zabcheck.cli.report_cleanup import ERROR_REPORT_OPTIONS, VERDICT_REPORT_OPTIONS
 from zabcheck.cli.validation import trace, validate
 from zabcheck.gate import command as gate
 
@@ -70,8 +70,8 @@ def test_a_mistake_is_in_every_report(mistake: str, zabcheck: Callable[..., Any]
     said = outcome.err.splitlines()[0].removeprefix("zabcheck: ")
     for option in options:
         path = tmp_path / name_for(option)
-        assert path.exists() == (option in REPORTS or option not in VERDICTS)
-        assert (path.exists() and path.read_text() == EARLIER) == (option not in VERDICTS)
+        assert path.exists() == (option in ERROR_REPORT_OPTIONS or option not in VERDICT_REPORT_OPTIONS)
+        assert (path.exists() and path.read_text() == EARLIER) == (option not in VERDICT_REPORT_OPTIONS)
     if "--json" in options:
         document = json.loads((tmp_path / "report--json").read_bytes())
         assert (document["verdict"], document["reason"]) == ("mistaken", said)
@@ -123,11 +123,11 @@ def test_killed(
     assert process.stdout.readline() == "begun\n"
     process.send_signal(signal.SIGKILL)
     process.communicate(timeout=60)
-    left = {name_for(option) for option in options if option not in VERDICTS}
+    left = {name_for(option) for option in options if option not in VERDICT_REPORT_OPTIONS}
     assert {file.name for file in tmp_path.iterdir() if file.is_file()} == {path.name, *left}
 
 
 def test_every_option_that_writes_is_known() -> None:
-    options = [option for module in PARSERS for option in module.parser().declared]
+    options = [option for module in PARSERS for option in module.build_parser().option_actions]
     writing = [o for o in options if o.metavar in ("FILE", "FOLDER") and "write" in (o.help or "")]
-    assert {name for o in writing for name in o.option_strings} == {*VERDICTS, *KEPT}
+    assert {name for o in writing for name in o.option_strings} == {*VERDICT_REPORT_OPTIONS, *KEPT}

@@ -14,9 +14,9 @@ import pytest
 from tests.cli.interrupting import run_interrupted
 from tests.waiting import wait_until
 from zabcheck.checker import native_available
-from zabcheck.checker.exploration.problem import Stop
+from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.result import Progress
-from zabcheck.cli.signals import NOTICE, Interruption
+from zabcheck.cli.signals import NOTICE, InterruptHandler
 
 if TYPE_CHECKING:
     import subprocess
@@ -176,7 +176,7 @@ def test_ignored_signals_stay_ignored() -> None:
     """In a background job of a shell script, SIGINT is ignored; taking it up again would be wrong."""
     before = signal.signal(signal.SIGTERM, signal.SIG_IGN)
     try:
-        with Interruption():
+        with InterruptHandler():
             assert signal.getsignal(signal.SIGTERM) is signal.SIG_IGN
         assert signal.getsignal(signal.SIGTERM) is signal.SIG_IGN
     finally:
@@ -185,22 +185,22 @@ def test_ignored_signals_stay_ignored() -> None:
 
 def test_handlers_are_put_back() -> None:
     before = signal.getsignal(signal.SIGINT)
-    with Interruption():
+    with InterruptHandler():
         assert signal.getsignal(signal.SIGINT) is not before
     assert signal.getsignal(signal.SIGINT) is before
 
 
 def test_before_the_search_begins() -> None:
-    with Interruption(quiet=True), pytest.raises(KeyboardInterrupt):
+    with InterruptHandler(quiet=True), pytest.raises(KeyboardInterrupt):
         signal.raise_signal(signal.SIGINT)
 
 
 def test_listener() -> None:
     heard: list[Progress] = []
-    with Interruption(quiet=True) as interruption:
-        listener = interruption.listening(heard.append)
+    with InterruptHandler(quiet=True) as interruption:
+        listener = interruption.wrap_listener(heard.append)
         listener(Progress())
         signal.raise_signal(signal.SIGINT)
-        with pytest.raises(Stop):
+        with pytest.raises(StopSearch):
             listener(Progress())
     assert len(heard) == 1

@@ -13,7 +13,7 @@ import pytest
 import zabcheck
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from zabcheck.checker import CheckpointError, Limits, Options, check
-from zabcheck.model_loader import load
+from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
 
@@ -37,7 +37,7 @@ def unpack(name, folder):
     ],
 )
 def test_a_checkpoint_resumes_with_its_progress(tmp_path, name, model, scope, options):
-    path, model = unpack(name, tmp_path), load(model)
+    path, model = unpack(name, tmp_path), load_model(model)
     migrated = native(model, scope, resume=path, checkpoint=path, limits=Limits(depth=1), **options)
     assert migrated.distinct_states > 100
     assert facts(native(model, scope, resume=path, **options)) == facts(native(model, scope, **options))
@@ -49,9 +49,9 @@ def test_a_checkpoint_resumes_with_its_progress(tmp_path, name, model, scope, op
 )
 def test_a_checkpoint_resumes_although_its_arguments_now_widen_the_bounds(tmp_path, name, variant):
     path, limits = unpack(name, tmp_path), Limits(depth=12)
-    resumed = native(load("zab"), {}, resume=path, properties=("P2",), variant=variant, limits=limits)
+    resumed = native(load_model("zab"), {}, resume=path, properties=("P2",), variant=variant, limits=limits)
     original_bounds = {"timeouts": 1, "transactions": 1, "epochs": 2, "restarts": 0}
-    fresh = native(load("zab"), original_bounds, properties=("P2",), variant=variant, limits=limits)
+    fresh = native(load_model("zab"), original_bounds, properties=("P2",), variant=variant, limits=limits)
     assert resumed.notes[0].startswith("resumed")
     assert (resumed.scope, resumed.states_by_depth) == (fresh.scope, fresh.states_by_depth)
     assert "may be vacuous" in resumed.remarks[-1]
@@ -72,7 +72,7 @@ def test_a_checkpoint_resumes_although_its_arguments_now_widen_the_bounds(tmp_pa
 )
 def test_format_5_is_refused_for_another_query(tmp_path, scope, options):
     with pytest.raises(CheckpointError, match="belongs to another query"):
-        native(load("zab"), scope, resume=unpack("a4ecc25-zab", tmp_path), **options)
+        native(load_model("zab"), scope, resume=unpack("a4ecc25-zab", tmp_path), **options)
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_format_5_is_refused_for_another_query(tmp_path, scope, options):
     [("74528c5-zab", "format 1"), ("a4ecc25-zab", "to 99"), ("0.2.0-zab", "to 99")],
 )
 def test_a_stale_checkpoint_is_explained_kept_and_recomputed(tmp_path, monkeypatch, name, reason):
-    path, model = unpack(name, tmp_path), load("zab")
+    path, model = unpack(name, tmp_path), load_model("zab")
     original = path.read_bytes()
     (tmp_path / "search.old").write_bytes(b"taken")
     monkeypatch.setattr(model, "version", 99)

@@ -13,14 +13,14 @@ import pytest
 
 from tests.checker.agreement import fired, native, needs_core, verdicts
 from zabcheck.checker import Limits, Options
-from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.exploration.problem import Problem
-from zabcheck.model import NAMES, RECIPES, shipped
+from zabcheck.model import MODEL_NAMES, RECIPES, shipped
 
 RECORD = Path(__file__).with_name("model_versions.json")
 FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
 WALKS = {
-    **{name: {} for name in NAMES},
+    **{name: {} for name in MODEL_NAMES},
     "zab faults": {"timeouts": 3, "restarts": 1, "epochs": 3, "transactions": 2},
     "zookeeper faults": FAULTS | {"release": "fixed"},
     "zookeeper election": {"election": "fine"},
@@ -33,10 +33,12 @@ def hash_random_walks(model, bounds):
     problem, rng, observed = Problem(model, model.scope(**bounds), Options()), random.Random(0), []
     evaluator, selection = problem.evaluator, problem.selection
     states = initial = {problem.fingerprint(state): state for state in evaluator.initial}
-    for _ in range(80 if model.name in NAMES[:2] else 25):
+    for _ in range(80 if model.name in MODEL_NAMES[:2] else 25):
         state = states[rng.choice(sorted(states))]
-        safety = [(prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS]
-        observed += sorted((prop.name, bool(evaluator.holds(state, prop, each))) for prop, each in safety)
+        safety = [
+            (prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS_KINDS
+        ]
+        observed += sorted((prop.name, bool(evaluator.evaluate(state, prop, each))) for prop, each in safety)
         successors = (
             after for each in selection.transitions for _, after in evaluator.successors(state, each)
         )
@@ -67,7 +69,9 @@ def test_random_walks_match_the_recorded_version(request, case):
 
 
 @needs_core
-@pytest.mark.parametrize("name", [*NAMES[:2], *(pytest.param(n, marks=pytest.mark.slow) for n in NAMES[2:])])
+@pytest.mark.parametrize(
+    "name", [*MODEL_NAMES[:2], *(pytest.param(n, marks=pytest.mark.slow) for n in MODEL_NAMES[2:])]
+)
 def test_the_default_search_matches_the_recorded_version(request, name):
     result = native(shipped(name), None, liveness=False, limits=Limits(depth=40))
     decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")

@@ -18,12 +18,12 @@ from zabcheck.gate import command as gate
 if TYPE_CHECKING:
     import pytest
 
-    from zabcheck.cli.arguments import Parser
+    from zabcheck.cli.arguments import CommandParser
 
 TEXT = (Path(__file__).parents[2] / "docs/command-line.md").read_text(encoding="utf-8")
 
 
-def options_of(parser: Parser, capsys: pytest.CaptureFixture[str]) -> set[str]:
+def options_of(parser: CommandParser, capsys: pytest.CaptureFixture[str]) -> set[str]:
     parser.print_help()
     return set(re.findall(r"--[a-z-]+", capsys.readouterr().out)) - {"--help"}
 
@@ -48,29 +48,29 @@ def test_commands() -> None:
 
 def test_options_of_check(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck check`"), re.MULTILINE))
-    assert documented == options_of(check.parser(), capsys)
+    assert documented == options_of(check.build_parser(), capsys)
 
 
 def test_options_of_explore(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"`(--[a-z-]+)", section("`zabcheck explore`")))
     assert documented - {"--json", "--release", "--config", "--redact"} == options_of(
-        explore.parser(), capsys
+        explore.build_parser(), capsys
     ) - {"--json"}
 
 
 def test_options_of_gate(capsys: pytest.CaptureFixture[str]) -> None:
     rows = re.findall(r"^\| (`--.*?) \|", section("`zabcheck gate`"), re.MULTILINE)
-    assert set(re.findall(r"--[a-z-]+", " ".join(rows))) == options_of(gate.parser(), capsys)
+    assert set(re.findall(r"--[a-z-]+", " ".join(rows))) == options_of(gate.build_parser(), capsys)
 
 
 def test_options_of_simulate(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"`(--[a-z-]+)", section("`zabcheck simulate`")))
-    assert documented == options_of(simulate.parser(), capsys)
+    assert documented == options_of(simulate.build_parser(), capsys)
 
 
 def test_options_of_demo(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck demo`"), re.MULTILINE))
-    assert documented == options_of(demo.parser(), capsys)
+    assert documented == options_of(demo.build_parser(), capsys)
 
 
 def test_json_keys_of_demo(capsys: pytest.CaptureFixture[str]) -> None:
@@ -82,7 +82,7 @@ def test_json_keys_of_demo(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_options_of_replay(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck replay`"), re.MULTILINE))
-    assert documented == options_of(replay.parser(), capsys)
+    assert documented == options_of(replay.build_parser(), capsys)
 
 
 def test_json_keys_of_replay(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
@@ -98,12 +98,12 @@ def test_json_keys_of_replay(capsys: pytest.CaptureFixture[str], tmp_path: Path)
 
 def test_options_of_quorum(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck quorum`"), re.MULTILINE))
-    assert documented == options_of(quorum.parser(), capsys)
+    assert documented == options_of(quorum.build_parser(), capsys)
 
 
 def test_options_of_prove(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck prove`"), re.MULTILINE))
-    assert documented == options_of(prove.parser(), capsys)
+    assert documented == options_of(prove.build_parser(), capsys)
 
 
 def test_json_keys_of_prove(capsys: pytest.CaptureFixture[str]) -> None:
@@ -117,7 +117,7 @@ def test_json_keys_of_prove(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_options_of_refine(capsys: pytest.CaptureFixture[str]) -> None:
     rows = re.findall(r"^\| (`--[^|]*) \|", section("`zabcheck refine`"), re.MULTILINE)
-    assert set(re.findall(r"`(--[a-z-]+)", " ".join(rows))) == options_of(refine.parser(), capsys)
+    assert set(re.findall(r"`(--[a-z-]+)", " ".join(rows))) == options_of(refine.build_parser(), capsys)
 
 
 def test_json_keys_of_refine(capsys: pytest.CaptureFixture[str]) -> None:
@@ -161,4 +161,4 @@ def test_json_keys(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_options_of_run(capsys: pytest.CaptureFixture[str]) -> None:
     documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck run`"), re.MULTILINE))
-    assert documented == options_of(run.parser(), capsys)
+    assert documented == options_of(run.build_parser(), capsys)

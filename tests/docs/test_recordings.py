@@ -18,7 +18,7 @@ from zabcheck.traces import jsonl
 from zabcheck.traces.event import Event, Recording
 
 if TYPE_CHECKING:
-    from zabcheck.cli.arguments import Parser
+    from zabcheck.cli.arguments import CommandParser
 
 DOCS = Path(__file__).parents[2] / "docs"
 TEXT = (DOCS / "recordings.md").read_text(encoding="utf-8")
@@ -41,8 +41,10 @@ def test_the_schema() -> None:
     assert written == json.loads(json.dumps(jsonl.schema()))
 
 
-@pytest.mark.parametrize(("command", "parser"), [("validate", validate.parser()), ("trace", trace.parser())])
-def test_options(command: str, parser: Parser, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize(
+    ("command", "parser"), [("validate", validate.build_parser()), ("trace", trace.build_parser())]
+)
+def test_options(command: str, parser: CommandParser, capsys: pytest.CaptureFixture[str]) -> None:
     section = re.split(r"^## ", REFERENCE.split(f"## `zabcheck {command}`\n", 1)[1], flags=re.MULTILINE)[0]
     parser.print_help()
     options = set(re.findall(r"--[a-z-]+", capsys.readouterr().out)) - {"--help"}

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from zabcheck.checker.evaluation.read_tracking import Numbering, TrackingTree
-from zabcheck.checker.evaluation.state_schema import Shape
+from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
+from zabcheck.checker.evaluation.state_schema import StateSchema
 
 PAGE = (Path(__file__).parents[2] / "docs/state.md").read_text(encoding="utf-8")
 
@@ -63,13 +63,13 @@ def page() -> Any:
 def read_by(page: Any, code: str) -> list[str]:
     """The fields that a piece of code reads, and the functions of cells through which it reads."""
     state = page.State()
-    shape = Shape(state, None, "the page")
-    numbering = Numbering(shape)
-    tree = TrackingTree(numbering)
-    tree.begin(numbering.ids_of(shape.flatten(state)))
-    exec(code, vars(page), {"s": shape.view(tree)})  # noqa: S102 - this is the test
+    shape = StateSchema(state, None, "the page")
+    numbering = ValueInterner(shape)
+    tree = TrackingAccessor(numbering)
+    tree.begin(numbering.intern_state(shape.flatten(state)))
+    exec(code, vars(page), {"s": shape.build_proxy(tree)})  # noqa: S102 - this is the test
     return [
-        numbering.viewed[slot][1].__name__ if slot in numbering.viewed else shape.fields[slot].label
+        numbering.projections[slot][1].__name__ if slot in numbering.projections else shape.fields[slot].label
         for slot in tree.path[::2]
     ]
 

@@ -12,7 +12,7 @@ import pytest
 
 from tests.model import two_phase_commit
 from zabcheck.checker.stepping.explorer import Explorer
-from zabcheck.explorer.model_endpoints import Questions
+from zabcheck.explorer.model_endpoints import ModelEndpoints
 from zabcheck.explorer.server import PageServer
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Page as Tab
 
     from zabcheck.checker import Model
-    from zabcheck.explorer.endpoints import Answers
+    from zabcheck.explorer.endpoints import Endpoints
 
 BAD = ("prepare(rm1)", "choose_to_abort(rm2)", "hear_prepared(rm1)", "decide_commit()", "hear_commit(rm1)")
 
@@ -31,11 +31,11 @@ def serving(
     model: Model[Any], start: tuple[str, ...] = (), variants: tuple[str, ...] = ()
 ) -> AbstractContextManager[PageServer]:
     """A server for a model."""
-    return served(Questions(Explorer(model, model.scope(), variants=variants), model.name, start))
+    return served(ModelEndpoints(Explorer(model, model.scope(), variants=variants), model.name, start))
 
 
 @contextmanager
-def served(answers: Answers) -> Iterator[PageServer]:
+def served(answers: Endpoints) -> Iterator[PageServer]:
     """A server that runs in a thread."""
     with PageServer(answers, 0) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})

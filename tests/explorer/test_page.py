@@ -10,12 +10,12 @@ import pytest
 from tests.explorer.conftest import BAD, position, served, serving
 from tests.model import two_phase_commit
 from zabcheck.checker import Model, because, require
-from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
+from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
 from zabcheck.checker.stepping.explorer import Explorer
-from zabcheck.explorer.model_endpoints import Questions
+from zabcheck.explorer.model_endpoints import ModelEndpoints
 from zabcheck.model import models
-from zabcheck.reports.explorer.summary import story_document
-from zabcheck.reports.text.sanitize import legible
+from zabcheck.reports.explorer.summary import serialize_violation_summary
+from zabcheck.reports.text.sanitize import replace_controls
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page as Tab
@@ -48,10 +48,13 @@ def test_clicking_through_a_counterexample_reaches_its_last_state(page: Page, se
 def test_the_story_comes_first(page: Page) -> None:
     """The story says what is wrong, and its moments lead to their steps."""
     explorer = Explorer(two_phase_commit.model, two_phase_commit.model.scope(), variants=("hasty",))
-    moments = (Moment(0, "", (Standing("waits"),)), Moment(4, "", (Standing("commits", active=True),)))
-    followed = Followed("", ("tm",), moments, turning_point=4, reason="nobody asked rm2")
-    story = story_document("it <b>can</b> disagree", followed)
-    with served(Questions(explorer, "", BAD, story=story)) as server:
+    moments = (
+        LifecycleEvent(0, "", (Standing("waits"),)),
+        LifecycleEvent(4, "", (Standing("commits", active=True),)),
+    )
+    followed = Lifecycle("", ("tm",), moments, turning_point=4, reason="nobody asked rm2")
+    story = serialize_violation_summary("it <b>can</b> disagree", followed)
+    with served(ModelEndpoints(explorer, "", BAD, story=story)) as server:
         tab = opened(page, server)
         assert tab.inner_text("#story .wrong") == "it <b>can</b> disagree"
         assert "nobody asked rm2" in tab.inner_text("#story .mistake")
@@ -63,8 +66,8 @@ def test_the_story_comes_first(page: Page) -> None:
 def test_the_diagram_is_of_the_run(page: Page) -> None:
     zab = models()["zab"]
     explorer = Explorer(zab, zab.scope())
-    path = explorer.wander(0, (), 16, seed=1)
-    run = explorer.run(0, path)
+    path = explorer.walk_randomly(0, (), 16, seed=1)
+    run = explorer.build_trace(0, path)
     assert len(run.messages) > 4
     with serving(zab, path) as server:
         tab = opened(page, server)
@@ -209,8 +212,8 @@ def test_hostile_names_stay_text(page: Page) -> None:
         tab.click("#steps button")
         position(tab, "step 1 of 1")
         tab.keyboard.press("b")
-        assert legible(HOSTILE) in (tab.text_content("#state") or "")
-        assert legible(HOSTILE) in (tab.text_content("#violated") or "")
+        assert replace_controls(HOSTILE) in (tab.text_content("#state") or "")
+        assert replace_controls(HOSTILE) in (tab.text_content("#violated") or "")
         tab.wait_for_selector("#run > svg .row")
         assert "<script>" in (tab.text_content("#heads") or "")
         tab.reload()

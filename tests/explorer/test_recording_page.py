@@ -10,11 +10,11 @@ from msgspec.structs import replace
 
 from tests.explorer.conftest import ask, position, served
 from tests.traces.story import legal
-from zabcheck.explorer.recording_endpoints import RecordedQuestions
+from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Notified, Recording
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.validate import judge
+from zabcheck.traces.validate import validate_recording
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,9 +26,9 @@ RECORDING = str(Path(__file__).parents[1] / "data/recordings/zxid-rollover.tar.g
 HOSTILE = "<img src=x onerror=alert(1)>"
 
 
-def questions(*paths: str) -> RecordedQuestions:
+def questions(*paths: str) -> RecordingEndpoints:
     whole = open_recording(paths)
-    return RecordedQuestions(HOSTILE, whole, judge(whole))
+    return RecordingEndpoints(HOSTILE, whole, validate_recording(whole))
 
 
 @pytest.fixture
@@ -80,9 +80,9 @@ def test_a_finding_in_another_log_of_the_server(tmp_path: Path) -> None:
     path = tmp_path / "events.jsonl"
     path.write_bytes(jsonl.lines([header, *plain.events(), *second]))
     whole = open_recording([str(path)])
-    outcome = judge(whole)
+    outcome = validate_recording(whole)
     assert outcome.first
-    with served(RecordedQuestions("", whole, outcome)) as server:
+    with served(RecordingEndpoints("", whole, outcome)) as server:
         _, about = ask(server, "about")
         shown = [
             ask(server, "event", at=place["index"])[1]["fields"] for place in about["findings"][0]["places"]

@@ -108,14 +108,14 @@ def test_other_methods_are_refused(server: PageServer) -> None:
 
 def test_a_port_that_is_taken(server: PageServer) -> None:
     with pytest.raises(OSError, match="in use"):
-        PageServer(server.questions, server.server_port)
+        PageServer(server.endpoints, server.server_port)
 
 
 def test_a_defect_is_an_answer(server: PageServer, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object) -> None:
         raise RuntimeError("broken")
 
-    monkeypatch.setattr(server.questions, "answer", fail)
+    monkeypatch.setattr(server.endpoints, "answer", fail)
     assert ask(server, "about") == (500, {"error": "internal error: RuntimeError: broken"})
 
 

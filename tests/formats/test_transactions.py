@@ -14,76 +14,78 @@ from zabcheck.formats import jute
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.jute import Acl
 from zabcheck.formats.transactions import (
-    Body,
-    CheckVersion,
-    CloseSession,
-    Create,
-    CreateSession,
-    Delete,
-    Failed,
-    Multi,
-    SetAcl,
-    SetData,
-    body_of,
-    decode,
+    CheckVersionTxn,
+    CloseSessionTxn,
+    CreateSessionTxn,
+    CreateTxn,
+    DeleteTxn,
+    ErrorTxn,
+    MultiTxn,
+    SetAclTxn,
+    SetDataTxn,
+    TxnBody,
     decode_body,
+    decode_txn,
     encode_body,
-    identity,
-    name,
+    fingerprint_bytes,
+    fingerprint_txn,
+    get_type_name,
 )
 
 WORLD = (Acl(31, "world", "anyone"),)
 CREATED = text("/a") + text(b"x") + vector(ACL)
-BODIES: list[tuple[int, bytes, Body]] = [
-    (1, CREATED + b"\1" + pack(">i", 4), Create("/a", b"x", WORLD, ephemeral=True, parent_cversion=4)),
-    (15, CREATED + b"\0" + pack(">i", 4), Create("/a", b"x", WORLD, parent_cversion=4)),
-    (19, CREATED + pack(">i", 4), Create("/a", b"x", WORLD, parent_cversion=4)),
-    (21, CREATED + pack(">iq", 4, 900), Create("/a", b"x", WORLD, parent_cversion=4, time_to_live=900)),
-    (2, text("/a"), Delete("/a")),
-    (20, text("/a"), Delete("/a")),
-    (5, text("/a") + text(None) + pack(">i", 3), SetData("/a", None, 3)),
-    (16, text("/zookeeper/config") + text("c") + pack(">i", 3), SetData("/zookeeper/config", b"c", 3)),
-    (7, text("/a") + vector(ACL) + pack(">i", 3), SetAcl("/a", WORLD, 3)),
-    (13, text("/a") + pack(">i", 3), CheckVersion("/a", 3)),
-    (-10, pack(">i", 4000), CreateSession(4000)),
-    (-11, vector(), CloseSession(())),
-    (-11, vector(text("/a"), text("/b")), CloseSession(("/a", "/b"))),
-    (-11, b"", CloseSession(None)),
-    (-1, pack(">i", -110), Failed(-110)),
+BODIES: list[tuple[int, bytes, TxnBody]] = [
+    (1, CREATED + b"\1" + pack(">i", 4), CreateTxn("/a", b"x", WORLD, ephemeral=True, parent_cversion=4)),
+    (15, CREATED + b"\0" + pack(">i", 4), CreateTxn("/a", b"x", WORLD, parent_cversion=4)),
+    (19, CREATED + pack(">i", 4), CreateTxn("/a", b"x", WORLD, parent_cversion=4)),
+    (21, CREATED + pack(">iq", 4, 900), CreateTxn("/a", b"x", WORLD, parent_cversion=4, time_to_live=900)),
+    (2, text("/a"), DeleteTxn("/a")),
+    (20, text("/a"), DeleteTxn("/a")),
+    (5, text("/a") + text(None) + pack(">i", 3), SetDataTxn("/a", None, 3)),
+    (16, text("/zookeeper/config") + text("c") + pack(">i", 3), SetDataTxn("/zookeeper/config", b"c", 3)),
+    (7, text("/a") + vector(ACL) + pack(">i", 3), SetAclTxn("/a", WORLD, 3)),
+    (13, text("/a") + pack(">i", 3), CheckVersionTxn("/a", 3)),
+    (-10, pack(">i", 4000), CreateSessionTxn(4000)),
+    (-11, vector(), CloseSessionTxn(())),
+    (-11, vector(text("/a"), text("/b")), CloseSessionTxn(("/a", "/b"))),
+    (-11, b"", CloseSessionTxn(None)),
+    (-1, pack(">i", -110), ErrorTxn(-110)),
     (
         14,
         vector(pack(">i", 2) + text(text("/a")), pack(">i", -1) + text(pack(">i", -2))),
-        Multi(((2, Delete("/a")), (-1, Failed(-2)))),
+        MultiTxn(((2, DeleteTxn("/a")), (-1, ErrorTxn(-2)))),
     ),
-    (14, pack(">i", -1), Multi(())),
+    (14, pack(">i", -1), MultiTxn(())),
 ]
 
 
 @pytest.mark.parametrize("digest", [DIGEST, b""])
 @pytest.mark.parametrize(("kind", "body", "meant"), BODIES)
-def test_every_type(kind: int, body: bytes, meant: Body, digest: bytes) -> None:
-    found = decode(payload(9, kind, body, digest), "f")
+def test_every_type(kind: int, body: bytes, meant: TxnBody, digest: bytes) -> None:
+    found = decode_txn(payload(9, kind, body, digest), "f")
     assert found.body == meant
     assert found.digest == (-77 if digest else None)
-    assert (found.zxid, found.type, found.rest) == (9, kind, 0)
+    assert (found.zxid, found.type, found.trailing_bytes) == (9, kind, 0)
 
 
 @pytest.mark.parametrize(("kind", "body", "meant"), BODIES)
-def test_every_type_is_written_as_it_is_read(kind: int, body: bytes, meant: Body) -> None:
+def test_every_type_is_written_as_it_is_read(kind: int, body: bytes, meant: TxnBody) -> None:
     assert decode_body(kind, encode_body(kind, meant)) == meant
     if body != jute.NULL:  # an empty vector is not written as null
         assert encode_body(kind, meant) == body
 
 
 def test_a_create_of_old_servers_has_no_version_of_the_parent() -> None:
-    assert decode(payload(9, 1, CREATED + b"\1", b""), "f").body == Create("/a", b"x", WORLD, ephemeral=True)
+    assert decode_txn(payload(9, 1, CREATED + b"\1", b""), "f").body == CreateTxn(
+        "/a", b"x", WORLD, ephemeral=True
+    )
 
 
 def test_path_and_value() -> None:
-    found = decode(payload(9, 1, CREATED + b"\0" + pack(">i", 4)), "f")
-    assert (found.path, found.value) == ("/a", body_of(b"x"))
-    found = decode(payload(9, -10, pack(">i", 4)), "f")
-    assert (found.path, found.value) == (None, None)
+    found = decode_txn(payload(9, 1, CREATED + b"\0" + pack(">i", 4)), "f")
+    assert (found.path, found.data_fingerprint) == ("/a", fingerprint_bytes(b"x"))
+    found = decode_txn(payload(9, -10, pack(">i", 4)), "f")
+    assert (found.path, found.data_fingerprint) == (None, None)
 
 
 def test_what_stands_for_a_transaction() -> None:
@@ -95,16 +97,20 @@ def test_what_stands_for_a_transaction() -> None:
     done, refused, marked = (
         pack(">i", kind) + text(body) for kind, body in ((2, text("/a")), (-1, b"abcd"), (-1, b"efgh"))
     )
-    assert identity(payload(9)) == body_of(payload(9))
-    assert identity(multi(done)) == body_of(multi(done))
-    assert identity(multi(done, refused)) == identity(multi(marked, refused)) != identity(multi(done))
-    assert identity(payload(9, 14, b"damaged")) == body_of(payload(9, 14, b"damaged"))
+    assert fingerprint_txn(payload(9)) == fingerprint_bytes(payload(9))
+    assert fingerprint_txn(multi(done)) == fingerprint_bytes(multi(done))
+    assert (
+        fingerprint_txn(multi(done, refused))
+        == fingerprint_txn(multi(marked, refused))
+        != fingerprint_txn(multi(done))
+    )
+    assert fingerprint_txn(payload(9, 14, b"damaged")) == fingerprint_bytes(payload(9, 14, b"damaged"))
 
 
 def test_a_type_of_the_future_is_no_damage() -> None:
-    found = decode(payload(9, 99, b"whatever", b""), "f")
-    assert (found.body, found.digest, found.rest) == (None, None, 8)
-    assert (name(99), name(-11), name(15)) == ("99", "closeSession", "create2")
+    found = decode_txn(payload(9, 99, b"whatever", b""), "f")
+    assert (found.body, found.digest, found.trailing_bytes) == (None, None, 8)
+    assert (get_type_name(99), get_type_name(-11), get_type_name(15)) == ("99", "closeSession", "create2")
 
 
 @pytest.mark.parametrize(
@@ -122,13 +128,13 @@ def test_a_type_of_the_future_is_no_damage() -> None:
 )
 def test_damage_says_where(kind: int, body: bytes, why: str) -> None:
     with pytest.raises(UnreadableError, match=f"^f at .*{why}" if why.startswith("a ") else f"^f at {why}"):
-        decode(payload(9, kind, body, b""), "f", 100)
+        decode_txn(payload(9, kind, body, b""), "f", 100)
 
 
 @given(st.sampled_from([kind for kind, _, _ in BODIES]), st.binary(max_size=100))
 def test_any_body_is_decoded_or_refused(kind: int, body: bytes) -> None:
     def run() -> None:
         with suppress(UnreadableError):
-            assert decode(payload(9, kind, body, b""), "f").rest >= 0
+            assert decode_txn(payload(9, kind, body, b""), "f").trailing_bytes >= 0
 
     assert memory_of(run) < 2**16

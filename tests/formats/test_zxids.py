@@ -6,14 +6,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zabcheck.formats.zxids import number, zxid, zxid_in
+from zabcheck.formats.zxids import pack_zxid, parse_zxid_from_name, unpack_zxid
 from zabcheck.model.transaction import Zxid
 
 
 @given(st.integers(0, 2**64 - 1))
 def test_a_zxid_is_an_epoch_and_a_counter(bits: int) -> None:
-    assert number(zxid(bits)) == bits
-    assert zxid(0x300000007) == Zxid(3, 7)
+    assert pack_zxid(unpack_zxid(bits)) == bits
+    assert unpack_zxid(0x300000007) == Zxid(3, 7)
 
 
 @pytest.mark.parametrize(
@@ -37,4 +37,4 @@ def test_a_zxid_is_an_epoch_and_a_counter(bits: int) -> None:
     ],
 )
 def test_zxids_in_names(name: str, at: int | None) -> None:
-    assert zxid_in(name, "log") == at
+    assert parse_zxid_from_name(name, "log") == at

@@ -12,7 +12,7 @@ import pytest
 from tests.reports.consumers import without_times
 from tests.traces.outages import write
 from zabcheck.cli.main import main
-from zabcheck.gate.expectation import expectation
+from zabcheck.gate.expectation import parse_expectation
 
 TINY = 'model = "zab"\nservers = 2\ntimeouts = 0\ntransactions = 1\nepochs = 1\nrestarts = 0\n'
 RECORDING = Path(__file__).parents[1] / "data" / "recordings" / "zxid-rollover.tar.gz"
@@ -178,12 +178,12 @@ def test_an_example_is_written_once(tmp_path: Path, capsys: pytest.CaptureFixtur
 
 
 def test_a_property_that_another_violates_does_not_count() -> None:
-    expected = expectation("check", "violated by A")
-    assert expected.judge(
+    expected = parse_expectation("check", "violated by A")
+    assert expected.evaluate(
         {"verdict": "violated", "properties": {"A": "holds", "B": "violated"}, "reason": ""}
     ) == (
         "failed",
         "B violated",
     )
     undecided = {"verdict": "incomplete", "properties": {"A": "incomplete"}, "reason": "the limit"}
-    assert expected.judge(undecided) == ("undecided", "the limit")
+    assert expected.evaluate(undecided) == ("undecided", "the limit")

@@ -15,8 +15,8 @@ from tests.cli.conftest import COUNTER, HEADER
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
 from zabcheck.gate.expectation import Expectation
-from zabcheck.gate.matrix import Check
-from zabcheck.gate.resources import LEAST, Part, Pool, usual_memory
+from zabcheck.gate.matrix import GateCheck
+from zabcheck.gate.resources import MIN_CHECK_MEMORY, Allocation, ResourcePool, compute_default_memory
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -48,7 +48,7 @@ wait_until(lambda: len(list(here.glob("*.here"))) >= 2, "both checks are running
 """A model that can only be asked twice at a time."""
 
 
-class ObservedPool(Pool):
+class ObservedPool(ResourcePool):
     """Records how many checks hold a part at once.
 
     A part is given back only once the runner is blocked or has started every check. Checks that the pool would
@@ -69,24 +69,24 @@ class ObservedPool(Pool):
 
         self._changed.wait = record_wait
 
-    def take(self, part: Part) -> None:
+    def acquire(self, part: Allocation) -> None:
         with self._changed:
-            super().take(part)
+            super().acquire(part)
             self.running += 1
             self.concurrency.append(self.running)
 
-    def give_back(self, part: Part) -> None:
+    def release(self, part: Allocation) -> None:
         waiting.wait_until(
             lambda: self.is_blocked or len(self.concurrency) == self.checks, "the runner is idle"
         )
         with self._changed:
             self.running -= 1
             self.is_blocked = False
-            super().give_back(part)
+            super().release(part)
 
 
-def check(workers: int = 1, memory: int | None = None, command: str = "check") -> Check:
-    return Check((command, "x"), Expectation("holds"), 1, workers, memory)
+def check(workers: int = 1, memory: int | None = None, command: str = "check") -> GateCheck:
+    return GateCheck((command, "x"), Expectation("holds"), 1, workers, memory)
 
 
 @pytest.fixture(autouse=True)
@@ -102,44 +102,44 @@ def gate(tmp_path: Path, text: str, *options: str) -> tuple[int, list[dict[str, 
 
 
 def test_parts() -> None:
-    pool = Pool(4, 4 * GIB)
-    assert pool.part(check()) == Part(1, GIB)
-    assert pool.part(check(workers=2)) == Part(2, 2 * GIB)
-    assert pool.part(check(workers=9)) == Part(4, 4 * GIB)
-    assert pool.part(check(memory=3 * GIB)) == Part(1, 3 * GIB)
+    pool = ResourcePool(4, 4 * GIB)
+    assert pool.compute_allocation(check()) == Allocation(1, GIB)
+    assert pool.compute_allocation(check(workers=2)) == Allocation(2, 2 * GIB)
+    assert pool.compute_allocation(check(workers=9)) == Allocation(4, 4 * GIB)
+    assert pool.compute_allocation(check(memory=3 * GIB)) == Allocation(1, 3 * GIB)
 
 
 def test_what_a_check_is_told() -> None:
-    assert check().limited(Part(1, 7)) == ("--workers", "1", "--max-memory", "7")
-    assert check(memory=5).limited(Part(2, 5)) == ("--workers", "2")
-    assert check(command="validate").limited(Part(1, 7)) == ("--max-memory", "7")
+    assert check().format_limit_options(Allocation(1, 7)) == ("--workers", "1", "--max-memory", "7")
+    assert check(memory=5).format_limit_options(Allocation(2, 5)) == ("--workers", "2")
+    assert check(command="validate").format_limit_options(Allocation(1, 7)) == ("--max-memory", "7")
 
 
 def test_fewer_at_a_time_where_memory_is_short() -> None:
-    assert Pool(8, 3 * LEAST).workers == 3
+    assert ResourcePool(8, 3 * MIN_CHECK_MEMORY).workers == 3
     with pytest.raises(UsageError, match="a check needs 128M to begin"):
-        Pool(8, LEAST - 1)
+        ResourcePool(8, MIN_CHECK_MEMORY - 1)
 
 
 def test_the_usual_memory_is_a_part_of_what_there_is() -> None:
-    Pool(1, usual_memory())
+    ResourcePool(1, compute_default_memory())
 
 
 def test_no_more_is_taken_than_there_is() -> None:
-    pool, lock, taken = Pool(3, 3 * GIB), threading.Lock(), Part(0, 0)
+    pool, lock, taken = ResourcePool(3, 3 * GIB), threading.Lock(), Allocation(0, 0)
 
-    def work(part: Part) -> bool:
+    def work(part: Allocation) -> bool:
         nonlocal taken
-        pool.take(part)
+        pool.acquire(part)
         with lock:
-            taken = Part(taken.workers + part.workers, taken.memory + part.memory)
+            taken = Allocation(taken.workers + part.workers, taken.memory + part.memory)
             within = taken.workers <= 3 and taken.memory <= 3 * GIB
         with lock:
-            taken = Part(taken.workers - part.workers, taken.memory - part.memory)
-        pool.give_back(part)
+            taken = Allocation(taken.workers - part.workers, taken.memory - part.memory)
+        pool.release(part)
         return within
 
-    parts = [pool.part(check(1 + n % 3, None if n % 4 else 2 * GIB)) for n in range(200)]
+    parts = [pool.compute_allocation(check(1 + n % 3, None if n % 4 else 2 * GIB)) for n in range(200)]
     with ThreadPoolExecutor(8) as threads:
         assert all(threads.map(work, parts))
 
@@ -159,7 +159,7 @@ def test_checks_that_need_more_than_half_run_one_after_another(
 ) -> None:
     concurrency: list[int] = []
     monkeypatch.setattr(
-        "zabcheck.gate.command.Pool", partial(ObservedPool, checks=3, concurrency=concurrency)
+        "zabcheck.gate.command.ResourcePool", partial(ObservedPool, checks=3, concurrency=concurrency)
     )
     (tmp_path / "alone.py").write_text(HEADER + ALONE, encoding="utf-8")
     text = f'[[check]]\nmodel = "alone.py"\nmost = [3, 4, 5]\n{own}\nexpect = "holds"\n'

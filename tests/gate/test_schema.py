@@ -14,15 +14,15 @@ from jsonschema import Draft7Validator
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
-from zabcheck.gate.config import EXAMPLE, read
-from zabcheck.gate.matrix import checks
-from zabcheck.gate.options import options
-from zabcheck.gate.schema import schema
+from zabcheck.gate.config import EXAMPLE, read_gate_file
+from zabcheck.gate.matrix import expand_tables
+from zabcheck.gate.options import collect_options
+from zabcheck.gate.schema import build_gate_schema
 from zabcheck.model import models
 
 ROOT = Path(__file__).parents[2]
 WRITTEN = ROOT / "docs" / "gate.schema.json"
-VALIDATOR = Draft7Validator(schema())
+VALIDATOR = Draft7Validator(build_gate_schema())
 MODEL = str(ROOT / "tests/model/two_phase_commit.py")
 RECORDING = str(ROOT / "tests/data/recordings/zxid-rollover.tar.gz")
 
@@ -36,20 +36,20 @@ def complaint(tmp_path: Path, text: str) -> str:
     file = tmp_path / "zabcheck.toml"
     file.write_text(text, encoding="utf-8")
     try:
-        checks(read(file).tables, 1 << 40)
+        expand_tables(read_gate_file(file).tables, 1 << 40)
     except UsageError as error:
         return str(error)
     return ""
 
 
 def test_it_is_the_one_in_the_docs(capsys: pytest.CaptureFixture[str]) -> None:
-    assert json.loads(WRITTEN.read_text(encoding="utf-8")) == schema()
+    assert json.loads(WRITTEN.read_text(encoding="utf-8")) == build_gate_schema()
     assert main(["gate", "--schema"]) == 0
     assert capsys.readouterr().out == WRITTEN.read_text(encoding="utf-8")
 
 
 def test_it_is_a_schema() -> None:
-    Draft7Validator.check_schema(schema())
+    Draft7Validator.check_schema(build_gate_schema())
 
 
 @pytest.mark.parametrize("text", [EXAMPLE, (ROOT / "zabcheck.toml").read_text(encoding="utf-8")])
@@ -80,7 +80,7 @@ SUBJECTS = [
 @pytest.mark.parametrize(("command", "subject", "model"), SUBJECTS)
 def test_of_keys_and_types_both_say_the_same(tmp_path: Path, command: str, subject: str, model: Any) -> None:
     refused = 0
-    for key in [*options(command, model), "unknown", "json", "each", "help"]:
+    for key in [*collect_options(command, model), "unknown", "json", "each", "help"]:
         for given in VALUES:
             text = f"[[{command}]]\n{subject}\n{key} = {json.dumps(given)}\n"
             said = complaint(tmp_path, text)

@@ -20,9 +20,9 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 from tests.implementation.campaign import PATIENCE, Campaign, main
 from zabcheck.formats.config import dynamic_files
-from zabcheck.formats.config.config_string import CONFIG, decoded, encoded
+from zabcheck.formats.config.config_string import CONFIG_NODE, decode_configuration, encode_configuration
 from zabcheck.model.configuration import Change, Configuration
-from zabcheck.model.transaction import NONE
+from zabcheck.model.transaction import ZERO_ZXID
 
 SETTINGS = (
     "reconfigEnabled=true",
@@ -40,7 +40,7 @@ class Changing(Campaign):
 
     @cached_property
     def _everybody(self) -> Configuration:
-        return dynamic_files.read(self.ensemble.layout.home(1) / "zoo.cfg")[0]
+        return dynamic_files.read_configurations(self.ensemble.layout.home(1) / "zoo.cfg")[0]
 
     def _round(self) -> float:
         ensemble, random = self.ensemble, self._random
@@ -49,12 +49,12 @@ class Changing(Campaign):
         client.start(PATIENCE)
         victim = random.choice(ensemble.layout.sids)
         with suppress(KazooException, KazooTimeoutError):
-            old = decoded(client.get(CONFIG)[0].decode())
+            old = decode_configuration(client.get(CONFIG_NODE)[0].decode())
             kind, new = self._change(old)
             joining = ",".join(line for *_, line in set(new.lines) - set(old.lines))
             ways = (
                 (joining, ",".join(map(str, old.sids - new.sids)), None),
-                (None, None, ",".join(encoded(new).splitlines()[:-1])),
+                (None, None, ",".join(encode_configuration(new).splitlines()[:-1])),
             )
             answer = client.reconfig_async(*random.choice(ways), from_config=-1)
             time.sleep(random.choice((0.002, 0.02, 0.5)) * random.random())
@@ -71,7 +71,7 @@ class Changing(Campaign):
         """Any change that makes sense, with its kind."""
         while True:
             kind = self._random.choice(("add", "remove", "replace", "role"))
-            new = Change(kind, *self._random.sample(self.ensemble.layout.sids, 2)).of(old)
+            new = Change(kind, *self._random.sample(self.ensemble.layout.sids, 2)).apply_to(old)
             if new and len(new.voters) >= FEWEST:
                 lines = (
                     (sid, at, line.replace("participant", "observer") if sid in new.observers else line)
@@ -82,9 +82,9 @@ class Changing(Campaign):
 
     def _start(self, sid: int) -> None:
         static = self.ensemble.layout.home(sid) / "zoo.cfg"
-        if sid not in self.ensemble.pids and sid not in dynamic_files.read(static)[0].sids:
-            for path, text in dynamic_files.committing(
-                static, replace(self._everybody, version=NONE)
+        if sid not in self.ensemble.pids and sid not in dynamic_files.read_configurations(static)[0].sids:
+            for path, text in dynamic_files.render_committed_files(
+                static, replace(self._everybody, version=ZERO_ZXID)
             ).items():
                 path.write_text(text, encoding="latin-1")
         self.ensemble.start(sid)

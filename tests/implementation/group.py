@@ -8,24 +8,24 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tests.implementation.tiny import Tiny, write
-from zabcheck.formats.config.ensemble import Address
+from zabcheck.formats.config.ensemble import PeerAddress
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.quorum.peer import QuorumPeer
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.membership.members import build_recorded_ensemble
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from zabcheck.traces.membership.members import Members
+    from zabcheck.traces.membership.members import RecordedEnsemble
 
 TICK = 0.1
 
 
-def ensemble(voters: int, observers: int = 0, **changed: object) -> Members:
+def ensemble(voters: int, observers: int = 0, **changed: object) -> RecordedEnsemble:
     """The members, numbered from 1."""
-    made = members(
+    made = build_recorded_ensemble(
         frozenset(range(1, voters + 1)),
         frozenset(range(voters + 1, voters + observers + 1)),
         release="fixed",
@@ -36,10 +36,10 @@ def ensemble(voters: int, observers: int = 0, **changed: object) -> Members:
 class Group:
     """All servers, and what a test does to them."""
 
-    def __init__(self, folder: Path, scope: Members, tick: float = TICK) -> None:
+    def __init__(self, folder: Path, scope: RecordedEnsemble, tick: float = TICK) -> None:
         self.folder = folder
         ports = free_ports(2 * len(scope.sids))
-        endpoints = {sid: Address("127.0.0.1", ports.pop(), ports.pop()) for sid in scope.sids}
+        endpoints = {sid: PeerAddress("127.0.0.1", ports.pop(), ports.pop()) for sid in scope.sids}
         self.configurations = {
             sid: PeerConfiguration(
                 sid,
@@ -47,7 +47,7 @@ class Group:
                 folder / f"s{sid}" / "version-2",
                 scope,
                 endpoints,
-                tick=tick,
+                tick_seconds=tick,
             )
             for sid in scope.sids
         }
@@ -57,7 +57,7 @@ class Group:
 
     def start(self, *sids: int) -> None:
         for sid in sids or self.configurations:
-            folder = self.configurations[sid].snapshots.parent
+            folder = self.configurations[sid].snap_dir.parent
             folder.mkdir(exist_ok=True)
             (folder / "myid").write_text(f"{sid}\n")
             self.peers[sid] = QuorumPeer(self.configurations[sid], Tiny())

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from tests.implementation.client_requests import create, multi, set_acl, set_data, versioned
 from zabcheck.formats import jute
-from zabcheck.formats.jute import Acl, Cursor
-from zabcheck.implementation.clients.acl import OPEN, authenticate
-from zabcheck.implementation.clients.opcodes import CREATED_WITH_STAT, Mode, Op, Permission
+from zabcheck.formats.jute import Acl, JuteReader
+from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE, authenticate
+from zabcheck.implementation.clients.opcodes import CREATE_WITH_STAT_OPCODES, CreateMode, OpCode, Permission
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
@@ -42,7 +42,7 @@ class Asked:
     """A request; the path in its body is below ``{base}``."""
 
     xid: int
-    kind: Op
+    kind: OpCode
     body: bytes
 
 
@@ -75,44 +75,53 @@ async def differences(one_by_one: int, ports: Sequence[int], seed: int) -> list[
 
 def pipeline(random: Random, base: str, length: int) -> list[Asked]:
     """The requests of a session: its own node first, the end of the session last."""
-    found = [Asked(1, Op.CREATE, create(base))]
+    found = [Asked(1, OpCode.CREATE, create(base))]
     for xid in range(2, length):
         kind, body = _request(random, base)
-        own = {Op.PING: PING, Op.AUTH: AUTH, Op.SET_WATCHES: SET_WATCHES}
+        own = {OpCode.PING: PING, OpCode.AUTH: AUTH, OpCode.SET_WATCHES: SET_WATCHES}
         found.append(Asked(own.get(kind, xid), kind, body))
-    return [*found, Asked(length, Op.CLOSE_SESSION, b"")]
+    return [*found, Asked(length, OpCode.CLOSE_SESSION, b"")]
 
 
-def _request(random: Random, base: str) -> tuple[Op, bytes]:
+def _request(random: Random, base: str) -> tuple[OpCode, bytes]:
     path = base + random.choice(("", "/a", "/a", "/b", "/a/x", "/none/x"))
-    text, watch = jute.text(path), jute.boolean(random.random() < 0.5)
+    text, watch = jute.encode_string(path), jute.encode_bool(random.random() < 0.5)
     data, version = b"%d" % random.randrange(99), random.choice((-1, -1, 0, 1))
-    modes = (Mode.PERSISTENT, Mode.EPHEMERAL, Mode.PERSISTENT_SEQUENTIAL)
+    modes = (CreateMode.PERSISTENT, CreateMode.EPHEMERAL, CreateMode.PERSISTENT_SEQUENTIAL)
     mode = random.choice(modes if path != base else modes[:2])
     writes = [
-        (Op.CREATE, create(path, data, mode)),
-        (Op.DELETE, versioned(path, version)),
-        (Op.SET_DATA, set_data(path, data, version)),
+        (OpCode.CREATE, create(path, data, mode)),
+        (OpCode.DELETE, versioned(path, version)),
+        (OpCode.SET_DATA, set_data(path, data, version)),
     ]
     others = [
-        (Op.SYNC, text),
-        (Op.SYNC, text),
-        (Op.CREATE_2, create(path, data, mode)),
-        (Op.MULTI, multi(*random.choices([*writes, (Op.CHECK, versioned(path))], k=random.randrange(4)))),
-        (Op.SET_ACL, set_acl(path, OPEN)),
-        (Op.CREATE, create(f"{base}/own", acl=OWN)),
-        (Op.CREATE, create(f"{base}/hidden", acl=HIDDEN)),
-        (Op.GET_DATA, jute.text(f"{base}/hidden") + watch),
-        (Op.AUTH, jute.integer(0) + jute.text("digest") + jute.buffer(SECRET)),
-        (Op.EXISTS, text + watch),
-        (Op.GET_DATA, text + watch),
-        (Op.GET_CHILDREN, text + watch),
-        (Op.GET_CHILDREN_2, text + watch),
-        (Op.GET_ACL, text),
-        (Op.MULTI_READ, multi((Op.GET_DATA, text + b"\0"), (Op.GET_CHILDREN, text + b"\0"))),
-        (Op.SET_WATCHES, jute.long(2**60) + jute.texts([path]) + jute.texts([]) + jute.texts([path])),
-        (Op.REMOVE_WATCHES, text + jute.integer(3)),
-        (Op.PING, b""),
+        (OpCode.SYNC, text),
+        (OpCode.SYNC, text),
+        (OpCode.CREATE_2, create(path, data, mode)),
+        (
+            OpCode.MULTI,
+            multi(*random.choices([*writes, (OpCode.CHECK, versioned(path))], k=random.randrange(4))),
+        ),
+        (OpCode.SET_ACL, set_acl(path, OPEN_ACL_UNSAFE)),
+        (OpCode.CREATE, create(f"{base}/own", acl=OWN)),
+        (OpCode.CREATE, create(f"{base}/hidden", acl=HIDDEN)),
+        (OpCode.GET_DATA, jute.encode_string(f"{base}/hidden") + watch),
+        (OpCode.AUTH, jute.encode_int(0) + jute.encode_string("digest") + jute.encode_buffer(SECRET)),
+        (OpCode.EXISTS, text + watch),
+        (OpCode.GET_DATA, text + watch),
+        (OpCode.GET_CHILDREN, text + watch),
+        (OpCode.GET_CHILDREN_2, text + watch),
+        (OpCode.GET_ACL, text),
+        (OpCode.MULTI_READ, multi((OpCode.GET_DATA, text + b"\0"), (OpCode.GET_CHILDREN, text + b"\0"))),
+        (
+            OpCode.SET_WATCHES,
+            jute.encode_long(2**60)
+            + jute.encode_strings([path])
+            + jute.encode_strings([])
+            + jute.encode_strings([path]),
+        ),
+        (OpCode.REMOVE_WATCHES, text + jute.encode_int(3)),
+        (OpCode.PING, b""),
     ]
     return random.choice(writes if random.random() < 0.5 else others)
 
@@ -142,7 +151,9 @@ async def _converse(
                 sent += len(burst)
                 for each in burst:
                     body = each.body.replace(ONE_BY_ONE.encode(), top)
-                    writer.write(jute.buffer(jute.integer(each.xid) + jute.integer(each.kind) + body))
+                    writer.write(
+                        jute.encode_buffer(jute.encode_int(each.xid) + jute.encode_int(each.kind) + body)
+                    )
                     if together > 1 and random.random() < 0.1:
                         await asyncio.sleep(random.random() / 200)
             answer = _answer((await frame(reader)).replace(top, ONE_BY_ONE.encode()), kinds)
@@ -169,11 +180,15 @@ async def connected(
     """A connection of a session."""
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     try:
-        wanted = jute.integer(0) + jute.long(0) + jute.integer(30_000) + jute.long(session.id)
-        writer.write(jute.buffer(wanted + jute.buffer(session.password) + jute.boolean(False)))
-        cursor = Cursor("an answer", await frame(reader))
+        wanted = (
+            jute.encode_int(0) + jute.encode_long(0) + jute.encode_int(30_000) + jute.encode_long(session.id)
+        )
+        writer.write(
+            jute.encode_buffer(wanted + jute.encode_buffer(session.password) + jute.encode_bool(False))
+        )
+        cursor = JuteReader("an answer", await frame(reader))
         cursor.skip(8)
-        session.id, session.password = cursor.long(), cursor.buffer() or b""
+        session.id, session.password = cursor.read_long(), cursor.read_buffer() or b""
         yield reader, writer
     finally:
         writer.close()
@@ -185,56 +200,56 @@ async def frame(reader: asyncio.StreamReader) -> bytes:
         return await reader.readexactly(int.from_bytes(await reader.readexactly(4), "big"))
 
 
-def _answer(frame: bytes, kinds: dict[int, Op]) -> Answer:
-    cursor = Cursor("an answer", frame)
-    xid, _, code = cursor.integer(), cursor.long(), cursor.integer()
+def _answer(frame: bytes, kinds: dict[int, OpCode]) -> Answer:
+    cursor = JuteReader("an answer", frame)
+    xid, _, code = cursor.read_int(), cursor.read_long(), cursor.read_int()
     if xid == EVENT:
-        return Answer(xid, code, (cursor.integer(), cursor.integer(), cursor.text()))
-    return Answer(xid, code, _record(kinds[xid], cursor) if cursor.left(1) else None)
+        return Answer(xid, code, (cursor.read_int(), cursor.read_int(), cursor.read_string()))
+    return Answer(xid, code, _record(kinds[xid], cursor) if cursor.fill(1) else None)
 
 
-def _record(kind: int, cursor: Cursor) -> object:
+def _record(kind: int, cursor: JuteReader) -> object:
     """The record of an answer; children in the order of their names, since a server may give any."""
     match kind:
-        case Op.MULTI | Op.MULTI_READ:
+        case OpCode.MULTI | OpCode.MULTI_READ:
             return _parts(cursor)
-        case Op.CREATE | Op.SYNC:
-            return cursor.text()
-        case Op.GET_CHILDREN:
+        case OpCode.CREATE | OpCode.SYNC:
+            return cursor.read_string()
+        case OpCode.GET_CHILDREN:
             return _children(cursor)
-        case Op.GET_CHILDREN_2:
+        case OpCode.GET_CHILDREN_2:
             return _children(cursor), _stat(cursor)
-        case Op.GET_DATA:
-            return cursor.buffer(), _stat(cursor)
-        case Op.GET_ACL:
-            return cursor.acl(), _stat(cursor)
-        case Op.EXISTS | Op.SET_DATA | Op.SET_ACL:
+        case OpCode.GET_DATA:
+            return cursor.read_buffer(), _stat(cursor)
+        case OpCode.GET_ACL:
+            return cursor.read_acl(), _stat(cursor)
+        case OpCode.EXISTS | OpCode.SET_DATA | OpCode.SET_ACL:
             return _stat(cursor)
-        case _ if kind in CREATED_WITH_STAT:
-            return cursor.text(), _stat(cursor)
-        case Op.ERROR:
-            return cursor.integer()
+        case _ if kind in CREATE_WITH_STAT_OPCODES:
+            return cursor.read_string(), _stat(cursor)
+        case OpCode.ERROR:
+            return cursor.read_int()
     return None
 
 
-def _parts(cursor: Cursor) -> list[object]:
+def _parts(cursor: JuteReader) -> list[object]:
     found: list[object] = []
     while True:
-        kind, done, code = cursor.integer(), cursor.boolean(), cursor.integer()
+        kind, done, code = cursor.read_int(), cursor.read_bool(), cursor.read_int()
         if done:
             return found
         found.append((kind, code, _record(kind, cursor)))
 
 
-def _children(cursor: Cursor) -> list[str]:
-    return sorted(cursor.text() for _ in range(cursor.count()))
+def _children(cursor: JuteReader) -> list[str]:
+    return sorted(cursor.read_string() for _ in range(cursor.read_vector_length()))
 
 
-def _stat(cursor: Cursor) -> tuple[int, ...]:
+def _stat(cursor: JuteReader) -> tuple[int, ...]:
     """Three versions, true for an ephemeral node, the length of the data, and the number of children."""
     for _ in range(4):
-        cursor.long()
-    versions = tuple(cursor.integer() for _ in range(3))
-    found = (*versions, cursor.long() != 0, cursor.integer(), cursor.integer())
-    cursor.long()
+        cursor.read_long()
+    versions = tuple(cursor.read_int() for _ in range(3))
+    found = (*versions, cursor.read_long() != 0, cursor.read_int(), cursor.read_int())
+    cursor.read_long()
     return found

@@ -7,7 +7,7 @@ import struct
 from typing import NamedTuple, Self
 
 from zabcheck.formats import jute
-from zabcheck.formats.jute import Cursor
+from zabcheck.formats.jute import JuteReader
 
 
 class Reply(NamedTuple):
@@ -31,10 +31,10 @@ class RawClient:
         self.socket.close()
 
     def send(self, body: bytes) -> None:
-        self.socket.sendall(jute.buffer(body))
+        self.socket.sendall(jute.encode_buffer(body))
 
     def ask(self, xid: int, kind: int, body: bytes = b"") -> None:
-        self.send(jute.integer(xid) + jute.integer(kind) + body)
+        self.send(jute.encode_int(xid) + jute.encode_int(kind) + body)
 
     def receive(self) -> bytes | None:
         """A frame; ``None`` at the end of the connection."""
@@ -62,13 +62,15 @@ class RawClient:
         self, seen: int = 0, timeout: int = 1000, session: int = 0, password: bytes = bytes(16)
     ) -> bool:
         """Ask for a session; whether there is an answer."""
-        wanted = jute.integer(0) + jute.long(seen) + jute.integer(timeout) + jute.long(session)
-        self.send(wanted + jute.buffer(password) + jute.boolean(False))
+        wanted = (
+            jute.encode_int(0) + jute.encode_long(seen) + jute.encode_int(timeout) + jute.encode_long(session)
+        )
+        self.send(wanted + jute.encode_buffer(password) + jute.encode_bool(False))
         frame = self.receive()
         if frame is None:
             return False
-        cursor = Cursor("an answer", frame)
-        cursor.integer()
-        self.timeout, self.session = cursor.integer(), cursor.long()
-        self.password = cursor.buffer() or b""
+        cursor = JuteReader("an answer", frame)
+        cursor.read_int()
+        self.timeout, self.session = cursor.read_int(), cursor.read_long()
+        self.password = cursor.read_buffer() or b""
         return True

@@ -15,7 +15,7 @@ from zabcheck import implementation
 from zabcheck.cli.main import main
 from zabcheck.formats.config import settings, zoo_cfg
 from zabcheck.implementation.configuration import read_configuration
-from zabcheck.implementation.unsupported_settings import FOLLOWED
+from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
@@ -73,8 +73,8 @@ def test_the_settings_that_are_followed_are_those_that_are_read() -> None:
         for path in (*root.glob("*.py"), Path(settings.__file__), Path(zoo_cfg.__file__))
     }
     text = "".join(source for path, source in sources.items() if path.name != "unsupported.py")
-    assert [key for key in FOLLOWED if f'"{key}"' not in text] == []
-    assert set(re.findall(r'settings\.\w+\(\s*"([^"]+)"', text)) <= FOLLOWED
+    assert [key for key in SUPPORTED_KEYS if f'"{key}"' not in text] == []
+    assert set(re.findall(r'settings\.\w+\(\s*"([^"]+)"', text)) <= SUPPORTED_KEYS
 
 
 def test_a_missing_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -137,18 +137,18 @@ def test_defaults_and_settings(tmp_path: Path) -> None:
     path = tmp_path / "zoo.cfg"
     path.write_text(f"dataDir={tmp_path}\nclientPort=2181\n", encoding="utf-8")
     found = read_configuration(path)
-    assert (found.tick, found.snapshot_after, found.retained) == (3000, 100_000, None)
-    assert found.logs == found.snapshots == tmp_path / "version-2"
-    assert (found.clients.host, found.clients.shortest_timeout) == ("127.0.0.1", 6000)
-    assert (found.clients.longest_timeout, found.clients.most_connections) == (60_000, 60)
+    assert (found.tick_ms, found.snap_count, found.snap_retain_count) == (3000, 100_000, None)
+    assert found.log_dir == found.snap_dir == tmp_path / "version-2"
+    assert (found.clients.host, found.clients.min_session_timeout) == ("127.0.0.1", 6000)
+    assert (found.clients.max_session_timeout, found.clients.max_client_connections) == (60_000, 60)
     path.write_text(
         f"dataDir={tmp_path}\ndataLogDir={tmp_path}/logs\nclientPort=2181\nclientPortAddress=0.0.0.0\n"
         "tickTime=10\nautopurge.purgeInterval=1\nautopurge.snapRetainCount=1\n4lw.commands.whitelist=ruok, stat\n",
         encoding="utf-8",
     )
     found = read_configuration(path)
-    assert (found.logs, found.retained) == (tmp_path / "logs" / "version-2", 3)
-    assert (found.clients.host, found.clients.words) == ("0.0.0.0", frozenset({"ruok", "stat"}))  # noqa: S104
+    assert (found.log_dir, found.snap_retain_count) == (tmp_path / "logs" / "version-2", 3)
+    assert (found.clients.host, found.clients.command_whitelist) == ("0.0.0.0", frozenset({"ruok", "stat"}))  # noqa: S104
 
 
 @pytest.mark.parametrize(

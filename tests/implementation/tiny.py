@@ -5,12 +5,12 @@ from __future__ import annotations
 import struct
 from typing import TYPE_CHECKING
 
-from zabcheck.implementation.replication import Entry, Request
+from zabcheck.implementation.replication import Request, TxnEntry
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.formats.jute import Cursor
+    from zabcheck.formats.jute import JuteReader
 
 SET_DATA = 5
 STAT = b"\xff" * 8 + bytes(60)
@@ -38,10 +38,10 @@ class Tiny:
         self.last_zxid = 0
         self.nodes: dict[bytes, bytes] = {}
         self.syncs: list[tuple[int, int]] = []
-        self.applied: list[tuple[int, Entry]] = []
+        self.applied: list[tuple[int, TxnEntry]] = []
 
-    def prepare(self, request: Request) -> Entry:
-        return Entry(request.session, request.cxid, 1_700_000_000_000, request.type, request.body)
+    def prepare(self, request: Request) -> TxnEntry:
+        return TxnEntry(request.session, request.cxid, 1_700_000_000_000, request.type, request.body)
 
     def lead(self, *, begin: int) -> None:
         pass
@@ -58,7 +58,7 @@ class Tiny:
     def forget_prepared(self) -> None:
         pass
 
-    def apply(self, zxid: int, entry: Entry) -> None:
+    def apply(self, zxid: int, entry: TxnEntry) -> None:
         assert zxid > self.last_zxid
         self.last_zxid = zxid
         self.applied.append((zxid, entry))
@@ -78,20 +78,20 @@ class Tiny:
             ]
         )
 
-    def deserialize(self, cursor: Cursor, zxid: int) -> None:
+    def deserialize(self, cursor: JuteReader, zxid: int) -> None:
         self.nodes.clear()
         self.applied.clear()
         self.last_zxid = zxid
-        for _ in range(cursor.count()):
+        for _ in range(cursor.read_vector_length()):
             cursor.skip(12)
-        for _ in range(cursor.count()):
+        for _ in range(cursor.read_vector_length()):
             cursor.skip(8)
-            for _ in range(cursor.count()):
+            for _ in range(cursor.read_vector_length()):
                 cursor.skip(4)
-                cursor.buffer()
-                cursor.buffer()
-        while (path := cursor.buffer()) != b"/":
-            data = cursor.buffer()
+                cursor.read_buffer()
+                cursor.read_buffer()
+        while (path := cursor.read_buffer()) != b"/":
+            data = cursor.read_buffer()
             cursor.skip(len(STAT))
             if path:
                 self.nodes[path] = data or b""

@@ -89,7 +89,7 @@ class Ensemble:
     def holds(self, name: str) -> bool:
         """True if a property holds in this state, for all servers."""
         prop = model.properties[name]
-        return all(i.function(self.state, *i.arguments) for i in prop.instances(self.state.scope))
+        return all(i.function(self.state, *i.arguments) for i in prop.instantiate(self.state.scope))
 
 
 @pytest.fixture

@@ -8,14 +8,14 @@ import pytest
 
 from tests.traces.story import legal
 from zabcheck.checker import Options, check
-from zabcheck.checker.dsl.model import Kind
-from zabcheck.checker.stepping.stepper import Walk
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model import models
-from zabcheck.model.properties import CATALOGUE, OF_MODELS, OF_RECORDINGS, PROPERTIES
-from zabcheck.traces.step_matching.adapter import RUN
+from zabcheck.model.properties import CATALOGUE, MODEL_GLOSSARY, PROPERTIES, RECORDING_GLOSSARY
+from zabcheck.traces.step_matching.adapter import REFINEMENT_PROPERTY
 
 OF_ALL_MODELS: list[Any] = [prop for model in models().values() for prop in model.properties.values()]
-RECORDED: list[Any] = [RUN, *(judged.property for judged in legal().outcome().properties)]
+RECORDED: list[Any] = [REFINEMENT_PROPERTY, *(judged.property for judged in legal().outcome().properties)]
 
 
 def test_the_catalogue_has_every_property_once_and_no_other() -> None:
@@ -36,12 +36,12 @@ def test_no_sentence_is_written_twice() -> None:
 
 
 def test_what_goes_wrong_is_said_of_every_property_that_a_model_can_violate() -> None:
-    violable = {prop.name for prop in OF_ALL_MODELS if prop.kind is not Kind.GOAL}
+    violable = {prop.name for prop in OF_ALL_MODELS if prop.kind is not PropertyKind.GOAL}
     assert [name for name in sorted(violable) if not PROPERTIES[name].fault] == []
     assert [entry.fault for entry in PROPERTIES.values() if entry.fault.endswith(".")] == []
 
 
-@pytest.mark.parametrize("old", OF_MODELS.former)
+@pytest.mark.parametrize("old", MODEL_GLOSSARY.former)
 def test_an_old_name_finds_its_property(old: str) -> None:
     finding = [
         model
@@ -49,13 +49,13 @@ def test_an_old_name_finds_its_property(old: str) -> None:
         if old not in model.properties and model.property_name(old) in model.properties
     ]
     assert finding
-    assert {model.property_name(old) for model in finding} == {OF_MODELS.former[old]}
+    assert {model.property_name(old) for model in finding} == {MODEL_GLOSSARY.former[old]}
 
 
 def test_the_old_names_of_recordings() -> None:
     names = {prop.name for prop in RECORDED}
-    assert set(OF_RECORDINGS.former.values()) <= names
-    assert not OF_RECORDINGS.former.keys() & names
+    assert set(RECORDING_GLOSSARY.former.values()) <= names
+    assert not RECORDING_GLOSSARY.former.keys() & names
 
 
 def test_an_old_name_works_for_all_who_ask() -> None:
@@ -63,8 +63,8 @@ def test_an_old_name_works_for_all_who_ask() -> None:
     result = check(zab, {"servers": 2, "timeouts": 0, "epochs": 1}, Options(properties=("EpochOrder",)))
     assert list(result.properties) == ["EpochFiles"]
     assert result.properties["LogEpoch"].verdict == "holds"
-    walk = Walk(zab, zab.scope())
-    assert not walk.judgement(walk.initial[0], "EpochOrder").violated
+    walk = Stepper(zab, zab.scope())
+    assert not walk.get_status(walk.initial[0], "EpochOrder").violated
     with pytest.raises(KeyError):
         result.properties["EpochOrders"]
 

@@ -8,10 +8,10 @@ import pytest
 
 from zabcheck import check
 from zabcheck.checker import Model, Options, native_available, option, require
-from zabcheck.model import EXAMPLES, NAMES, PRESETS, shipped
+from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, shipped
 from zabcheck.model.zookeeper.catalog.bugs import MUTANTS
 from zabcheck.model.zookeeper.variants import SWITCH_USERS
-from zabcheck.reports.commands.check_summary import claim_of
+from zabcheck.reports.commands.check_summary import describe_verdict
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
@@ -43,7 +43,7 @@ ZAB_PAIRS = [
 
 def test_each_variant_is_either_caught_or_harmless_or_a_switch() -> None:
     harmless = []
-    for name in NAMES:
+    for name in MODEL_NAMES:
         for variant in shipped(name).variants.values():
             is_switch = shipped(name).base.name == "zookeeper" and variant.name in SWITCH_USERS
             kinds = [bool(variant.caught_by), bool(variant.harmless), is_switch]
@@ -131,4 +131,7 @@ def test_variant_that_only_a_goal_catches_fails_the_check() -> None:
 
     assert check(model, engine="interpreted").verdict == "holds"
     result = check(model, variant="stuck", engine="interpreted")
-    assert (result.verdict, claim_of(result)) == ("violated", "counter with stuck never reaches at_limit")
+    assert (result.verdict, describe_verdict(result)) == (
+        "violated",
+        "counter with stuck never reaches at_limit",
+    )

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from zabcheck.checker import Options, check, native_available
-from zabcheck.model_loader import load_file
+from zabcheck.model_loader import load_model_file
 
-MODEL = load_file(Path(__file__).parent / "two_phase_commit.py")
+MODEL = load_model_file(Path(__file__).parent / "two_phase_commit.py")
 DISTINCT = {3: 288, 5: 8_832, 6: 50_816, 7: 296_448, 8: 1_745_408, 9: 10_340_352}
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")

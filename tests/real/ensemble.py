@@ -12,7 +12,12 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.implementation.local.apache import LOGGING, command, jars_in, release_in
+from zabcheck.implementation.local.apache import (
+    LOG4J_PROPERTIES,
+    build_classpath,
+    build_java_command,
+    detect_release,
+)
 from zabcheck.implementation.local.layout import free_ports
 
 if TYPE_CHECKING:
@@ -35,19 +40,19 @@ def folders() -> dict[str, Path]:
     if not is_installed():
         return {}
     named = os.environ.get("ZOOKEEPER_JARS", "").split(os.pathsep)
-    return {release_in(folder): folder for folder in (*map(Path, filter(None, named)), JARS[0].parent)}
+    return {detect_release(folder): folder for folder in (*map(Path, filter(None, named)), JARS[0].parent)}
 
 
 def installed() -> dict[str, list[Path]]:
     """The jars of each release that is there."""
-    return {release: jars_in(folder) for release, folder in folders().items()}
+    return {release: build_classpath(folder) for release, folder in folders().items()}
 
 
 class Ensemble:
     """Servers 1, 2, ...; each in ``folder/sN`` with its configuration, log and data."""
 
     def __init__(
-        self, folder: Path, size: int = 3, logging: str = LOGGING, jars: Sequence[Path] = JARS
+        self, folder: Path, size: int = 3, logging: str = LOG4J_PROPERTIES, jars: Sequence[Path] = JARS
     ) -> None:
         self.folder = folder
         self.jars = jars
@@ -79,7 +84,7 @@ class Ensemble:
     def start(self, sid: int) -> None:
         output = (self.folder / f"s{sid}.out").open("ab")
         self.processes[sid] = subprocess.Popen(
-            command("./conf", "zoo.cfg", self.jars),
+            build_java_command("./conf", "zoo.cfg", self.jars),
             cwd=self.folder / f"s{sid}",
             stdout=output,
             stderr=output,

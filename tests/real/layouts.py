@@ -23,9 +23,9 @@ from kazoo.client import KazooClient
 from tests.real.ensemble import JARS, PATIENCE, Ensemble
 from tests.traces.layouts import entries, relaid
 from zabcheck import validate
-from zabcheck.cli.exit_status import Status
-from zabcheck.cli.validation.validate import status_of
-from zabcheck.reports.text.incident import answer
+from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.validation.validate import compute_exit_status
+from zabcheck.reports.text.incident import describe_incident
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -109,19 +109,19 @@ def recordings(folder: Path, sids: Sequence[int]) -> Iterator[tuple[str, list[st
 def judged(folder: Path, sids: Sequence[int], leader: int | None) -> int:
     """The number of layouts that do not tell that this server leads, or that nobody does."""
     wrong = 0
-    expected = Status.OUTAGE if leader is None else Status.HOLDS
+    expected = ExitStatus.OUTAGE if leader is None else ExitStatus.HOLDS
     for name, paths in recordings(folder, sids):
         outcome = validate(paths)
         found = outcome.incident
         told = found is not None and found.leader == leader and found.is_outage == (leader is None)
         followers = () if leader is None else tuple(sid for sid in sids if sid != leader)
-        good = told and status_of(outcome) == expected and not outcome.findings
+        good = told and compute_exit_status(outcome) == expected and not outcome.findings
         good = good and found is not None and found.followers == followers
         wrong += not good
         print(f"  {'right' if good else 'WRONG'}  {name}")  # noqa: T201 - a script
         if not good:
             findings = (f"{f.property}: {f.observed}" for f in outcome.findings)
-            said = (*answer(outcome), *findings, outcome.reason, *outcome.remarks)
+            said = (*describe_incident(outcome), *findings, outcome.reason, *outcome.remarks)
             print(*(f"    {sentence}" for sentence in said), sep="\n")  # noqa: T201 - a script
     return wrong
 

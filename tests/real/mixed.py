@@ -11,7 +11,7 @@ import pytest
 
 from tests.implementation.quorum.test_peers import conforms, validated
 from tests.real.ensemble import JARS
-from zabcheck.implementation.local.apache import SETTINGS, command_at
+from zabcheck.implementation.local.apache import EXTRA_SETTINGS, prepare_server_command
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class MixedEnsemble(LocalEnsemble):
     """Servers that keep their folder whatever software they are started with."""
 
     def __init__(self, layout: EnsembleLayout, software: Mapping[int, str]) -> None:
-        super().__init__(replace(layout, settings=(*layout.settings, *SETTINGS)))
+        super().__init__(replace(layout, settings=(*layout.settings, *EXTRA_SETTINGS)))
         self.software = dict(software)
         """by server, the software of its next start: `OURS`, or as `jars_of` takes it; ours where none is named"""
 
@@ -48,7 +48,7 @@ class MixedEnsemble(LocalEnsemble):
         """The command that runs a server."""
         if (software := self.software.get(sid, OURS)) == OURS:
             return super().command(sid)
-        return command_at(self.layout.home(sid), jars_of(software))
+        return prepare_server_command(self.layout.home(sid), jars_of(software))
 
 
 def is_their_loss(folder: Path, findings: Collection[tuple[int | None, str | None]]) -> bool:

@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING
 
 from tests.real.mixed import MixedEnsemble
 from zabcheck import api
-from zabcheck.cli.ensemble.fault_injection import trouble
-from zabcheck.cli.ensemble.shell_commands import obey
-from zabcheck.cli.ensemble.workload import recipe as recipe_of
-from zabcheck.conformance.recipes.workload import Company
+from zabcheck.cli.ensemble.fault_injection import inject_faults
+from zabcheck.cli.ensemble.shell_commands import execute_command
+from zabcheck.cli.ensemble.workload import load_recipe as recipe_of
+from zabcheck.conformance.recipes.workload import RecipeWorkload
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 from zabcheck.model import RECIPES, shipped
 
@@ -67,8 +67,8 @@ def play(
     model, scope = recipe_of(recipe[0], how.clients, recipe[1:])
     folder.mkdir(parents=True)
     seed = how.seed + found.runs
-    with Company(model, scope, ensemble.hosts, folder / "history.jsonl", threading.Event()) as company:
-        found.faults += trouble(partial(obey, ensemble), company, how.seconds, seed)
+    with RecipeWorkload(model, scope, ensemble.hosts, folder / "history.jsonl", threading.Event()) as company:
+        found.faults += inject_faults(partial(execute_command, ensemble), company, how.seconds, seed)
         played = company.finish(how.patience)
     reasons = {finding.property for finding in api.validate(folder).findings if not finding.doubt}
     reasons |= {"stuck"} if played.stuck else set()

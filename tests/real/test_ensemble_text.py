@@ -10,8 +10,8 @@ import pytest
 
 from tests.real.ensemble import JARS, is_installed
 from zabcheck.checker import UsageError
-from zabcheck.formats.config.config_string import text_of
-from zabcheck.formats.config.zoo_cfg import read
+from zabcheck.formats.config.config_string import format_ensemble
+from zabcheck.formats.config.zoo_cfg import read_ensemble
 from zabcheck.implementation.configuration import read_configuration
 
 pytestmark = [
@@ -54,7 +54,7 @@ def configuration(random: Random, folder: Path) -> str:
 def told(path: Path) -> str:
     """The same as the Java program prints."""
     try:
-        return f"{text_of(read(path))}\nclients={read_configuration(path).clients.port}"
+        return f"{format_ensemble(read_ensemble(path))}\nclients={read_configuration(path).clients.port}"
     except UsageError:
         return "refused"
 

@@ -112,7 +112,7 @@ def test_each_goes_on_where_the_other_ended(tmp_path: Path) -> None:
     finally:
         client.close()
         server.stop()
-    for path in TransactionLog(server.home / "data" / "version-2").files():
+    for path in TransactionLog(server.home / "data" / "version-2").list_files():
         shown = subprocess.run(
             [
                 "java",

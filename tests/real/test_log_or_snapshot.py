@@ -16,7 +16,7 @@ from tests.real.ensemble import PATIENCE, is_installed
 from tests.real.mixed import running
 from tests.real.test_mixed import let_lead
 from tests.waiting import wait_until
-from zabcheck.formats.zxids import number
+from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.storage import Storage
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 from zabcheck.implementation.peer_configuration import PeerConfiguration
@@ -34,10 +34,10 @@ INPUTS = re.compile(r"Synchronizing with Learner sid: 1 .* minCommittedLog=0x(\w
 
 def is_sent(files: Path, peer: int, least: int) -> bool:
     """True if a leader of ours with these files sends the log, up to the proposals that it keeps."""
-    storage = Storage(PeerConfiguration(3, files, files, members(3), {}), announces_epoch=False)
-    records = storage.missed(peer, least)
+    storage = Storage(PeerConfiguration(3, files, files, members(3), {}), uses_epoch_marker=False)
+    records = storage.read_sync_records(peer, least)
     storage.close()
-    return bool(records) and number(records[0].zxid) <= peer and number(records[-1].zxid) == least
+    return bool(records) and pack_zxid(records[0].zxid) <= peer and pack_zxid(records[-1].zxid) == least
 
 
 def are_snapshots_complete(home):

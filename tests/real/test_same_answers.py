@@ -17,8 +17,8 @@ from tests.implementation.raw_client import RawClient
 from tests.real.ensemble import PATIENCE, Ensemble, installed
 from zabcheck.formats import jute
 from zabcheck.formats.jute import Acl
-from zabcheck.implementation.clients.acl import OPEN, READABLE, authenticate
-from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, authenticate
+from zabcheck.implementation.clients.opcodes import OpCode
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -44,8 +44,8 @@ PATHS = (
 )
 (ALICE,) = authenticate("digest", b"alice:secret")
 ACLS = (
-    *(OPEN,) * 6,
-    READABLE,
+    *(OPEN_ACL_UNSAFE,) * 6,
+    READ_ACL_UNSAFE,
     (Acl(30, "world", "anyone"),),
     (Acl(31, *ALICE),),
     (Acl(31, "auth", ""),),
@@ -56,13 +56,13 @@ ACLS = (
 )
 NOW = time.time_ns() // 10**6
 TIMES = re.compile(
-    b"|".join(re.escape(jute.long(NOW + later)[:5]) + b"..." for later in (0, 10**6)), re.DOTALL
+    b"|".join(re.escape(jute.encode_long(NOW + later)[:5]) + b"..." for later in (0, 10**6)), re.DOTALL
 )
 """Milliseconds since 1970 during this test."""
-EVENT = jute.integer(-1)
+EVENT = jute.encode_int(-1)
 UNKNOWN = (0, 4711)
 """Types of no request: the connection ends."""
-SETS = (Op.GET_CHILDREN, Op.GET_CHILDREN_2, Op.MULTI_READ, Op.GET_EPHEMERALS, Op.WHO_AM_I)
+SETS = (OpCode.GET_CHILDREN, OpCode.GET_CHILDREN_2, OpCode.MULTI_READ, OpCode.GET_EPHEMERALS, OpCode.WHO_AM_I)
 """Requests that are answered with a set, in any order."""
 
 
@@ -77,11 +77,13 @@ class Requests:
         if choice < 0.01:
             return self.random.choice(UNKNOWN), versioned("/a")
         if choice < 0.03:
-            return Op.AUTH, jute.integer(0) + jute.text("digest") + jute.buffer(b"alice:secret")
+            return OpCode.AUTH, jute.encode_int(0) + jute.encode_string("digest") + jute.encode_buffer(
+                b"alice:secret"
+            )
         if choice < 0.5:
             return self.write()
         if choice < 0.6:
-            return Op.MULTI, multi(*(self.write(modes=4) for _ in range(self.random.randint(0, 3))))
+            return OpCode.MULTI, multi(*(self.write(modes=4) for _ in range(self.random.randint(0, 3))))
         kind, body = self.read()
         if choice > 0.98:
             body = body[: self.random.randrange(len(body) + 1)]
@@ -97,37 +99,43 @@ class Requests:
         acl = random.choice(ACLS)
         return random.choice(
             [
-                (Op.CREATE, create(path, b"x", random.choice([0, 1, 2, 3, 0, 5, 9][:modes]), acl)),
-                (Op.CREATE_2, create(path, None, random.choice([0, 0, 1, 2]), acl)),
-                (Op.CREATE_CONTAINER, create(path, b"", 4)),
-                (Op.DELETE, versioned(path, version)),
-                (Op.DELETE, versioned(path)),
-                (Op.SET_DATA, set_data(path, random.choice([None, b"", b"data"]), version)),
-                (Op.SET_ACL, set_acl(path, acl, version)),
+                (OpCode.CREATE, create(path, b"x", random.choice([0, 1, 2, 3, 0, 5, 9][:modes]), acl)),
+                (OpCode.CREATE_2, create(path, None, random.choice([0, 0, 1, 2]), acl)),
+                (OpCode.CREATE_CONTAINER, create(path, b"", 4)),
+                (OpCode.DELETE, versioned(path, version)),
+                (OpCode.DELETE, versioned(path)),
+                (OpCode.SET_DATA, set_data(path, random.choice([None, b"", b"data"]), version)),
+                (OpCode.SET_ACL, set_acl(path, acl, version)),
             ]
         )
 
     def read(self) -> tuple[int, bytes]:
-        random, path = self.random, jute.text(self.path())
-        watched = path + jute.boolean(random.random() < 0.5)
-        parts = [(random.choice([Op.GET_DATA, Op.GET_CHILDREN]), path + b"\0") for _ in range(2)]
+        random, path = self.random, jute.encode_string(self.path())
+        watched = path + jute.encode_bool(random.random() < 0.5)
+        parts = [(random.choice([OpCode.GET_DATA, OpCode.GET_CHILDREN]), path + b"\0") for _ in range(2)]
         return random.choice(
             [
-                (Op.EXISTS, watched),
-                (Op.GET_DATA, watched),
-                (Op.GET_CHILDREN, watched),
-                (Op.GET_CHILDREN_2, watched),
-                (Op.GET_ACL, path),
-                (Op.SYNC, path),
-                (Op.GET_ALL_CHILDREN_NUMBER, path),
-                (Op.GET_EPHEMERALS, path),
-                (Op.WHO_AM_I, b""),
-                (Op.MULTI_READ, multi(*parts)),
-                (Op.ADD_WATCH, path + jute.integer(random.randrange(3))),
-                (Op.REMOVE_WATCHES, path + jute.integer(random.randrange(7))),
-                (Op.CHECK_WATCHES, jute.text("/a") + jute.integer(random.randrange(7))),
-                (Op.SET_WATCHES, jute.long(random.randrange(200)) + jute.vector([path]) * 3),
-                (Op.SET_WATCHES_2, jute.long(random.randrange(200)) + jute.vector([path]) * 5),
+                (OpCode.EXISTS, watched),
+                (OpCode.GET_DATA, watched),
+                (OpCode.GET_CHILDREN, watched),
+                (OpCode.GET_CHILDREN_2, watched),
+                (OpCode.GET_ACL, path),
+                (OpCode.SYNC, path),
+                (OpCode.GET_ALL_CHILDREN_NUMBER, path),
+                (OpCode.GET_EPHEMERALS, path),
+                (OpCode.WHO_AM_I, b""),
+                (OpCode.MULTI_READ, multi(*parts)),
+                (OpCode.ADD_WATCH, path + jute.encode_int(random.randrange(3))),
+                (OpCode.REMOVE_WATCHES, path + jute.encode_int(random.randrange(7))),
+                (OpCode.CHECK_WATCHES, jute.encode_string("/a") + jute.encode_int(random.randrange(7))),
+                (
+                    OpCode.SET_WATCHES,
+                    jute.encode_long(random.randrange(200)) + jute.encode_vector([path]) * 3,
+                ),
+                (
+                    OpCode.SET_WATCHES_2,
+                    jute.encode_long(random.randrange(200)) + jute.encode_vector([path]) * 5,
+                ),
             ]
         )
 
@@ -146,7 +154,7 @@ class Client:
             with suppress(OSError):
                 self.connection = RawClient(self.port, timeout=10)
                 if self.connection.connect(timeout=600_000):
-                    self.sessions.append(jute.long(self.connection.session))
+                    self.sessions.append(jute.encode_long(self.connection.session))
                     return
             time.sleep(0.1)
         raise TimeoutError(f"no server at port {self.port}")
@@ -155,10 +163,10 @@ class Client:
         """The events and the answer, without what is another one at each server; at the end ``b""`` if it closes."""
         self.connection.ask(xid, kind, body)
         if kind not in UNKNOWN:
-            self.connection.ask(-2, Op.PING)
+            self.connection.ask(-2, OpCode.PING)
         found: list[bytes] = []
         while frame := self.connection.receive():
-            if frame[:4] == jute.integer(-2):
+            if frame[:4] == jute.encode_int(-2):
                 return found
             for number, session in enumerate(self.sessions):
                 frame = frame.replace(session, b"session%d" % number)

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck.checker.result import Change, CheckResult, Coverage, PropertyResult, Step, Trace
-from zabcheck.traces.results.outcome import Covered, Outcome, Shown
+from zabcheck.checker.result import CheckResult, FieldChange, PropertyResult, Step, Trace, TransitionCoverage
+from zabcheck.traces.results.outcome import ModelCoverage, Outcome, RelevantEvent
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -34,23 +34,25 @@ TRACE = Trace(
         Step(
             "elect",
             {"leader": "s1"},
-            (Change("servers[s1].role", "LOOKING", "LEADING"), Change("voters", "{}", "{s1}")),
+            (FieldChange("servers[s1].role", "LOOKING", "LEADING"), FieldChange("voters", "{}", "{s1}")),
         ),
         Step(
             "propose",
             {"leader": "s1", "follower": "s2"},
             (
-                Change("servers[s1].delivered", "⟨⟩", "⟨1.1⟩"),
-                Change("channels[s1][s2]", "⟨⟩", "⟨Propose(zxid=1.1, value=0, sender=s1), Commit(zxid=1.1)⟩"),
+                FieldChange("servers[s1].delivered", "⟨⟩", "⟨1.1⟩"),
+                FieldChange(
+                    "channels[s1][s2]", "⟨⟩", "⟨Propose(zxid=1.1, value=0, sender=s1), Commit(zxid=1.1)⟩"
+                ),
             ),
         ),
         Step(
             "receive_the_head_of_the_channel_and_handle_it",
             {"leader": "s1", "follower": "s2"},
             (
-                Change("servers[s2].role", "LOOKING", "FOLLOWING"),
-                Change("servers[s2].delivered", "⟨⟩", "⟨2.1⟩"),
-                Change(
+                FieldChange("servers[s2].role", "LOOKING", "FOLLOWING"),
+                FieldChange("servers[s2].delivered", "⟨⟩", "⟨2.1⟩"),
+                FieldChange(
                     "channels[s1][s2]",
                     "⟨Propose(zxid=1.1, value=0, sender=s1), Commit(zxid=1.1)⟩",
                     "⟨Commit(zxid=1.1)⟩",
@@ -73,9 +75,9 @@ def rejected(finding: Finding, events: Iterable[Base]) -> Outcome:
         events=1,
         kinds={},
         tracks={},
-        coverage=Covered((), (), (), ()),
+        coverage=ModelCoverage((), (), (), ()),
         seconds=0.1,
-        shown=tuple(Shown(event.wall, event) for event in events),
+        shown=tuple(RelevantEvent(event.wall, event) for event in events),
     )
 
 
@@ -93,9 +95,9 @@ HOLDS = CheckResult(
     depth=3,
     states_by_depth=(1, 82_948, 1_200_000),
     transitions={
-        "elect": Coverage(12, 3, "A server becomes leader."),
-        "propose": Coverage(1_234_567, 200, "A leader proposes."),
-        "sleep": Coverage(
+        "elect": TransitionCoverage(12, 3, "A server becomes leader."),
+        "propose": TransitionCoverage(1_234_567, 200, "A leader proposes."),
+        "sleep": TransitionCoverage(
             0, 1, "Nothing happens.", "reads servers[s1].log whole in 812 situations; read less"
         ),
     },

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
+from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
 
 LOOKING = Standing("looks for a leader")
 DOWN = Standing("is down", down=True)
@@ -18,29 +18,29 @@ def follows(epoch: int, place: str = "") -> Standing:
     return Standing(f"follows in epoch {epoch}", place, durable=place == "on disk")
 
 
-LOST = Followed(
+LOST = Lifecycle(
     "transaction 2.1",
     ("1", "2", "3"),
     (
-        Moment(0, "", (LOOKING, LOOKING, LOOKING)),
-        Moment(1, "", (follows(1), leads(2), LOOKING)),
-        Moment(5, "", (follows(2), leads(2), LOOKING)),
-        Moment(11, "server 2 proposes 2.1", (follows(2), leads(2, "in memory"), LOOKING)),
-        Moment(14, "", (follows(2, "on disk"), leads(2, "in memory"), LOOKING)),
-        Moment(16, "", (follows(2, "on disk"), leads(2, "on disk"), LOOKING), "committed"),
-        Moment(
+        LifecycleEvent(0, "", (LOOKING, LOOKING, LOOKING)),
+        LifecycleEvent(1, "", (follows(1), leads(2), LOOKING)),
+        LifecycleEvent(5, "", (follows(2), leads(2), LOOKING)),
+        LifecycleEvent(11, "server 2 proposes 2.1", (follows(2), leads(2, "in memory"), LOOKING)),
+        LifecycleEvent(14, "", (follows(2, "on disk"), leads(2, "in memory"), LOOKING)),
+        LifecycleEvent(16, "", (follows(2, "on disk"), leads(2, "on disk"), LOOKING), "committed"),
+        LifecycleEvent(
             17,
             "server 2 crashes",
             (follows(2, "on disk"), Standing("is down", "on disk", durable=True, down=True), LOOKING),
             "committed",
         ),
-        Moment(
+        LifecycleEvent(
             19,
             "",
             (leads(3, "on disk"), Standing("is down", "on disk", durable=True, down=True), follows(2)),
             "committed",
         ),
-        Moment(
+        LifecycleEvent(
             25,
             "server 3 writes epoch 3 to its disk",
             (
@@ -50,13 +50,13 @@ LOST = Followed(
             ),
             "committed",
         ),
-        Moment(
+        LifecycleEvent(
             26,
             "server 3 crashes",
             (leads(3, "on disk"), Standing("is down", "on disk", durable=True, down=True), DOWN),
             "committed",
         ),
-        Moment(
+        LifecycleEvent(
             29,
             "",
             (Standing("is down", "on disk", durable=True, down=True), follows(2, "on disk"), leads(4)),
@@ -70,14 +70,14 @@ LOST = Followed(
 """A committed transaction is lost, as in ZOOKEEPER-4643."""
 
 _HOLDS, _WAITS = Standing("holds the lock", active=True), Standing("waits")
-HELD_TWICE = Followed(
+HELD_TWICE = Lifecycle(
     "the lock",
     ("c1", "c2"),
     (
-        Moment(0, "", (_WAITS, _WAITS)),
-        Moment(3, "", (_HOLDS, _WAITS)),
-        Moment(5, "the session of c1 expires", (_HOLDS, _WAITS)),
-        Moment(7, "", (_HOLDS, _HOLDS)),
+        LifecycleEvent(0, "", (_WAITS, _WAITS)),
+        LifecycleEvent(3, "", (_HOLDS, _WAITS)),
+        LifecycleEvent(5, "the session of c1 expires", (_HOLDS, _WAITS)),
+        LifecycleEvent(7, "", (_HOLDS, _HOLDS)),
     ),
     turning_point=5,
     reason="c1 does not hear of it, and goes on",

@@ -6,7 +6,7 @@ import dataclasses
 import json
 from typing import Any
 
-from zabcheck.reports.json import document, encode
+from zabcheck.reports.json import encode_with_versions, serialize_check_result
 
 PROMISED = [
     "model",
@@ -30,7 +30,7 @@ PROMISED = [
 
 
 def test_keys(samples: Any) -> None:
-    found = json.loads(encode(document(samples.holds)))
+    found = json.loads(encode_with_versions(serialize_check_result(samples.holds)))
     assert [key for key in PROMISED if key not in found] == []
     assert found["release"] is found["grain"] is found["counterexample"] is None
     assert found["transitions"] == {"elect": 12, "propose": 1_234_567, "sleep": 0}
@@ -40,12 +40,12 @@ def test_keys(samples: Any) -> None:
 
 
 def test_everything_in_a_result_is_in_the_document(samples: Any) -> None:
-    found = document(samples.holds)
+    found = serialize_check_result(samples.holds)
     assert [f.name for f in dataclasses.fields(samples.holds) if f.name not in found] == []
 
 
 def test_counterexample(samples: Any) -> None:
-    trace = json.loads(encode(document(samples.violated)))["counterexample"]
+    trace = json.loads(encode_with_versions(serialize_check_result(samples.violated)))["counterexample"]
     assert trace["property"] == "Agreement"
     assert trace["arguments"] == {"one": "s1", "other": "s2"}
     assert trace["evidence"]["servers[s1].delivered"] == "⟨1.1⟩"
@@ -70,6 +70,8 @@ def test_counterexample(samples: Any) -> None:
 
 def test_odd_text_is_still_json(samples: Any) -> None:
     odd = dataclasses.replace(samples.trace, clause='\udc80 "quoted" \x00 →')
-    encoded = encode(document(dataclasses.replace(samples.violated, counterexample=odd)))
+    encoded = encode_with_versions(
+        serialize_check_result(dataclasses.replace(samples.violated, counterexample=odd))
+    )
     assert json.loads(encoded)["counterexample"]["clause"] == odd.clause
     assert "→".encode() in encoded

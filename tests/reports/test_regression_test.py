@@ -13,7 +13,7 @@ import pytest
 from tests.model.two_phase_commit import Scope, model
 from zabcheck import __version__
 from zabcheck.checker import Options, check
-from zabcheck.reports.regression_test import literal, regression_test
+from zabcheck.reports.regression_test import format_string_literal, generate_regression_test
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -27,7 +27,7 @@ def violated() -> CheckResult:
 
 
 def last_line(result: CheckResult) -> str:
-    return (regression_test(result, "zab") or "").splitlines()[-1].strip()
+    return (generate_regression_test(result, "zab") or "").splitlines()[-1].strip()
 
 
 def test_the_claim_follows_from_whether_the_violation_was_wanted(violated: CheckResult) -> None:
@@ -37,20 +37,22 @@ def test_the_claim_follows_from_whether_the_violation_was_wanted(violated: Check
 
 
 def test_the_header_has_both_versions(violated):
-    header = ast.get_docstring(ast.parse(regression_test(violated, "zab")))
+    header = ast.get_docstring(ast.parse(generate_regression_test(violated, "zab")))
     assert header.endswith(
         f"Written by zabcheck check --write-test.\nzabcheck {__version__}, format version 2."
     )
 
 
 def test_the_search_keeps_symmetry_reduction(violated):
-    assert "symmetry" not in regression_test(violated, "zab")
-    assert "symmetry=True," in regression_test(dataclasses.replace(violated, symmetric_states=9), "zab")
+    assert "symmetry" not in generate_regression_test(violated, "zab")
+    assert "symmetry=True," in generate_regression_test(
+        dataclasses.replace(violated, symmetric_states=9), "zab"
+    )
 
 
 def test_a_goal_that_is_not_reached() -> None:
     result = check(model, Scope(rms=1), Options(properties=("all_committed",)))
-    assert regression_test(result, "zab") is None
+    assert generate_regression_test(result, "zab") is None
     unreached = dataclasses.replace(
         result,
         verdict="violated",
@@ -86,7 +88,7 @@ def test_what_it_is_given_stays_inside_strings(violated: CheckResult, tmp_path: 
             "consistent": dataclasses.replace(violated.properties["consistent"], sentence=HOSTILE * 40)
         },
     )
-    source = regression_test(result, HOSTILE) or ""
+    source = generate_regression_test(result, HOSTILE) or ""
     assert "\x1b" not in source
     assert "\u202e" not in source
     body = ast.parse(source).body
@@ -95,7 +97,7 @@ def test_what_it_is_given_stays_inside_strings(violated: CheckResult, tmp_path: 
 
 @pytest.mark.parametrize("text", ["plain", 'say "no"', "it's", HOSTILE, ""])
 def test_literals_mean_what_they_were_made_of(text: str) -> None:
-    assert ast.literal_eval(literal(text)) == text
+    assert ast.literal_eval(format_string_literal(text)) == text
 
 
 def test_formatters_and_linters_have_nothing_to_say(violated: CheckResult, tmp_path: Path) -> None:
@@ -108,6 +110,6 @@ def test_formatters_and_linters_have_nothing_to_say(violated: CheckResult, tmp_p
         dataclasses.replace(violated, variants=("one", "two")),
         dataclasses.replace(violated, counterexample=at_once),
     ):
-        path.write_text(regression_test(result, "zab", initial=1) or "", encoding="utf-8")
+        path.write_text(generate_regression_test(result, "zab", initial=1) or "", encoding="utf-8")
         for arguments in (["check", "--isolated"], ["format", "--isolated", "--check"]):
             subprocess.run([sys.executable, "-m", "ruff", *arguments, str(path)], check=True)

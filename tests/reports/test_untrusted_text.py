@@ -13,24 +13,32 @@ import networkx as nx
 import pytest
 
 from tests.reports.conftest import TRACE, VIOLATED, rejected
-from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
-from zabcheck.checker.result import Change, Coverage, Edge, Message, Node, PropertyResult, StateGraph
-from zabcheck.reports.ci_formats.junit import junit
-from zabcheck.reports.ci_formats.markdown import markdown
-from zabcheck.reports.ci_formats.sarif import sarif
+from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.result import (
+    FieldChange,
+    GraphEdge,
+    GraphNode,
+    Message,
+    PropertyResult,
+    StateGraph,
+    TransitionCoverage,
+)
+from zabcheck.reports.ci_formats.junit import render_junit
+from zabcheck.reports.ci_formats.markdown import render_markdown
+from zabcheck.reports.ci_formats.sarif import render_sarif
 from zabcheck.reports.ci_formats.suite import Case
-from zabcheck.reports.commands.check_suite import check_suite
-from zabcheck.reports.commands.check_summary import brief_of
+from zabcheck.reports.commands.check_suite import build_check_suite
+from zabcheck.reports.commands.check_summary import summarize_check
 from zabcheck.reports.commands.check_verbose import show_result
 from zabcheck.reports.diagram import export, page, state_graph, svg
-from zabcheck.reports.diagram.charts import statistics
-from zabcheck.reports.diagram.from_recording import of_outcome
-from zabcheck.reports.diagram.index import index
-from zabcheck.reports.diagram.terminal import show_diagram
-from zabcheck.reports.html import page_of
+from zabcheck.reports.diagram.charts import render_statistics_svg
+from zabcheck.reports.diagram.from_recording import build_outcome_diagram
+from zabcheck.reports.diagram.index import render_index_page
+from zabcheck.reports.diagram.terminal import print_diagram
+from zabcheck.reports.html import build_check_page
 from zabcheck.reports.tty.console import PlainConsole
-from zabcheck.reports.tty.summary import show_brief
-from zabcheck.reports.tty.timeline import show_timeline
+from zabcheck.reports.tty.summary import print_summary
+from zabcheck.reports.tty.timeline import print_timeline
 from zabcheck.traces.event import Alarm, Operation
 from zabcheck.traces.readers import itf as itf_reader
 from zabcheck.traces.results.finding import Finding
@@ -56,7 +64,7 @@ TEXTS = {
 
 def result(text: str) -> CheckResult:
     """A violation in which everything that a model may name is called so."""
-    change = Change(text, text, text)
+    change = FieldChange(text, text, text)
     named: dict[str, Any] = {"transition": text, "sentence": text, "arguments": {text: text}}
     steps = tuple(
         dataclasses.replace(step, changes=(change,), lanes=(text,), **named) for step in TRACE.steps
@@ -80,35 +88,35 @@ def result(text: str) -> CheckResult:
         counterexample=trace,
         notes=(text,),
         properties={text: PropertyResult("violated", "invariant", text, 3, text, text)},
-        transitions={text: Coverage(3, 1, text, text, text)},
+        transitions={text: TransitionCoverage(3, 1, text, text, text)},
     )
 
 
-def followed(text: str) -> Followed:
+def followed(text: str) -> Lifecycle:
     """The course of something that begins somewhere and is gone after the second step."""
     standings = (Standing(text, text, active=True), Standing(text))
     moments = (
-        Moment(0, text, standings),
-        Moment(1, text, standings[::-1], text, time=text),
-        Moment(2, text, (Standing(), Standing()), text),
+        LifecycleEvent(0, text, standings),
+        LifecycleEvent(1, text, standings[::-1], text, time=text),
+        LifecycleEvent(2, text, (Standing(), Standing()), text),
     )
-    return Followed(text, (text, "s2"), moments, text, turning_point=1, reason=text, expected=text)
+    return Lifecycle(text, (text, "s2"), moments, text, turning_point=1, reason=text, expected=text)
 
 
 def run(text: str) -> Diagram:
-    diagram = page_of(result(text)).diagram
+    diagram = build_check_page(result(text)).diagram
     assert diagram
     return diagram
 
 
 def states(text: str) -> StateGraph:
-    nodes = (Node(1, ((text, text),), 1, (text,)), Node(2, (("a", text),), 1, ()))
-    return StateGraph(text, nodes, (Edge(0, 1, text, fault=True), Edge(1, 0, text, fault=False)))
+    nodes = (GraphNode(1, ((text, text),), 1, (text,)), GraphNode(2, (("a", text),), 1, ()))
+    return StateGraph(text, nodes, (GraphEdge(0, 1, text, fault=True), GraphEdge(1, 0, text, fault=False)))
 
 
 def recorded(text: str) -> Diagram:
     event = Alarm(track="s1/log", seq=1, server=1, at=text, what="failed check", text=text)
-    return of_outcome(rejected(Finding(text, 1, text, text, text, (event,), doubt=text), (event,)))
+    return build_outcome_diagram(rejected(Finding(text, 1, text, text, text, (event,), doubt=text), (event,)))
 
 
 def table(text: str) -> page.Table:
@@ -126,37 +134,42 @@ def timeline(text: str) -> str:
         Operation(track="c", seq=1, client=text, op=text, path=text, value=text),
         Alarm(track=text, seq=2, server=1, what="failed check", text=text),
     ]
-    return on_terminal(lambda console: show_timeline(console, [(None, event) for event in events]))
+    return on_terminal(lambda console: print_timeline(console, [(None, event) for event in events]))
 
 
 MADE: dict[str, Callable[[str], str]] = {
-    "html": lambda text: page.document(page_of(result(text))).decode(),
-    "index": lambda text: index(text, [("1-x", Case(text, "failed", text, text, picture=text))]).decode(),
-    "html of a recording": lambda text: page.document(
+    "html": lambda text: page.render_page(build_check_page(result(text))).decode(),
+    "index": lambda text: render_index_page(
+        text, [("1-x", Case(text, "failed", text, text, diagram_path=text))]
+    ).decode(),
+    "html of a recording": lambda text: page.render_page(
         page.Page("violates", text, recorded(text), tables=(table(text),))
     ).decode(),
-    "svg": lambda text: svg.drawn(run(text)),
-    "course": lambda text: export.picture(run(text)),
-    "svg of a recording": lambda text: svg.drawn(recorded(text)),
-    "heads": lambda text: svg.heads(run(text)),
-    "svg of a graph": lambda text: state_graph.svg(states(text)),
-    "charts": lambda text: statistics(result(text)),
-    "graphml": lambda text: state_graph.graphml(states(text)),
-    "graph as json": lambda text: state_graph.as_json(states(text)),
-    "dot": lambda text: state_graph.dot(states(text)),
-    "mermaid": lambda text: export.mermaid(run(text)),
-    "shiviz": lambda text: export.shiviz(run(text)),
-    "itf": lambda text: export.itf(run(text)),
-    "junit": lambda text: junit([check_suite(result(text), text)]).decode(),
-    "sarif": lambda text: sarif([check_suite(result(text), text)]).decode(),
-    "markdown": lambda text: markdown([check_suite(result(text), text)]).decode(),
+    "svg": lambda text: svg.render_sequence_svg(run(text)),
+    "course": lambda text: export.render_overview_svg(run(text)),
+    "svg of a recording": lambda text: svg.render_sequence_svg(recorded(text)),
+    "heads": lambda text: svg.render_lane_header_svg(run(text)),
+    "svg of a graph": lambda text: state_graph.render_svg(states(text)),
+    "charts": lambda text: render_statistics_svg(result(text)),
+    "graphml": lambda text: state_graph.render_graphml(states(text)),
+    "graph as json": lambda text: state_graph.render_json(states(text)),
+    "dot": lambda text: state_graph.render_dot(states(text)),
+    "mermaid": lambda text: export.render_mermaid(run(text)),
+    "shiviz": lambda text: export.render_shiviz(run(text)),
+    "itf": lambda text: export.render_itf(run(text)),
+    "junit": lambda text: render_junit([build_check_suite(result(text), text)]).decode(),
+    "sarif": lambda text: render_sarif([build_check_suite(result(text), text)]).decode(),
+    "markdown": lambda text: render_markdown([build_check_suite(result(text), text)]).decode(),
     "terminal": lambda text: on_terminal(lambda console: show_result(console, result(text))),
     "brief": lambda text: on_terminal(
-        lambda console: show_brief(
-            console, dataclasses.replace(brief_of(result(text)), next=(("more", f"zabcheck check '{text}'"),))
+        lambda console: print_summary(
+            console,
+            dataclasses.replace(
+                summarize_check(result(text)), next_commands=(("more", f"zabcheck check '{text}'"),)
+            ),
         )
     ),
-    "diagram": lambda text: on_terminal(lambda console: show_diagram(console, run(text))),
+    "diagram": lambda text: on_terminal(lambda console: print_diagram(console, run(text))),
     "timeline": timeline,
 }
 XML = ("svg", "course", "svg of a recording", "heads", "svg of a graph", "charts", "graphml", "junit")
@@ -184,7 +197,9 @@ def test_nothing_gets_out(made: str, text: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
 def test_what_other_tools_read_is_whole(text: str) -> None:
-    assert len(list(itf_reader.read(MADE["itf"](text).encode(), "x.itf.json"))) == len(TRACE.steps) + 1
+    assert (
+        len(list(itf_reader.read_itf_trace(MADE["itf"](text).encode(), "x.itf.json"))) == len(TRACE.steps) + 1
+    )
     assert nx.parse_graphml(MADE["graphml"](text), force_multigraph=True).number_of_edges() == 2
     assert len(json.loads(MADE["graph as json"](text))["nodes"]) == 2
     assert json.loads(MADE["sarif"](text))["runs"]

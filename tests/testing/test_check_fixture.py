@@ -8,15 +8,15 @@ import pytest
 
 from tests.model import two_phase_commit
 from zabcheck.checker import native_available
-from zabcheck.testing.check_fixture import Check
+from zabcheck.testing.check_fixture import CheckFixture
 
 HERE = Path(__file__).parent
 STEPS = ("prepare(rm3)", "choose_to_abort(rm2)", "hear_prepared(rm3)", "decide_commit()", "hear_commit(rm3)")
 
 
 @pytest.fixture
-def ask(request: pytest.FixtureRequest) -> Check:
-    return Check(HERE, request.node)
+def ask(request: pytest.FixtureRequest) -> CheckFixture:
+    return CheckFixture(HERE, request.node)
 
 
 def failure(caught: pytest.ExceptionInfo[BaseException]) -> str:
@@ -37,16 +37,16 @@ FAILED = pytest.fail.Exception
         two_phase_commit.model,
     ],
 )
-def test_models_by_path_module_and_object(ask: Check, model: object) -> None:
+def test_models_by_path_module_and_object(ask: CheckFixture, model: object) -> None:
     assert ask(model, rms=2).holds().scope == {"rms": 2}  # type: ignore[arg-type]
 
 
-def test_a_model_by_name_with_words_and_lists(ask: Check) -> None:
+def test_a_model_by_name_with_words_and_lists(ask: CheckFixture) -> None:
     claims = ask("zab", servers=2, variant=["leader-keeps-its-history"], no_liveness=True, workers=1)
     assert claims.holds().variants == ("leader-keeps-its-history",)
 
 
-def test_a_violation_shows_the_run(ask: Check) -> None:
+def test_a_violation_shows_the_run(ask: CheckFixture) -> None:
     with pytest.raises(FAILED) as caught:
         ask(two_phase_commit, variant="hasty").holds()
     text = failure(caught)
@@ -56,14 +56,14 @@ def test_a_violation_shows_the_run(ask: Check) -> None:
     assert "has committed" in text
 
 
-def test_violated_by(ask: Check) -> None:
+def test_violated_by(ask: CheckFixture) -> None:
     assert ask(two_phase_commit, variant="hasty").violated_by("consistent").verdict == "violated"
     with pytest.raises(FAILED) as caught:
         ask(two_phase_commit).violated_by("consistent")
     assert "it does not violate consistent: two-phase-commit keeps consistent" in failure(caught)
 
 
-def test_reaches(ask: Check) -> None:
+def test_reaches(ask: CheckFixture) -> None:
     assert ask(two_phase_commit).reaches("all_committed").witness
     with pytest.raises(FAILED) as caught:
         ask("zab", servers=2, transactions=1, epochs=1).reaches("TwoEpochsEstablished")
@@ -71,7 +71,7 @@ def test_reaches(ask: Check) -> None:
 
 
 @pytest.mark.skipif(not native_available(), reason="the limit of the interpreted engine is another")
-def test_unfinished_is_a_failure_that_says_so(ask: Check) -> None:
+def test_unfinished_is_a_failure_that_says_so(ask: CheckFixture) -> None:
     few = ask(two_phase_commit, max_states=10)
     with pytest.raises(FAILED, match=r"not decided whether it does hold: .* but the limit of") as caught:
         few.holds()
@@ -94,14 +94,14 @@ def test_unfinished_is_a_failure_that_says_so(ask: Check) -> None:
         ("zookeeper", {"quorum": "nothing.cfg"}, str(HERE / "nothing.cfg")),
     ],
 )
-def test_mistakes_are_a_line(ask: Check, model: str, options: dict[str, object], said: str) -> None:
+def test_mistakes_are_a_line(ask: CheckFixture, model: str, options: dict[str, object], said: str) -> None:
     with pytest.raises(FAILED) as caught:
         ask(model, **options).holds()
     assert said in failure(caught)
     assert "\n" not in failure(caught)
 
 
-def test_a_schedule_that_violates(ask: Check) -> None:
+def test_a_schedule_that_violates(ask: CheckFixture) -> None:
     bad = ask(two_phase_commit, variant="hasty").along(*STEPS)
     bad.violates("consistent")
     with pytest.raises(FAILED) as caught:
@@ -109,7 +109,7 @@ def test_a_schedule_that_violates(ask: Check) -> None:
     assert "it does not keep consistent: after step 5, consistent is false for a = rm3" in failure(caught)
 
 
-def test_a_schedule_that_is_not_possible_any_more(ask: Check, request: pytest.FixtureRequest) -> None:
+def test_a_schedule_that_is_not_possible_any_more(ask: CheckFixture, request: pytest.FixtureRequest) -> None:
     good = ask(two_phase_commit).along(*STEPS)
     good.keeps("consistent")
     (section,) = (text for _, name, text in request.node._report_sections if name == "zabcheck")  # noqa: SLF001
@@ -147,7 +147,7 @@ def test_a_search_that_reaches_a_limit_fails(ask, claim):
         getattr(schedule, claim)("consistent")
 
 
-def test_a_schedule_without_a_violation(ask: Check) -> None:
+def test_a_schedule_without_a_violation(ask: CheckFixture) -> None:
     short = ask(two_phase_commit, variant="hasty").along(*STEPS[:4])
     short.keeps("consistent")
     with pytest.raises(FAILED) as caught:
@@ -155,7 +155,7 @@ def test_a_schedule_without_a_violation(ask: Check) -> None:
     assert "true after all 4 steps" in failure(caught)
 
 
-def test_a_schedule_that_says_nothing_is_a_mistake(ask: Check) -> None:
+def test_a_schedule_that_says_nothing_is_a_mistake(ask: CheckFixture) -> None:
     for claim, said in (
         (
             lambda: ask(two_phase_commit).along(*STEPS, "prepare(rm9)").keeps("consistent"),

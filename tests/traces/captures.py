@@ -10,10 +10,10 @@ from typing import Any
 
 import dpkt
 
-from zabcheck.formats.wire.quorum_packets import TYPES
+from zabcheck.formats.wire.quorum_packets import TYPE_NAMES
 from zabcheck.traces.event import Hex, Sent
 
-NUMBERS = {name: number for number, name in TYPES.items()}
+NUMBERS = {name: number for number, name in TYPE_NAMES.items()}
 FIN, SYN, RST, ACK = 1, 2, 4, 16
 
 

@@ -21,7 +21,7 @@ Event = dict[str, Any]
 def convert(folder: Path) -> None:
     """Leave nothing but the events of the recording, at the lowest level that there is."""
     whole = open_recording([str(folder)])
-    made = [whole.header(), *whole.events(whole.views - 1)]
+    made = [whole.build_header(), *whole.read_events(whole.view_count - 1)]
     for path in list(folder.iterdir()):
         if path.is_dir():
             shutil.rmtree(path)

@@ -7,13 +7,13 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.stepping.stepper import Walk
-from zabcheck.formats.zxids import number
+from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.formats.zxids import pack_zxid
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces.event import Closed, Hex, Sent
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:
@@ -45,15 +45,15 @@ def fields(scope: Scope, sender: int, packet: Packet) -> dict[str, Any]:
         case messages.LeaderInfo(epoch) | messages.NewLeader(epoch):
             return {"type": name, "zxid": Hex(epoch << 32)}
         case messages.AckEpoch(epoch, zxid):
-            return {"type": name, "zxid": Hex(number(zxid)), "epoch": -1 if epoch is None else epoch}
+            return {"type": name, "zxid": Hex(pack_zxid(zxid)), "epoch": -1 if epoch is None else epoch}
         case messages.Snap(tree):
-            return {"type": name, "zxid": Hex(number(tree.zxid))}
+            return {"type": name, "zxid": Hex(pack_zxid(tree.zxid))}
         case messages.Proposal(txn) | messages.Inform(txn):
-            return {"type": name, "zxid": Hex(number(txn.zxid)), "body": Hex(1000 + txn.value)}
+            return {"type": name, "zxid": Hex(pack_zxid(txn.zxid)), "body": Hex(1000 + txn.value)}
         case messages.UpToDate():
             return {"type": name}
         case _:
-            return {"type": name, "zxid": Hex(number(packet.zxid))}
+            return {"type": name, "zxid": Hex(pack_zxid(packet.zxid))}
 
 
 @dataclass
@@ -116,35 +116,35 @@ class Run:
     """A run of the model: what was taken, what a capture of it shows, and what only the model knows."""
 
     scope: Scope
-    walk: Walk = field(init=False)
+    walk: Stepper = field(init=False)
     capture: Capture = field(init=False)
     steps: list[str] = field(default_factory=list)
     is_unsafe: bool = False
     """true if a committed transaction was ever on too few disks, or unknown to a leader or follower that served"""
 
     def __post_init__(self) -> None:
-        self.walk, self.capture = Walk(model, self.scope, (COMPLETE,)), Capture(self.scope)
+        self.walk, self.capture = Stepper(model, self.scope, (COMPLETE,)), Capture(self.scope)
         self.state = self.walk.initial[0]
-        self.capture.look(self.walk.evaluator.view(self.state), "")
+        self.capture.look(self.walk.evaluator.load_proxy(self.state), "")
 
     def take(self, name: str, after: State) -> None:
         """Go on to the state after a step."""
         self.steps.append(name)
         self.state = after
-        view = self.walk.evaluator.view(after)
+        view = self.walk.evaluator.load_proxy(after)
         self.capture.look(view, f"step {len(self.steps)}")
         self.is_unsafe |= (
-            is_scarce(view) or is_left_out(view) or not self.walk.judgement(after, COMPLETE).holds
+            is_scarce(view) or is_left_out(view) or not self.walk.get_status(after, COMPLETE).holds
         )
 
     def outcome(self) -> Outcome:
         """The findings of the rules for the packets."""
         voters = frozenset(self.scope.voters)
         validator = Validator(
-            members(voters, frozenset(self.scope.sids) - voters, release=self.scope.release)
+            build_recorded_ensemble(voters, frozenset(self.scope.sids) - voters, release=self.scope.release)
         )
         validator.feed(self.capture.events)
-        return validator.outcome()
+        return validator.build_outcome()
 
 
 def is_scarce(state: Any) -> bool:
@@ -173,7 +173,7 @@ def is_left_out(state: Any) -> bool:
     return any(
         txn.zxid.epoch < me.current_epoch and not me.disk.has(txn.zxid)
         for me in (state.servers[sid] for sid in state.scope.voters)
-        if me.is_learning and me.phase is Phase.BROADCAST and not me.steps and me.to_log.is_empty
+        if me.is_learner and me.phase is Phase.BROADCAST and not me.steps and me.to_log.is_empty
         for txn in state.ghosts.committed.value
     )
 
@@ -189,7 +189,7 @@ def random_run(scope: Scope, seed: str, length: int) -> Run:
             random.shuffle(instances)
         rare = random.random() < FAULTS
         ways = (
-            (run.walk.name(instance), after)
+            (run.walk.format_step(instance), after)
             for instance in sorted(instances, key=lambda instance: faults[instance] is not rare)
             for _, after in run.walk.evaluator.successors(run.state, instance)
         )
@@ -204,5 +204,5 @@ def scheduled_run(scope: Scope, steps: Iterable[str]) -> Run:
     """Take the steps with these names."""
     run = Run(scope)
     for name in steps:
-        run.take(name, run.walk.move(run.state, name).after)
+        run.take(name, run.walk.take_step(run.state, name).state)
     return run

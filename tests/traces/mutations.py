@@ -24,7 +24,7 @@ from tests.traces import (
 )
 from tests.traces.mutation import MUTATIONS, Mutation
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.rule_engine import Validator, combined
+from zabcheck.traces.rule_engine import Validator, merge_outcomes
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -70,11 +70,11 @@ def validate(folder: Path) -> Outcome:
     """The verdicts of the validator on a folder, every view of it."""
     whole = open_recording([str(folder)])
     outcomes = []
-    for view in range(whole.views):
+    for view in range(whole.view_count):
         validator = Validator(whole.members)
-        validator.feed(whole.events(view))
-        outcomes.append(validator.outcome())
-    return combined(outcomes)
+        validator.feed(whole.read_events(view))
+        outcomes.append(validator.build_outcome())
+    return merge_outcomes(outcomes)
 
 
 def mutant(recording: Path, mutation: Mutation, seed: int, scratch: Path) -> Mutant | None:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces import event as e
-from zabcheck.traces.diagnosis.shrink import minimised
+from zabcheck.traces.diagnosis.shrink import shrink_findings
 from zabcheck.traces.event import Hex
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:
@@ -46,9 +46,9 @@ class Story:
                 yield fields["kind"](track=track, seq=seq, at=f"{track}:{seq}", **rest)
 
     def outcome(self) -> Outcome:
-        validator = Validator(members(frozenset({1, 2, 3}), release="3.8.0"))
+        validator = Validator(build_recorded_ensemble(frozenset({1, 2, 3}), release="3.8.0"))
         validator.feed(self.events())
-        return minimised(validator, validator.outcome())
+        return shrink_findings(validator, validator.build_outcome())
 
 
 def vote(story: Story, track: str, sender: int, leader: int, zxid: int, epoch: int, **more: Any) -> None:

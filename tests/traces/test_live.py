@@ -13,13 +13,13 @@ import pytest
 
 from tests.traces.outages import CASES, write
 from zabcheck.cli.main import main
-from zabcheck.formats.streams.source import of_file
-from zabcheck.reports.text.status_changes import change
+from zabcheck.formats.streams.source import source_from_file
+from zabcheck.reports.text.status_changes import describe_status_change
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.live import Following
+from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.readers.logs.files import ServerLog
-from zabcheck.traces.readers.logs.tail import Growing
-from zabcheck.traces.validate import judge
+from zabcheck.traces.readers.logs.tail import LogTailer
+from zabcheck.traces.validate import validate_recording
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -56,13 +56,13 @@ def test_logs_that_grow_and_rotate(logs: dict[int, list[bytes]], tmp_path: Path,
             rest[i] = data[size:]
 
     write(30_000)
-    following = Following(open_recording([str(tmp_path)]))
+    following = LiveValidator(open_recording([str(tmp_path)]))
     said: list[str] = []
     while any(rest.values()):
-        said += filter(None, map(change, following.events()))
+        said += filter(None, map(describe_status_change, following.poll_events()))
         write(random.randrange(1, 20_000))
-    said += filter(None, map(change, following.events()))
-    outcome, whole = following.end(), judge(open_recording([str(tmp_path)]))
+    said += filter(None, map(describe_status_change, following.poll_events()))
+    outcome, whole = following.finish(), validate_recording(open_recording([str(tmp_path)]))
     assert (outcome.events, outcome.kinds) == (whole.events, whole.kinds)
     assert (outcome.verdict, outcome.properties) == (whole.verdict, whole.properties)
     assert sum("leads, epoch" in sentence for sentence in said) == whole.kinds["Activated"]
@@ -72,11 +72,11 @@ def test_a_file_that_is_emptied(logs: dict[int, list[bytes]], tmp_path: Path) ->
     """``copytruncate`` of logrotate."""
     path = tmp_path / "zookeeper.log"
     path.write_bytes(b"".join(logs[1][:100]))
-    growing = Growing(ServerLog.of(of_file(path)))
-    first = list(growing.lines())
-    assert list(growing.lines()) == []
+    growing = LogTailer(ServerLog.from_source(source_from_file(path)))
+    first = list(growing.read_new_lines())
+    assert list(growing.read_new_lines()) == []
     path.write_bytes(b"".join(logs[1][:50]))
-    again = list(growing.lines())
+    again = list(growing.read_new_lines())
     assert again == first[: len(again)]
     assert again
 
@@ -104,9 +104,9 @@ def test_outages(name: str, tmp_path: Path) -> None:
     """Whoever follows the logs is told what the logs as a whole tell."""
     write(name, tmp_path)
     whole = open_recording([str(tmp_path / name)])
-    following = Following(whole)
-    assert list(following.events())
-    incident, expected = following.end().incident, judge(whole).incident
+    following = LiveValidator(whole)
+    assert list(following.poll_events())
+    incident, expected = following.finish().incident, validate_recording(whole).incident
     assert incident == expected
 
 

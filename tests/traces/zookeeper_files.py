@@ -9,7 +9,7 @@ from zlib import adler32
 
 from hypothesis import strategies as st
 
-from zabcheck.formats.streams.source import of_bytes
+from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.event import Base, Record
 from zabcheck.traces.track import Track
 
@@ -85,7 +85,7 @@ def snapshot(*nodes: bytes, digest_zxid: int | None = 9, last_zxid: int | None =
 
 def events(read: Callable[[Source, Track], Iterable[Base]], name: str, data: bytes) -> list[Base]:
     """The content that a reader makes of a file; the numbers of its events are looked at too."""
-    found = list(read(of_bytes(name, data), Track("s1/disk", 1)))
+    found = list(read(source_from_bytes(name, data), Track("s1/disk", 1)))
     assert [event.seq for event in found] == list(range(len(found)))
     assert {(event.track, event.server) for event in found} <= {("s1/disk", 1)}
     return found

@@ -21,35 +21,35 @@ if TYPE_CHECKING:
 MEMORY, DISK, SNAPSHOT = "in memory", "on disk", "in a snapshot"
 COMMITTED = "committed"
 LOOKING = "looks for a leader"
-AT_ONCE = 10.0
+MERGE_WINDOW_SECONDS = 10.0
 """Seconds within which several servers do something together."""
 
 
-class Stopped(e.Base):
+class ProcessStopped(e.Base):
     """The end of a process, which no log has: a server was last seen to do something."""
 
 
 @dataclass
-class Turn:
+class LifecycleStep:
     """Something that happened, and how all stand afterwards."""
 
-    does: str
+    action: str
     """the words for it, such as ``starts again``"""
-    who: list[str]
-    touches: bool
+    actors: list[str]
+    affects_subject: bool
     """true if the transaction is somewhere else afterwards, or another thing is true of it"""
     events: list[Base]
     time: float | None = None
-    standings: dict[str, Standing] = field(default_factory=dict)
+    actor_states: dict[str, Standing] = field(default_factory=dict)
     status: str = ""
 
     @property
-    def words(self) -> str:
+    def description(self) -> str:
         """The sentence."""
-        return f"{together(self.who)} {self.does if len(self.who) == 1 else of_several(self.does)}".strip()
+        return f"{together(self.actors)} {self.action if len(self.actors) == 1 else of_several(self.action)}".strip()
 
 
-class Course:
+class LifecycleTracker:
     """One transaction, followed through events that come in the order in which they happened."""
 
     def __init__(
@@ -64,239 +64,254 @@ class Course:
         """servers that had it on disk at some time"""
         self._zxid = zxid
         self._path = path
-        self._now = dict.fromkeys(map(name, servers), Standing())
-        self._servers = frozenset(self._now)
+        self._actor_states = dict.fromkeys(map(format_server_name, servers), Standing())
+        self._servers = frozenset(self._actor_states)
         self._status = ""
         self._leader = ""
-        self._reigns: dict[str, int] = {}
+        self._leader_epochs: dict[str, int] = {}
         """by server that leads, its epoch"""
-        self._snapshots: set[str] = set()
+        self._snapshot_holders: set[str] = set()
         """servers with a snapshot that has it"""
         self._time: float | None = None
-        self._told = False
+        self._step_recorded = False
         """true if the last event made a turn, or is a part of one"""
-        self._is_missed = False
+        self._failed_read_recorded = False
         """true if a client has looked for it in vain"""
-        self.turns: list[Turn] = []
-        self.began: dict[str, Standing] | None = None
+        self.steps: list[LifecycleStep] = []
+        self.initial_states: dict[str, Standing] | None = None
         """the standings before the first turn that touches the transaction"""
 
-    def take(self, time: float | None, event: Base) -> None:
+    def process_event(self, time: float | None, event: Base) -> None:
         """Take the next event, with the time that is shown for it."""
-        before, known = dict(self._now), len(self.turns)
-        self._told, self._time = False, time
-        HANDLED[type(event)](self, event)
-        if not self._told:
+        before, known = dict(self._actor_states), len(self.steps)
+        self._step_recorded, self._time = False, time
+        EVENT_HANDLERS[type(event)](self, event)
+        if not self._step_recorded:
             return
-        turn = self.turns[-1]
-        if len(self.turns) > known:
+        turn = self.steps[-1]
+        if len(self.steps) > known:
             turn.time = time
-        if turn.touches and self.began is None:
-            self.began = before
-        turn.standings, turn.status = dict(self._now), self._status
+        if turn.affects_subject and self.initial_states is None:
+            self.initial_states = before
+        turn.actor_states, turn.status = dict(self._actor_states), self._status
 
-    def _is(self, zxid: int | None) -> bool:
+    def _is_tracked_zxid(self, zxid: int | None) -> bool:
         return zxid is not None and self._zxid is not None and int(zxid) == self._zxid
 
-    def _has(self, who: str) -> bool:
-        return bool(self._now[who].place) if who in self._now else False
+    def _has_transaction(self, who: str) -> bool:
+        return bool(self._actor_states[who].place) if who in self._actor_states else False
 
-    def _set(self, who: str, **changes: object) -> None:
-        self._now[who] = replace(self._now.get(who, Standing()), **changes)  # type: ignore[arg-type]
+    def _update_actor(self, who: str, **changes: object) -> None:
+        self._actor_states[who] = replace(self._actor_states.get(who, Standing()), **changes)  # type: ignore[arg-type]
 
-    def _put(self, who: str, place: str) -> None:
-        self._set(who, place=place, durable=place in (DISK, SNAPSHOT))
+    def _set_location(self, who: str, place: str) -> None:
+        self._update_actor(who, place=place, durable=place in (DISK, SNAPSHOT))
 
-    def _tell(self, event: Base, who: str, does: str, *, touches: bool = True) -> None:
+    def _record_step(self, event: Base, who: str, does: str, *, touches: bool = True) -> None:
         """Add a turn. Servers that do the same at about one time do it together."""
-        self._told = True
-        last = self.turns[-1] if self.turns else None
+        self._step_recorded = True
+        last = self.steps[-1] if self.steps else None
         apart = (self._time or 0) - ((last and last.time) or 0)
-        if last is None or last.does != does or apart > AT_ONCE or who not in self._servers:
-            self.turns.append(Turn(does, [who], touches, [event]))
+        if last is None or last.action != does or apart > MERGE_WINDOW_SECONDS or who not in self._servers:
+            self.steps.append(LifecycleStep(does, [who], touches, [event]))
             return
-        last.who += [who] if who not in last.who else []
-        last.touches |= touches
+        last.actors += [who] if who not in last.actors else []
+        last.affects_subject |= touches
         last.events.append(event)
 
     # The lives of servers
 
-    def stopped(self, event: Stopped) -> None:
+    def on_stopped(self, event: ProcessStopped) -> None:
         """A process is gone. What it had on disk is known when it starts again."""
-        who = name(event.server)
-        self._leaves(who, down=True)
-        self._tell(event, who, "stops", touches=False)
+        who = format_server_name(event.server)
+        self._clear_role(who, down=True)
+        self._record_step(event, who, "stops", touches=False)
 
-    def _leaves(self, who: str, *, down: bool = False) -> None:
+    def _clear_role(self, who: str, *, down: bool = False) -> None:
         """A server has no part any longer."""
-        self._set(who, down=down, role="is down" if down else LOOKING, active=False, idle=not down)
-        self._reigns.pop(who, None)
+        self._update_actor(who, down=down, role="is down" if down else LOOKING, active=False, idle=not down)
+        self._leader_epochs.pop(who, None)
 
-    def loaded(self, event: e.Loaded) -> None:
+    def on_loaded(self, event: e.Loaded) -> None:
         """The history that a server read from its disk, at a start or after its log was cut."""
-        who = name(event.server)
-        before = self._now.get(who, Standing())
-        has = self._reaches(event.zxid, before)
+        who = format_server_name(event.server)
+        before = self._actor_states.get(who, Standing())
+        has = self._history_contains_transaction(event.zxid, before)
         if before.down:
-            self._leaves(who)
-            self._put(who, DISK if has else "")
-            self._tell(event, who, "starts again", touches=bool(before.place))
+            self._clear_role(who)
+            self._set_location(who, DISK if has else "")
+            self._record_step(event, who, "starts again", touches=bool(before.place))
         elif has and not before.place:
-            kept = who in self._snapshots
-            self._put(who, SNAPSHOT if kept else DISK)
-            self._tell(
+            kept = who in self._snapshot_holders
+            self._set_location(who, SNAPSHOT if kept else DISK)
+            self._record_step(
                 event, who, "reads its disk again, and a snapshot still has it" if kept else "reads its disk"
             )
 
-    def _reaches(self, zxid: int, before: Standing) -> bool:
+    def _history_contains_transaction(self, zxid: int, before: Standing) -> bool:
         """True if a history that ends at ``zxid`` has the transaction; one of a later epoch has it if it had before."""
         if self._zxid is None or zxid < self._zxid:
             return False
         return zxid >> 32 == self._zxid >> 32 or bool(before.place)
 
-    def election(self, event: e.ElectionBegan) -> None:
+    def on_election_began(self, event: e.ElectionBegan) -> None:
         """A server votes with the last zxid that it has."""
-        who = name(event.server)
-        self._leaves(who)
-        if self._has(who) and self._zxid is not None and event.zxid < self._zxid:
-            self._put(who, "")
-            self._tell(event, who, "leaves its leader")
+        who = format_server_name(event.server)
+        self._clear_role(who)
+        if self._has_transaction(who) and self._zxid is not None and event.zxid < self._zxid:
+            self._set_location(who, "")
+            self._record_step(event, who, "leaves its leader")
 
-    def elected(self, event: e.RoleTaken) -> None:
+    def on_role_taken(self, event: e.RoleTaken) -> None:
         """A server is elected; others may follow it."""
         if event.role == "leading":
-            self._leader = name(event.server)
+            self._leader = format_server_name(event.server)
 
-    def activated(self, event: e.Activated) -> None:
+    def on_activated(self, event: e.Activated) -> None:
         """An epoch begins: with it, all that its leader has is committed, and all that it lacks is gone."""
-        who, epoch = name(event.server), int(event.epoch)
-        if self._reigns.get(who) == epoch:
+        who, epoch = format_server_name(event.server), int(event.epoch)
+        if self._leader_epochs.get(who) == epoch:
             return
-        for other, standing in self._now.items():
+        for other, standing in self._actor_states.items():
             if standing.active:
-                self._set(other, role=LOOKING, active=False, idle=True)
+                self._update_actor(other, role=LOOKING, active=False, idle=True)
         for sid in event.supporters:
-            self._set(name(sid), role="follows", active=False, idle=False, down=False)
-        self._leader, self._reigns = who, {who: epoch}
-        self._set(who, role=f"leads epoch {epoch}", active=True, idle=False, down=False)
+            self._update_actor(format_server_name(sid), role="follows", active=False, idle=False, down=False)
+        self._leader, self._leader_epochs = who, {who: epoch}
+        self._update_actor(who, role=f"leads epoch {epoch}", active=True, idle=False, down=False)
         before = self._status
-        if self._zxid is not None and epoch > self._zxid >> 32 and self.began is not None:
+        if self._zxid is not None and epoch > self._zxid >> 32 and self.initial_states is not None:
             lost = LOST if before in (COMMITTED, LOST) else DISCARDED
-            self._status = COMMITTED if self._has(who) else lost
-        self._tell(event, who, f"leads epoch {epoch}", touches=self._status != before)
+            self._status = COMMITTED if self._has_transaction(who) else lost
+        self._record_step(event, who, f"leads epoch {epoch}", touches=self._status != before)
 
-    def joined(self, event: e.UptodateReceived) -> None:
+    def on_uptodate(self, event: e.UptodateReceived) -> None:
         """A server follows the leader."""
-        self._set(name(event.server), role="follows", active=False, idle=False, down=False)
+        self._update_actor(
+            format_server_name(event.server), role="follows", active=False, idle=False, down=False
+        )
 
     # The places of the transaction
 
-    def saved(self, event: e.SnapshotTaken) -> None:
+    def on_snapshot_taken(self, event: e.SnapshotTaken) -> None:
         """A snapshot keeps what a server has, whatever is cut off its log later."""
-        if self._has(who := name(event.server)):
-            self._snapshots.add(who)
+        if self._has_transaction(who := format_server_name(event.server)):
+            self._snapshot_holders.add(who)
 
-    def synchronized(self, event: e.SyncReceived) -> None:
+    def on_sync_received(self, event: e.SyncReceived) -> None:
         """A learner is brought to what its leader has."""
-        who = name(event.server)
-        had, given = self._has(who), self._has(self._leader)
+        who = format_server_name(event.server)
+        had, given = self._has_transaction(who), self._has_transaction(self._leader)
         if self._zxid is None:
             return
         if event.mode == "trunc" and event.zxid < self._zxid and had:
-            self._put(who, "")
-            self._tell(event, who, "is told to cut its log")
+            self._set_location(who, "")
+            self._record_step(event, who, "is told to cut its log")
         elif event.mode == "snap" and had and not given:
-            self._put(who, "")
-            self._tell(event, who, "gets a snapshot from its leader")
+            self._set_location(who, "")
+            self._record_step(event, who, "gets a snapshot from its leader")
         elif event.mode != "trunc" and given and not had and event.zxid >= self._zxid:
-            self._put(who, MEMORY if event.mode == "diff" else SNAPSHOT)
-            self._tell(event, who, f"gets it from {self._leader}")
+            self._set_location(who, MEMORY if event.mode == "diff" else SNAPSHOT)
+            self._record_step(event, who, f"gets it from {self._leader}")
 
-    def proposal(self, event: e.FirstProposal) -> None:
+    def on_first_proposal(self, event: e.FirstProposal) -> None:
         """The first proposal that a learner gets after it has joined."""
-        who = name(event.server)
-        if self._is(event.zxid) and not self._has(who):
-            self._put(who, MEMORY)
-            self._tell(event, who, "gets it from its leader")
+        who = format_server_name(event.server)
+        if self._is_tracked_zxid(event.zxid) and not self._has_transaction(who):
+            self._set_location(who, MEMORY)
+            self._record_step(event, who, "gets it from its leader")
 
-    def proposed(self, event: e.Record | e.Proposed | e.Sent) -> None:
+    def on_proposed(self, event: e.Record | e.Proposed | e.Sent) -> None:
         """Its leader made it. When that has written it to its own disk shows later."""
-        if self._is(event.zxid) and not self._status and self._leader and not self._has(self._leader):
-            self._put(self._leader, MEMORY)
-            self._tell(event, self._leader, "proposes it")
+        if (
+            self._is_tracked_zxid(event.zxid)
+            and not self._status
+            and self._leader
+            and not self._has_transaction(self._leader)
+        ):
+            self._set_location(self._leader, MEMORY)
+            self._record_step(event, self._leader, "proposes it")
 
-    def logged(self, event: e.Logged) -> None:
+    def on_logged(self, event: e.Logged) -> None:
         """A server has it on disk."""
-        self._on_disk(event, event.zxid, event.server)
+        self._record_ack(event, event.zxid, event.server)
 
-    def counted(self, event: e.Counted) -> None:
+    def on_ack_counted(self, event: e.Counted) -> None:
         """Its leader heard that a server has it on disk."""
-        self._on_disk(event, event.zxid, event.sender)
+        self._record_ack(event, event.zxid, event.sender)
 
-    def _on_disk(self, event: Base, zxid: int | None, sid: int | None) -> None:
-        if not self._is(zxid) or sid is None:
+    def _record_ack(self, event: Base, zxid: int | None, sid: int | None) -> None:
+        if not self._is_tracked_zxid(zxid) or sid is None:
             return
-        who = name(sid)
+        who = format_server_name(sid)
         self._acknowledged.add(sid)
-        if not self._now.get(who, Standing()).durable:
-            self._put(who, DISK)
-            self._tell(event, who, "has it on disk")
+        if not self._actor_states.get(who, Standing()).durable:
+            self._set_location(who, DISK)
+            self._record_step(event, who, "has it on disk")
 
-    def committed(self, event: e.Committed | e.Sent) -> None:
+    def on_committed(self, event: e.Committed | e.Sent) -> None:
         """Its leader commits it. Where that took its own acknowledgement, it has it on disk."""
-        if self._is(event.zxid) and not self._status:
-            if self._has(self._leader) and not self._is_quorum(frozenset(self._acknowledged)):
-                self._put(self._leader, DISK)
+        if self._is_tracked_zxid(event.zxid) and not self._status:
+            if self._has_transaction(self._leader) and not self._is_quorum(frozenset(self._acknowledged)):
+                self._set_location(self._leader, DISK)
             self._status = COMMITTED
-            self._tell(event, self._leader or name(event.server), "has the acknowledgements of a quorum")
+            self._record_step(
+                event,
+                self._leader or format_server_name(event.server),
+                "has the acknowledgements of a quorum",
+            )
 
-    def sent(self, event: e.Sent) -> None:
+    def on_packet(self, event: e.Sent) -> None:
         """A packet on its way. What a leader sends of earlier epochs was decided long before."""
         if event.zxid is None:
             return
         if event.type == "ACK":
-            self._on_disk(event, event.zxid, event.server)
-        elif self._reigns.get(name(event.server)) == event.zxid >> 32:
+            self._record_ack(event, event.zxid, event.server)
+        elif self._leader_epochs.get(format_server_name(event.server)) == event.zxid >> 32:
             if event.type == "PROPOSAL":
-                self.proposed(event)
+                self.on_proposed(event)
             elif event.type == "COMMIT":
-                self.committed(event)
+                self.on_committed(event)
 
     # Clients
 
-    def claimed(self, event: e.Claim) -> None:
+    def on_claim(self, event: e.Claim) -> None:
         """A client believes that it has what is followed, such as a lock, or does so no longer."""
         who = f"client {event.client}"
         if event.of == self._path:
-            self._set(who, role=event.belief if event.holds else "", active=event.holds)
-            self._tell(event, who, event.belief if event.holds else f"no longer {event.belief}")
+            self._update_actor(who, role=event.belief if event.holds else "", active=event.holds)
+            self._record_step(event, who, event.belief if event.holds else f"no longer {event.belief}")
 
-    def connected(self, event: e.SessionState) -> None:
+    def on_session_state(self, event: e.SessionState) -> None:
         """A client hears that its session is over: with it goes what it had."""
         who = f"client {event.client}"
-        if event.state == "LOST" and who in self._now and self._now[who].active:
-            self._set(who, role="", active=False)
-            self._tell(event, who, "hears that its session is over")
+        if event.state == "LOST" and who in self._actor_states and self._actor_states[who].active:
+            self._update_actor(who, role="", active=False)
+            self._record_step(event, who, "hears that its session is over")
 
-    def operation(self, event: e.Operation) -> None:
+    def on_operation(self, event: e.Operation) -> None:
         """A client writes or reads it, or looks for it in vain."""
         who = f"client {event.client}"
-        wrote = self._is(event.zxid)
-        if event.ok and (wrote or self._is(event.mzxid)):
-            if who not in self._now:
-                self._set(who, role="was told that it is written" if wrote else "has read it")
+        wrote = self._is_tracked_zxid(event.zxid)
+        if event.ok and (wrote or self._is_tracked_zxid(event.mzxid)):
+            if who not in self._actor_states:
+                self._update_actor(who, role="was told that it is written" if wrote else "has read it")
                 self._status = self._status or COMMITTED
-                self._tell(event, who, "is told that it is written" if wrote else "reads it")
+                self._record_step(event, who, "is told that it is written" if wrote else "reads it")
         elif event.path != self._path or self._path is None:
             return
         elif event.ok is None and event.op in {"create", "set"} and not self._status:
-            self._tell(event, who, "gets no answer")
-        elif event.error == "NoNodeError" and self._status in {LOST, DISCARDED} and not self._is_missed:
-            self._is_missed = True
-            self._tell(event, who, "does not find it")
+            self._record_step(event, who, "gets no answer")
+        elif (
+            event.error == "NoNodeError"
+            and self._status in {LOST, DISCARDED}
+            and not self._failed_read_recorded
+        ):
+            self._failed_read_recorded = True
+            self._record_step(event, who, "does not find it")
 
 
-def name(sid: int | None) -> str:
+def format_server_name(sid: int | None) -> str:
     """The lane of a server."""
     return f"server {sid}"
 
@@ -316,24 +331,24 @@ def together(who: Sequence[str]) -> str:
     return f"{kind}s {', '.join(others)} and {last}"
 
 
-HANDLED: dict[type[e.Base], Callable[[Course, Any], None]] = {
-    Stopped: Course.stopped,
-    e.Loaded: Course.loaded,
-    e.ElectionBegan: Course.election,
-    e.RoleTaken: Course.elected,
-    e.Activated: Course.activated,
-    e.UptodateReceived: Course.joined,
-    e.SnapshotTaken: Course.saved,
-    e.SyncReceived: Course.synchronized,
-    e.FirstProposal: Course.proposal,
-    e.Record: Course.proposed,
-    e.Proposed: Course.proposed,
-    e.Logged: Course.logged,
-    e.Counted: Course.counted,
-    e.Committed: Course.committed,
-    e.Sent: Course.sent,
-    e.Operation: Course.operation,
-    e.Claim: Course.claimed,
-    e.SessionState: Course.connected,
+EVENT_HANDLERS: dict[type[e.Base], Callable[[LifecycleTracker, Any], None]] = {
+    ProcessStopped: LifecycleTracker.on_stopped,
+    e.Loaded: LifecycleTracker.on_loaded,
+    e.ElectionBegan: LifecycleTracker.on_election_began,
+    e.RoleTaken: LifecycleTracker.on_role_taken,
+    e.Activated: LifecycleTracker.on_activated,
+    e.UptodateReceived: LifecycleTracker.on_uptodate,
+    e.SnapshotTaken: LifecycleTracker.on_snapshot_taken,
+    e.SyncReceived: LifecycleTracker.on_sync_received,
+    e.FirstProposal: LifecycleTracker.on_first_proposal,
+    e.Record: LifecycleTracker.on_proposed,
+    e.Proposed: LifecycleTracker.on_proposed,
+    e.Logged: LifecycleTracker.on_logged,
+    e.Counted: LifecycleTracker.on_ack_counted,
+    e.Committed: LifecycleTracker.on_committed,
+    e.Sent: LifecycleTracker.on_packet,
+    e.Operation: LifecycleTracker.on_operation,
+    e.Claim: LifecycleTracker.on_claim,
+    e.SessionState: LifecycleTracker.on_session_state,
 }
 """The method that takes each kind of event."""

@@ -12,39 +12,41 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome
 
-MOST_MINIMISED = 20
+MAX_SHRUNK_FINDINGS = 20
 """Findings that are minimised; one is enough to begin with, and the others tend to have the same cause."""
 
 
-def minimised(validator: Validator, outcome: Outcome) -> Outcome:
+def shrink_findings(validator: Validator, outcome: Outcome) -> Outcome:
     """The outcome with findings that have no more events than they need; the first `MOST_MINIMISED` of them.
 
     The events of a finding are held against the model by themselves, with nothing else but who had which role and
     which disk is read. One after the other is left out as long as the rest shows the same. A
     finding whose events do not suffice, because it rests on the whole of a recording, stays as it is.
     """
-    smaller = (_smallest(validator, finding) for finding in outcome.findings[:MOST_MINIMISED])
-    return replace(outcome, findings=(*smaller, *outcome.findings[MOST_MINIMISED:]))
+    smaller = (_shrink_finding(validator, finding) for finding in outcome.findings[:MAX_SHRUNK_FINDINGS])
+    return replace(outcome, findings=(*smaller, *outcome.findings[MAX_SHRUNK_FINDINGS:]))
 
 
-def _smallest(validator: Validator, finding: Finding) -> Finding:
+def _shrink_finding(validator: Validator, finding: Finding) -> Finding:
     events = finding.events
-    if finding.doubt or not _shows(validator, events, finding):
+    if finding.doubt or not _reproduces_finding(validator, events, finding):
         return finding
     for event in finding.events:
         fewer = tuple(e for e in events if e is not event)
-        if _shows(validator, fewer, finding):
+        if _reproduces_finding(validator, fewer, finding):
             events = fewer
     return replace(finding, events=events, minimal=True)
 
 
-def _shows(validator: Validator, events: tuple[Base, ...], finding: Finding) -> bool:
+def _reproduces_finding(validator: Validator, events: tuple[Base, ...], finding: Finding) -> bool:
     tracks = {event.track for event in events}
-    rank = {track: place for place, track in enumerate(validator.tracks)}
-    around = [e for e in validator.landmarks if e.track in tracks and not any(e is own for own in events)]
-    alone = Validator(validator.members, whole=False)
+    rank = {track: place for place, track in enumerate(validator.track_lengths)}
+    around = [
+        e for e in validator.context_events if e.track in tracks and not any(e is own for own in events)
+    ]
+    alone = Validator(validator.members, detect_gaps=False)
     alone.feed(sorted([*around, *events], key=lambda e: (rank.get(e.track, 0), e.seq)))
     return any(
         f.property == finding.property and f.observed == finding.observed and not f.doubt
-        for f in alone.outcome().findings
+        for f in alone.build_outcome().findings
     )

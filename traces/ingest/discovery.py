@@ -13,38 +13,38 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk import epoch_files
-from zabcheck.formats.disk.epoch_files import ACCEPTED, CURRENT, IDENTITY, UPDATING
-from zabcheck.formats.disk.transaction_log import BEGINNING, MAGIC
+from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, MYID, UPDATING_EPOCH
+from zabcheck.formats.disk.transaction_log import HEADER_BYTES, MAGIC
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import PIECE
-from zabcheck.formats.zxids import zxid_in
-from zabcheck.traces.ingest.duplicate_ids import sentence, twins
-from zabcheck.traces.readers.logs.files import UTF_16, ServerLog, logs_in
-from zabcheck.traces.readers.logs.layout import UPSTREAM
-from zabcheck.traces.readers.logs.lines import COLOURS, LONGEST, Layouts
-from zabcheck.traces.readers.logs.patterns import TEXTS
+from zabcheck.formats.streams.source import CHUNK_SIZE
+from zabcheck.formats.zxids import parse_zxid_from_name
+from zabcheck.traces.ingest.duplicate_ids import describe_duplicate_id, find_duplicate_ids
+from zabcheck.traces.readers.logs.files import UTF_16_BOMS, ServerLog, split_server_logs
+from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
+from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, MAX_LINE_BYTES, LayoutCache
+from zabcheck.traces.readers.logs.patterns import KNOWN_MESSAGE_PATTERN
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from zabcheck.formats.streams.source import Source
 
-PEEKED = 1 << 16
+SNIFF_BYTES = 1 << 16
 """Bytes at the beginning of a file that it is recognised by."""
-NAMED = re.compile(r"^(?:s|srv|server|zk|zookeeper|node|peer|host)[-_.]?(\d+)(?:\D.*)?$")
-CONFIGURATION = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
-SERVER_LINE = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
-PROSE = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
+SERVER_FOLDER_PATTERN = re.compile(r"^(?:s|srv|server|zk|zookeeper|node|peer|host)[-_.]?(\d+)(?:\D.*)?$")
+CONFIG_FILE_PATTERN = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
+SERVER_LINE_PATTERN = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
+DOCUMENT_FILE_PATTERN = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
 """Names of files that may quote a log; they are read only if there is nothing else."""
-LOGGING = re.compile(r"(?:log4j2?|logback)\.(?:properties|xml)$")
+LOGGING_CONFIG_PATTERN = re.compile(r"(?:log4j2?|logback)\.(?:properties|xml)$")
 """Names of files that say how a server logs: they are no evidence, and nobody misses them."""
-PLACE = "put it into a folder with the server's myid, or named s1, s2, …"
-EPOCH_FILES = frozenset({ACCEPTED, CURRENT, UPDATING})
-CONSOLE = b"zabcheck: "
+UNKNOWN_OWNER_HINT = "put it into a folder with the server's myid, or named s1, s2, …"
+EPOCH_FILES = frozenset({ACCEPTED_EPOCH, CURRENT_EPOCH, UPDATING_EPOCH})
+CONSOLE_PREFIX = b"zabcheck: "
 """The beginning of the lines that a server of ours prints: its recording says all of it, and more."""
-ALONE = b"ZooKeeperServerMain"
+STANDALONE_MAIN_CLASS = b"ZooKeeperServerMain"
 """The class that runs a server without an ensemble. It has no number, and is taken for 0."""
-CAPTURES = (
+CAPTURE_MAGIC_NUMBERS = (
     b"\xd4\xc3\xb2\xa1",
     b"\xa1\xb2\xc3\xd4",
     b"\x4d\x3c\xb2\xa1",
@@ -54,7 +54,7 @@ CAPTURES = (
 
 
 @dataclass
-class Found:
+class DiscoveredFiles:
     """Files of a folder, by kind and by server."""
 
     logs: dict[int, dict[str, list[ServerLog]]] = field(default_factory=lambda: defaultdict(dict))
@@ -63,61 +63,63 @@ class Found:
     """by server, then by folder"""
     captures: list[Source] = field(default_factory=list)
     histories: list[Source] = field(default_factory=list)
-    recordings: list[Source] = field(default_factory=list)
+    event_files: list[Source] = field(default_factory=list)
     """in our own schema"""
-    itf: list[Source] = field(default_factory=list)
+    itf_traces: list[Source] = field(default_factory=list)
     configurations: list[Source] = field(default_factory=list)
-    others: list[str] = field(default_factory=list)
-    twins: dict[int, list[str]] = field(default_factory=dict)
+    unrecognized: list[str] = field(default_factory=list)
+    duplicate_ids: dict[int, list[str]] = field(default_factory=dict)
     """by id, the places of servers that all have it"""
-    homes: dict[int, str] = field(default_factory=dict)
+    server_folders: dict[int, str] = field(default_factory=dict)
     """the folder of each server that its ``myid``, configuration or log is in"""
 
     @property
     def is_empty(self) -> bool:
         """True if there is nothing to hold against the model."""
-        return not (self.logs or self.disks or self.captures or self.histories or self.recordings or self.itf)
+        return not (
+            self.logs or self.disks or self.captures or self.histories or self.event_files or self.itf_traces
+        )
 
 
-def find(sources: Iterable[Source], unread: list[str] | None = None) -> Found:
+def discover_files(sources: Iterable[Source], unread: list[str] | None = None) -> DiscoveredFiles:
     """Sort files into what they are.
 
     One that cannot be read, or that nothing is known of, does not hinder the others: the reason is added to ``unread``.
     One that was given twice, as with its folder and alone, is read once.
     """
-    found, ids = Found(), dict[str, int]()
+    found, ids = DiscoveredFiles(), dict[str, int]()
     unread = [] if unread is None else unread
     disks: list[Source] = []
     logs: list[ServerLog] = []
     once = {source.name: source for source in sources}.values()
-    for source in sorted(once, key=lambda source: bool(PROSE.search(source.base))):
-        if PROSE.search(source.base) and (logs or disks or not found.is_empty):
-            found.others.append(source.name)
+    for source in sorted(once, key=lambda source: bool(DOCUMENT_FILE_PATTERN.search(source.basename))):
+        if DOCUMENT_FILE_PATTERN.search(source.basename) and (logs or disks or not found.is_empty):
+            found.unrecognized.append(source.name)
             continue
         try:
-            if source.base == IDENTITY:
-                ids[_folder(source.name)] = epoch_files.read(source)
+            if source.basename == MYID:
+                ids[_get_dirname(source.name)] = epoch_files.read_long(source)
             else:
-                _sort(found, source, disks, logs)
+                _classify_file(found, source, disks, logs)
         except UnreadableError as error:
             unread.append(str(error))
     identified: dict[int, set[str]] = defaultdict(set)
     for folder, sid in sorted(ids.items()):
         home = folder.removesuffix("/data").removesuffix("/version-2")
         identified[sid].add(home)
-        found.homes.setdefault(sid, home)
-    _place_logs(found, logs, ids, identified, unread)
+        found.server_folders.setdefault(sid, home)
+    _assign_logs(found, logs, ids, identified, unread)
     for source in disks:
-        owner = _owner(source.name, ids)
+        owner = _find_owner(source.name, ids)
         if owner is None:
-            unread.append(f"{source.name}: whose disk is this? {PLACE}")
-        elif owner not in found.twins or _owned(source.name, found.homes[owner]):
-            found.disks[owner].setdefault(_folder(source.name), []).append(source)
+            unread.append(f"{source.name}: whose disk is this? {UNKNOWN_OWNER_HINT}")
+        elif owner not in found.duplicate_ids or _is_inside(source.name, found.server_folders[owner]):
+            found.disks[owner].setdefault(_get_dirname(source.name), []).append(source)
     return found
 
 
-def _place_logs(
-    found: Found,
+def _assign_logs(
+    found: DiscoveredFiles,
     logs: list[ServerLog],
     ids: dict[str, int],
     identified: dict[int, set[str]],
@@ -126,87 +128,101 @@ def _place_logs(
     """Give each log to its server. Of servers with one id, each has logs of its own."""
     placed: dict[int, list[ServerLog]] = defaultdict(list)
     for log in logs:
-        sid = log.sid if log.sid is not None else _owner(log.name, ids)
-        if sid is None and ALONE in peek(log, PEEKED):
+        sid = log.sid if log.sid is not None else _find_owner(log.name, ids)
+        if sid is None and STANDALONE_MAIN_CLASS in read_prefix(log, SNIFF_BYTES):
             sid = 0
         if sid is None:
-            unread.append(f"{log.name}: whose log is this? {PLACE}")
+            unread.append(f"{log.name}: whose log is this? {UNKNOWN_OWNER_HINT}")
             continue
         placed[sid].append(log)
         if log.origin is None:
-            found.homes.setdefault(sid, _folder(log.name))
-    _spread(ids, [(_folder(log.name), sid) for sid, parts in placed.items() for log in parts])
-    found.twins = twins(identified, placed)
-    unread += [sentence(sid, places) for sid, places in found.twins.items()]
+            found.server_folders.setdefault(sid, _get_dirname(log.name))
+    _propagate_folder_owners(
+        ids, [(_get_dirname(log.name), sid) for sid, parts in placed.items() for log in parts]
+    )
+    found.duplicate_ids = find_duplicate_ids(identified, placed)
+    unread += [describe_duplicate_id(sid, places) for sid, places in found.duplicate_ids.items()]
     for sid, parts in placed.items():
         for log in parts:
-            family = _family(log.name) + (f" of {log.place}" if sid in found.twins else "")
+            family = _get_rotation_group(log.name) + (
+                f" of {log.location}" if sid in found.duplicate_ids else ""
+            )
             found.logs[sid].setdefault(family, []).append(log)
 
 
-def _spread(ids: dict[str, int], logs: list[tuple[str, int]]) -> None:
+def _propagate_folder_owners(ids: dict[str, int], logs: list[tuple[str, int]]) -> None:
     """Folders with logs and ids of one server are all of that server, such as ``zk-0`` with ``zk-0/logs``."""
     inside: dict[str, set[int]] = defaultdict(set)
     for place, sid in [*ids.items(), *logs]:
         folder = place
         while folder:
             inside[folder].add(sid)
-            folder = _folder(folder)
+            folder = _get_dirname(folder)
     for folder, sids in inside.items():
         if len(sids) == 1:
             ids.setdefault(folder, *sids)
 
 
-def _owned(name: str, home: str) -> bool:
+def _is_inside(name: str, home: str) -> bool:
     """True if a file lies in this folder."""
     return name.startswith(f"{home}/")
 
 
-def _sort(found: Found, source: Source, disks: list[Source], logs: list[ServerLog]) -> None:
-    base = source.base
-    if base in EPOCH_FILES or zxid_in(base, "snapshot") is not None or _is_transaction_log(source):
+def _classify_file(
+    found: DiscoveredFiles, source: Source, disks: list[Source], logs: list[ServerLog]
+) -> None:
+    base = source.basename
+    if (
+        base in EPOCH_FILES
+        or parse_zxid_from_name(base, "snapshot") is not None
+        or _is_transaction_log(source)
+    ):
         disks.append(source)
         return
-    head = peek(source, PEEKED)
-    if head.startswith(CAPTURES):
+    head = read_prefix(source, SNIFF_BYTES)
+    if head.startswith(CAPTURE_MAGIC_NUMBERS):
         found.captures.append(source)
-    elif CONFIGURATION.search(base) and SERVER_LINE.search(head):
+    elif CONFIG_FILE_PATTERN.search(base) and SERVER_LINE_PATTERN.search(head):
         found.configurations.append(source)
-    elif (CONFIGURATION.search(base) and b"dynamicConfigFile" in head) or base.endswith(".cfg.bak"):
+    elif (CONFIG_FILE_PATTERN.search(base) and b"dynamicConfigFile" in head) or base.endswith(".cfg.bak"):
         return  # the members are in zoo.cfg.dynamic.*
-    elif head.startswith(CONSOLE) or LOGGING.match(base) or (not head and base.endswith(".out")):
+    elif (
+        head.startswith(CONSOLE_PREFIX)
+        or LOGGING_CONFIG_PATTERN.match(base)
+        or (not head and base.endswith(".out"))
+    ):
         return
-    elif re.match(rb"\s*\[\s*\{", head) and b"\n" not in head.strip() and TEXTS.search(head):
+    elif re.match(rb"\s*\[\s*\{", head) and b"\n" not in head.strip() and KNOWN_MESSAGE_PATTERN.search(head):
         why = "a JSON array on one line; write a line for each object, such as with jq -c '.[]'"
         raise UnreadableError(source.name, None, why)
-    elif not _is_json(found, source, head):
+    elif not _classify_json_file(found, source, head):
         if _has_log_lines(source, head):
-            logs += logs_in(source)
+            logs += split_server_logs(source)
         else:
-            found.others.append(source.name)
+            found.unrecognized.append(source.name)
 
 
 def _is_transaction_log(source: Source) -> bool:
     """True for ``log.<zxid>``, unless it is a log of words that was rotated."""
-    if zxid_in(source.base, "log") is None:
+    if parse_zxid_from_name(source.basename, "log") is None:
         return False
-    if _base(_folder(source.name)) == "version-2":
+    if _get_basename(_get_dirname(source.name)) == "version-2":
         return True
-    head = peek(source, len(BEGINNING))
+    head = read_prefix(source, len(HEADER_BYTES))
     return head.startswith(MAGIC) or not head or b"\0" in head
 
 
-def _is_json(found: Found, source: Source, head: bytes) -> bool:
+def _classify_json_file(found: DiscoveredFiles, source: Source, head: bytes) -> bool:
     """True for a recording, a history or a trace of TLA+."""
     first = head.split(b"\n", 1)[0]
     if head.removeprefix(BOM_UTF8).lstrip()[:1] != b"{":
         return False
     if b'"track"' in first and b'"kind"' in first:
-        found.recordings.append(source)
+        found.event_files.append(source)
     elif b'"client"' in first and b'"op"' in first:
         found.histories.append(source)
     elif b'"#meta"' in head or b'"states"' in head:
-        found.itf.append(source)
+        found.itf_traces.append(source)
     else:
         return False
     return True
@@ -214,52 +230,52 @@ def _is_json(found: Found, source: Source, head: bytes) -> bool:
 
 def _has_log_lines(source: Source, head: bytes) -> bool:
     """True if a server of ZooKeeper wrote some of it, however far behind."""
-    if any(UPSTREAM.match(line) for line in head.splitlines()):
+    if any(DEFAULT_LAYOUT.match(line) for line in head.splitlines()):
         return True
-    if b"\0" in head and not head.startswith(UTF_16):
+    if b"\0" in head and not head.startswith(UTF_16_BOMS):
         return False
-    layouts, rest = Layouts(), b""
-    with ServerLog.of(source).open() as stream:
-        while piece := stream.read(PIECE):
+    layouts, rest = LayoutCache(), b""
+    with ServerLog.from_source(source).open() as stream:
+        while piece := stream.read(CHUNK_SIZE):
             rest += piece
             end = 0
-            while end >= 0 and (text := TEXTS.search(rest, end)):
+            while end >= 0 and (text := KNOWN_MESSAGE_PATTERN.search(rest, end)):
                 begin = rest.rfind(b"\n", 0, text.start()) + 1
                 end = rest.find(b"\n", text.end())
-                line = rest[begin : end if end > 0 else None][:LONGEST]
-                if layouts.other(COLOURS.sub(b"", line)):
+                line = rest[begin : end if end > 0 else None][:MAX_LINE_BYTES]
+                if layouts.match_other_layout(ANSI_ESCAPE_PATTERN.sub(b"", line)):
                     return True
-            rest = rest[max(rest.rfind(b"\n") + 1, len(rest) - LONGEST) :]
+            rest = rest[max(rest.rfind(b"\n") + 1, len(rest) - MAX_LINE_BYTES) :]
     return False
 
 
-def peek(source: Source, size: int) -> bytes:
+def read_prefix(source: Source, size: int) -> bytes:
     """The first bytes of a file."""
     with source.open() as stream:
         return stream.read(size)
 
 
-def _owner(name: str, ids: dict[str, int]) -> int | None:
+def _find_owner(name: str, ids: dict[str, int]) -> int | None:
     """The server in whose folder a file lies: the innermost with a ``myid`` or a log that says so, or with a number."""
     folder = name
-    while folder := _folder(folder):
+    while folder := _get_dirname(folder):
         for inside in (folder, f"{folder}/data", f"{folder}/version-2"):
             if inside in ids:
                 return ids[inside]
-        if match := NAMED.match(_base(folder)):
+        if match := SERVER_FOLDER_PATTERN.match(_get_basename(folder)):
             return int(match[1])
     return None
 
 
-def _family(name: str) -> str:
+def _get_rotation_group(name: str) -> str:
     """The part of a name that rotated files share: ``zookeeper.log`` of ``zookeeper.log.3.gz``."""
-    bare = re.sub(r"[-._]*\d+", "", _base(name).removesuffix(".gz"))
-    return f"{_folder(name)}/{bare.rstrip('-._')}"
+    bare = re.sub(r"[-._]*\d+", "", _get_basename(name).removesuffix(".gz"))
+    return f"{_get_dirname(name)}/{bare.rstrip('-._')}"
 
 
-def _folder(name: str) -> str:
+def _get_dirname(name: str) -> str:
     return name.rpartition("/")[0]
 
 
-def _base(name: str) -> str:
+def _get_basename(name: str) -> str:
     return name.rpartition("/")[2]

@@ -7,7 +7,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker import UsageError
-from zabcheck.traces.readers.logs.patterns import CLASSES, STARTING
+from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES, STARTING_PEER_MESSAGE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -15,32 +15,34 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.files import ServerLog
 
 
-class Span(NamedTuple):
+class LogTimeSpan(NamedTuple):
     """The time that a log is about, and the times at which its server started."""
 
     first: float
     last: float
     starts: frozenset[float]
 
-    def is_beside(self, other: Span) -> bool:
+    def is_concurrent_process(self, other: LogTimeSpan) -> bool:
         """True if these are logs of two processes at one time, not two logs of one, nor one after another."""
         overlap = self.first < other.last and other.first < self.last
         return overlap and bool(self.starts and other.starts) and not self.starts & other.starts
 
 
-def span(logs: Iterable[ServerLog]) -> Span:
+def measure_time_span(logs: Iterable[ServerLog]) -> LogTimeSpan:
     """The time of the logs of one place."""
     first, last, starts = float("inf"), float("-inf"), set()
     for log in logs:
-        for line in log.lines(CLASSES):
+        for line in log.read_lines(LOGGER_CLASSES):
             if line.wall is not None:
                 first, last = min(first, line.wall), max(last, line.wall)
-                if line.text.startswith(STARTING):
+                if line.text.startswith(STARTING_PEER_MESSAGE):
                     starts.add(line.wall)
-    return Span(first, last, frozenset(starts))
+    return LogTimeSpan(first, last, frozenset(starts))
 
 
-def twins(identified: Mapping[int, set[str]], logs: Mapping[int, list[ServerLog]]) -> dict[int, list[str]]:
+def find_duplicate_ids(
+    identified: Mapping[int, set[str]], logs: Mapping[int, list[ServerLog]]
+) -> dict[int, list[str]]:
     """By id, the places of servers that all have it.
 
     Args:
@@ -50,21 +52,21 @@ def twins(identified: Mapping[int, set[str]], logs: Mapping[int, list[ServerLog]
     found: dict[int, set[str]] = defaultdict(set)
     for sid, homes in identified.items():
         if len(homes) > 1:
-            _refuse_several(sid, sorted(homes))
+            _reject_multiple_recordings(sid, sorted(homes))
             found[sid] |= homes
     for sid, named in logs.items():
         places: dict[str, list[ServerLog]] = defaultdict(list)
         for log in named:
-            places[log.place].append(log)
+            places[log.location].append(log)
         if len(places) > 1:
-            spans = {place: span(parts) for place, parts in places.items()}
+            spans = {place: measure_time_span(parts) for place, parts in places.items()}
             for one, other in combinations(spans, 2):
-                if spans[one].is_beside(spans[other]):
+                if spans[one].is_concurrent_process(spans[other]):
                     found[sid] |= {one, other}
     return {sid: sorted(places) for sid, places in sorted(found.items())}
 
 
-def _refuse_several(sid: int, homes: list[str]) -> None:
+def _reject_multiple_recordings(sid: int, homes: list[str]) -> None:
     """Folders of one name, such as ``a/s1`` and ``b/s1``, are of two recordings."""
     if len({home.rpartition("/")[2] for home in homes}) < len(homes):
         raise UsageError(
@@ -73,7 +75,7 @@ def _refuse_several(sid: int, homes: list[str]) -> None:
         )
 
 
-def sentence(sid: int, places: list[str]) -> str:
+def describe_duplicate_id(sid: int, places: list[str]) -> str:
     """The advice about servers with one id."""
     names = f"{', '.join(places[:-1])} and {places[-1]}"
     return f"{names} are all server {sid}, which only one may be: give each a myid of its own"

@@ -7,21 +7,21 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.formats.config import config_string
 from zabcheck.formats.streams.incremental import DecodeError
-from zabcheck.formats.transactions import HEADER, RECONFIG
-from zabcheck.formats.zxids import number, zxid
+from zabcheck.formats.transactions import RECONFIG, TXN_HEADER
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.model.configuration import Configuration
 from zabcheck.model.quorums import Group, Hierarchical, Majority
 from zabcheck.traces.event import Configured, Hex, Recording
-from zabcheck.traces.membership.config_history import Succession
+from zabcheck.traces.membership.config_history import ConfigHistory
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from zabcheck.model.quorums import QuorumVerifier
-    from zabcheck.traces.membership.members import Members
+    from zabcheck.traces.membership.members import RecordedEnsemble
 
 
-def members_of(configuration: Configuration) -> dict[str, Any]:
+def encode_membership(configuration: Configuration) -> dict[str, Any]:
     """The fields with which `Recording` and `Configured` say who is in an ensemble."""
     quorums = configuration.quorums
     fields: dict[str, Any] = {
@@ -34,47 +34,57 @@ def members_of(configuration: Configuration) -> dict[str, Any]:
     return fields
 
 
-def configured(configuration: Configuration, *, committed: bool = False) -> dict[str, Any]:
+def encode_configuration(configuration: Configuration, *, committed: bool = False) -> dict[str, Any]:
     """The fields of a `Configured`."""
     return {
-        "version": Hex(number(configuration.version)),
+        "version": Hex(pack_zxid(configuration.version)),
         "committed": committed,
-        **members_of(configuration),
+        **encode_membership(configuration),
     }
 
 
-def quorums_of(event: Recording | Configured) -> QuorumVerifier:
+def decode_quorums(event: Recording | Configured) -> QuorumVerifier:
     """The quorums that an event describes."""
     groups = tuple(Group(group, frozenset(sids)) for group, sids in sorted(event.groups.items()))
     voters = frozenset(event.voters)
     return Hierarchical(voters, groups, frozenset(event.weights.items())) if groups else Majority(voters)
 
 
-def configuration_of(event: Configured) -> Configuration:
+def decode_configuration(event: Configured) -> Configuration:
     """The configuration that an event describes."""
-    return Configuration(quorums_of(event), frozenset(event.observers), zxid(event.version))
+    return Configuration(decode_quorums(event), frozenset(event.observers), unpack_zxid(event.version))
 
 
-def found_in(data: bytes | None, *, committed: bool = False) -> Iterator[dict[str, Any]]:
+def parse_config_text(data: bytes | None, *, committed: bool = False) -> Iterator[dict[str, Any]]:
     """The fields of a `Configured` for the text of a configuration, if it is one, and has a version."""
     with suppress(DecodeError):
-        configuration = config_string.decoded((data or b"").decode(errors="replace"))
-        if number(configuration.version):
-            yield configured(configuration, committed=committed)
+        configuration = config_string.decode_configuration((data or b"").decode(errors="replace"))
+        if pack_zxid(configuration.version):
+            yield encode_configuration(configuration, committed=committed)
 
 
-def proposed_in(transaction: bytes | None) -> Iterator[dict[str, Any]]:
+def parse_reconfig_transaction(transaction: bytes | None) -> Iterator[dict[str, Any]]:
     """The same for a transaction, with its header, if it is a ``reconfig``."""
-    if transaction and len(transaction) > HEADER.size and HEADER.unpack_from(transaction)[4] == RECONFIG:
+    if (
+        transaction
+        and len(transaction) > TXN_HEADER.size
+        and TXN_HEADER.unpack_from(transaction)[4] == RECONFIG
+    ):
         with suppress(DecodeError):
-            yield configured(config_string.proposed_in(transaction[HEADER.size :]))
+            yield encode_configuration(config_string.decode_reconfig_body(transaction[TXN_HEADER.size :]))
 
 
-def succession_of(
-    found: Iterable[Configured], committed: Iterable[int], members: Members, *, has_joiner: bool = False
-) -> Succession | None:
+def build_config_history(
+    found: Iterable[Configured],
+    committed: Iterable[int],
+    members: RecordedEnsemble,
+    *,
+    has_joiner: bool = False,
+) -> ConfigHistory | None:
     """The succession of these configurations; ``None`` where all servers always went by that of ``members``."""
-    known = sorted({event.version: configuration_of(event) for event in found}.items())
-    if not any(has_joiner or members.succession or each.differs(members.configuration) for _, each in known):
+    known = sorted({event.version: decode_configuration(event) for event in found}.items())
+    if not any(
+        has_joiner or members.config_history or each.differs_from(members.configuration) for _, each in known
+    ):
         return None
-    return Succession(tuple(each for _, each in known), frozenset(map(zxid, committed)))
+    return ConfigHistory(tuple(each for _, each in known), frozenset(map(unpack_zxid, committed)))

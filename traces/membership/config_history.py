@@ -20,51 +20,56 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Joint(QuorumVerifier):
+class JointQuorum(QuorumVerifier):
     """A quorum of one of some configurations, and of each of others."""
 
-    one_of: tuple[Configuration, ...]
-    each_of: tuple[Configuration, ...]
+    any_of: tuple[Configuration, ...]
+    all_of: tuple[Configuration, ...]
 
     def weight(self, sid: int) -> int:
         """The weight in the latest of them."""
-        return (self.one_of + self.each_of)[-1].quorums.weight(sid)
+        return (self.any_of + self.all_of)[-1].quorums.weight(sid)
 
     def is_quorum(self, inside: Mapping[int, Any]) -> bool:
         """Of plain sets only."""
-        return any(c.quorums.is_quorum(inside) for c in self.one_of) and all(
-            c.quorums.is_quorum(inside) for c in self.each_of
+        return any(c.quorums.is_quorum(inside) for c in self.any_of) and all(
+            c.quorums.is_quorum(inside) for c in self.all_of
         )
 
 
-def joint(one_of: tuple[Configuration, ...], *each_of: Configuration) -> Joint:
+def build_joint_quorum(one_of: tuple[Configuration, ...], *each_of: Configuration) -> JointQuorum:
     """The quorums of these configurations together."""
-    return Joint(frozenset().union(*(each.voters for each in one_of + each_of)), one_of, each_of)
+    return JointQuorum(frozenset().union(*(each.voters for each in one_of + each_of)), one_of, each_of)
 
 
 @dataclass(frozen=True)
-class Succession:
+class ConfigHistory:
     """All configurations that are known, by version."""
 
-    known: tuple[Configuration, ...]
-    committed: frozenset[Zxid]
+    configurations: tuple[Configuration, ...]
+    committed_versions: frozenset[Zxid]
     """the versions that some server went by"""
 
     @property
-    def latest(self) -> Configuration:
+    def latest_committed(self) -> Configuration:
         """The last one that is known to be committed, or else the first."""
-        return next((each for each in reversed(self.known) if each.version in self.committed), self.known[0])
+        return next(
+            (each for each in reversed(self.configurations) if each.version in self.committed_versions),
+            self.configurations[0],
+        )
 
-    def before(self, zxid: Zxid) -> tuple[Configuration, ...]:
+    def get_configs_before(self, zxid: Zxid) -> tuple[Configuration, ...]:
         """The configurations with an earlier version; the first one where there is none."""
-        return tuple(each for each in self.known if each.version < zxid) or self.known[:1]
+        return tuple(each for each in self.configurations if each.version < zxid) or self.configurations[:1]
 
-    def quorums_for(self, zxid: Zxid) -> Joint:
+    def get_quorum_for(self, zxid: Zxid) -> JointQuorum:
         """The quorums that commit a proposal, or with counter 0 establish an epoch."""
-        earlier = self.before(zxid)
+        earlier = self.get_configs_before(zxid)
         sure = [
             place
             for place, each in enumerate(earlier)
-            if each.version in self.committed or each.version.epoch == zxid.epoch
+            if each.version in self.committed_versions or each.version.epoch == zxid.epoch
         ]
-        return joint(earlier[max(sure, default=0) :], *(each for each in self.known if each.version == zxid))
+        return build_joint_quorum(
+            earlier[max(sure, default=0) :], *(each for each in self.configurations if each.version == zxid)
+        )

@@ -22,25 +22,25 @@ from zabcheck.traces.track import Track
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-LONGEST_LINE = 1 << 24
+MAX_LINE_BYTES = 1 << 24
 """No line is longer."""
 
 
-class _Arguments(msgspec.Struct):
+class _OperationArguments(msgspec.Struct):
     """The arguments of an operation."""
 
     path: str | None = None
     value: str | None = None
 
 
-class _Line(msgspec.Struct):
+class _HistoryEntry(msgspec.Struct):
     """The fields of a line that are used."""
 
     client: str
     op: str
     server: int | None = None
     state: str | None = None
-    args: _Arguments | None = None
+    args: _OperationArguments | None = None
     start: float | None = None
     end: float | None = None
     ok: bool | None = None
@@ -60,7 +60,7 @@ class _Line(msgspec.Struct):
     shared: bool = False
 
 
-_USED = frozenset((*_Line.__struct_encode_fields__, *CLIENT_HISTORY.fields))
+_KNOWN_KEYS = frozenset((*_HistoryEntry.__struct_encode_fields__, *CLIENT_HISTORY.fields))
 _DECODER = msgspec.json.Decoder(dict[str, Any])
 
 
@@ -69,7 +69,7 @@ def format_line(fields: dict[str, Any]) -> str:
     return json.dumps(fields | CLIENT_HISTORY.fields) + "\n"
 
 
-def read(
+def read_client_history(
     lines: Iterable[bytes], name: str, unknown: Counter[str] | None = None
 ) -> Iterator[Operation | SessionState | Claim]:
     """The events in ``lines`` of the file ``name``; fields that are not used are counted in ``unknown``."""
@@ -79,52 +79,52 @@ def read(
         if not line.strip():
             continue
         where = f"line {number}"
-        if len(line) > LONGEST_LINE:
-            raise UnreadableError(name, where, f"a line has more than {LONGEST_LINE} bytes")
+        if len(line) > MAX_LINE_BYTES:
+            raise UnreadableError(name, where, f"a line has more than {MAX_LINE_BYTES} bytes")
         try:
             fields = _DECODER.decode(line.removeprefix(BOM_UTF8))
             if TOOL_KEY in fields:  # another harness may use the format key for its own purposes
                 CLIENT_HISTORY.require_supported(fields.get(FORMAT_KEY))
-            counted.update(fields.keys() - _USED)
-            found = msgspec.convert(fields, _Line)
+            counted.update(fields.keys() - _KNOWN_KEYS)
+            found = msgspec.convert(fields, _HistoryEntry)
             track = tracks.setdefault(found.client, Track(f"client/{found.client}"))
-            yield _event(track, found, f"{name}:{number}")
+            yield _build_event(track, found, f"{name}:{number}")
         except (msgspec.MsgspecError, ValueError, RecursionError) as error:
             raise UnreadableError(name, where, str(error)) from error
 
 
-def _event(track: Track, line: _Line, at: str) -> Operation | SessionState | Claim:
+def _build_event(track: Track, line: _HistoryEntry, at: str) -> Operation | SessionState | Claim:
     if line.op == "state":
         if line.state is None:
             raise ValueError("a change of state without a state")
-        return track.event(
+        return track.create_event(
             SessionState,
             at,
             server=line.server,
             wall=line.end,
             client=line.client,
             state=line.state,
-            session=_hex(line.session),
+            session=_parse_hex(line.session),
         )
     if line.op in {"say", "unsay"}:
-        return _claim(track, line, at)
-    asked = line.args or _Arguments()
+        return _build_claim(track, line, at)
+    asked = line.args or _OperationArguments()
     fields = msgspec.structs.asdict(line)
     for name in ("state", "args", "belief", "of", "promise", "token", "shared"):
         del fields[name]
-    fields |= {name: _hex(fields[name]) for name in ("zxid", "seen", "mzxid", "czxid", "session")}
+    fields |= {name: _parse_hex(fields[name]) for name in ("zxid", "seen", "mzxid", "czxid", "session")}
     fields["path"] = asked.path if line.path is None else line.path
     fields["value"] = asked.value if line.value is None else line.value
-    return track.event(Operation, at, wall=line.end, **fields)
+    return track.create_event(Operation, at, wall=line.end, **fields)
 
 
-def _claim(track: Track, line: _Line, at: str) -> Claim:
-    seen, session = _hex(line.seen), _hex(line.session)
+def _build_claim(track: Track, line: _HistoryEntry, at: str) -> Claim:
+    seen, session = _parse_hex(line.seen), _parse_hex(line.session)
     if line.belief is None or line.of is None or seen is None or session is None:
         raise ValueError("a belief needs the fields belief, of, session and hdr_zxid")
     if line.promise not in PROPERTIES:
         raise ValueError(f"{line.promise} is no property")
-    return track.event(
+    return track.create_event(
         Claim,
         at,
         server=line.server,
@@ -141,7 +141,7 @@ def _claim(track: Track, line: _Line, at: str) -> Claim:
     )
 
 
-def _hex(value: str | int | None) -> Hex | None:
+def _parse_hex(value: str | int | None) -> Hex | None:
     """A zxid or session, written as a number, or in hexadecimal or decimal text."""
     if value is None:
         return None

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.model.zookeeper.catalog.bugs import named
-from zabcheck.traces.track import log_of
+from zabcheck.model.zookeeper.catalog.bugs import find_bug
+from zabcheck.traces.track import parse_log_track
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -42,13 +42,13 @@ class Finding:
     """the one of its events at which it went wrong, if later ones only show that"""
 
 
-def looks_like(finding: Finding) -> str:
+def describe_known_bug(finding: Finding) -> str:
     """The known bug that leaves such a trace, with the releases that have it and those that fix it; empty for none."""
-    bug = named(finding.known_bug) if finding.known_bug else None
+    bug = find_bug(finding.known_bug) if finding.known_bug else None
     return f"{finding.known_bug}, {bug.history}" if bug else finding.known_bug or ""
 
 
-def cut(finding: Finding) -> dict[str, int]:
+def find_consistent_prefix(finding: Finding) -> dict[str, int]:
     """The part of each track that is free of contradiction: the number of the last event before a finding.
 
     What is up to there on these tracks agrees with the model as far as this property goes.
@@ -59,7 +59,7 @@ def cut(finding: Finding) -> dict[str, int]:
     return {track: seq - 1 for track, seq in last.items()}
 
 
-def gathered(findings: Iterable[Finding]) -> list[Finding]:
+def merge_duplicate_findings(findings: Iterable[Finding]) -> list[Finding]:
     """The findings; those that say the same by other evidence are one, with the events of all."""
     made: dict[tuple[str, str], Finding] = {}
     for finding in findings:
@@ -70,9 +70,9 @@ def gathered(findings: Iterable[Finding]) -> list[Finding]:
     return list(made.values())
 
 
-def view_of(finding: Finding) -> int:
+def find_view_index(finding: Finding) -> int:
     """The view of a recording that has the events of a finding (`zabcheck.traces.ingest.recording`)."""
-    logs = (log_of(event.track) for event in finding.events)
+    logs = (parse_log_track(event.track) for event in finding.events)
     return max((log[1] - 1 for log in logs if log is not None), default=0)
 
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from zabcheck.model.properties import OF_RECORDINGS
+from zabcheck.model.properties import RECORDING_GLOSSARY
 
 if TYPE_CHECKING:
-    from zabcheck.checker.counterexample.lifecycle import Followed
+    from zabcheck.checker.counterexample.lifecycle import Lifecycle
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Anomaly, Finding
     from zabcheck.traces.results.incident import Incident
-    from zabcheck.traces.rules.base import Property
+    from zabcheck.traces.rules.base import TraceProperty
 
 LOST = "lost"
 """The status of a transaction that was committed, and that a later epoch began without."""
@@ -22,17 +22,17 @@ Verdict = Literal["conforms", "violates", "inconclusive"]
 
 
 @dataclass(frozen=True)
-class Judged:
+class PropertyOutcome:
     """A property, and what was found out about it."""
 
-    property: Property
+    property: TraceProperty
     verdict: Literal["holds", "violated", "inconclusive", "not decidable"]
     checked: int
     """at how many places it was decided"""
     alias_checks: tuple[tuple[str, int], ...] = ()
     """each former name of the property, with the number of those checks that it covers"""
 
-    def derive_aliases(self) -> dict[str, Judged]:
+    def derive_aliases(self) -> dict[str, PropertyOutcome]:
         """Return the result under each former name. One whose kind of evidence is missing does not hold."""
         counts = dict.fromkeys(self.property.old_names, 0) | dict(self.alias_checks)
         return {
@@ -46,7 +46,7 @@ class Judged:
 
 
 @dataclass(frozen=True)
-class Covered:
+class ModelCoverage:
     """The part of the model that a recording shows."""
 
     seen: tuple[str, ...]
@@ -57,7 +57,7 @@ class Covered:
     never_in: tuple[tuple[str, str], ...]
 
 
-class Shown(NamedTuple):
+class RelevantEvent(NamedTuple):
     """An event that belongs to what went wrong."""
 
     time: float | None
@@ -71,13 +71,13 @@ class Outcome:
 
     verdict: Verdict
     reason: str
-    properties: tuple[Judged, ...]
+    properties: tuple[PropertyOutcome, ...]
     findings: tuple[Finding, ...]
     anomalies: tuple[Anomaly, ...]
     events: int
     kinds: dict[str, int]
     tracks: dict[str, int]
-    coverage: Covered
+    coverage: ModelCoverage
     seconds: float
     notes: tuple[str, ...] = ()
     """parts of the recording that were not understood, or lack something"""
@@ -87,10 +87,10 @@ class Outcome:
     incident: Incident | None = None
     """the state that the ensemble is in at the end, if logs tell"""
 
-    followed: Followed | None = None
+    followed: Lifecycle | None = None
     """the course of the transaction that the first finding is about, if the recording violates anything; a moment has
     the number of its event among those `shown`, from 1"""
-    shown: tuple[Shown, ...] = ()
+    shown: tuple[RelevantEvent, ...] = ()
     """the events that show findings, and those at which something became of the transaction, in their order"""
 
     @property
@@ -112,4 +112,4 @@ class Outcome:
     def violates(self, name: str) -> bool:
         """True if the property that is or was called ``name`` is violated, beyond doubt."""
         found = {finding.property for finding in self.findings if not finding.doubt}
-        return OF_RECORDINGS.present(name, found) in found
+        return RECORDING_GLOSSARY.present(name, found) in found

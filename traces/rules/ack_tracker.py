@@ -21,72 +21,72 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.catalog.switches import Switches
     from zabcheck.traces.event import Base, Counted, Sent
-    from zabcheck.traces.membership.members import Members
-    from zabcheck.traces.rules.base import Ledger
+    from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.rules.base import ValidationContext
 
-MOST_PROPOSALS = 20_000
+MAX_PROPOSALS = 20_000
 """Proposals whose acknowledgements are remembered."""
-MOST_COMMITTED = 1000
+MAX_COMMITTED_PROPOSALS = 1000
 """Committed ones among them: a packet that took a copy back may be seen after the commit that relied on it."""
-BUG = "trunc-of-committed"
+STALE_ACK_BUG = "trunc-of-committed"
 """The known bug by which a leader counts void acknowledgements (`zabcheck.model.zookeeper.variants`)."""
 
 
-class Return(NamedTuple):
+class Rollback(NamedTuple):
     """A server's return to its leader, which brought it back to an earlier zxid."""
 
     zxid: int
-    shown_by: Base
+    event: Base
     doubt: str | None = None
     """the reason why it may still have what it acknowledged above that"""
 
 
 @dataclass
-class Ack:
+class ProposalAck:
     """An acknowledgement of a proposal."""
 
     event: Counted | Sent
     sid: int | None
     position: int = 0
-    void: Return | None = None
+    revoked_by: Rollback | None = None
     """the return that made it void"""
 
 
-class Copies:
+class AckTracker:
     """Acknowledgements of each proposal of one leader."""
 
     def __init__(self) -> None:
-        self._acks: OrderedDict[int, list[Ack]] = OrderedDict()
+        self._acks: OrderedDict[int, list[ProposalAck]] = OrderedDict()
 
-    def of(self, zxid: int) -> list[Ack]:
+    def get_acks(self, zxid: int) -> list[ProposalAck]:
         """All acknowledgements of a proposal, void ones too, in their order."""
         return self._acks.get(zxid, [])
 
-    def add(self, zxid: int, ack: Ack) -> None:
+    def add(self, zxid: int, ack: ProposalAck) -> None:
         """Count an acknowledgement: the first of each server, or the first after a void one."""
         acks = self._acks.setdefault(zxid, [])
-        if ack.sid is None or all(other.sid != ack.sid or other.void for other in acks):
+        if ack.sid is None or all(other.sid != ack.sid or other.revoked_by for other in acks):
             acks.append(ack)
-        if len(self._acks) > MOST_PROPOSALS:
+        if len(self._acks) > MAX_PROPOSALS:
             self._acks.popitem(last=False)
 
-    def take_back(self, sid: int | None, back: Return) -> list[int]:
+    def revoke_acks(self, sid: int | None, back: Rollback) -> list[int]:
         """Make void what a server acknowledged above the zxid that it went back to; return the proposals."""
         found = []
         for zxid in [zxid for zxid in self._acks if zxid > back.zxid]:
             for ack in self._acks[zxid]:
-                if ack.sid == sid and ack.void is None:
-                    ack.void = back
+                if ack.sid == sid and ack.revoked_by is None:
+                    ack.revoked_by = back
                     found.append(zxid)
         return found
 
-    def forget(self, committed: int) -> None:
+    def evict_committed(self, committed: int) -> None:
         """Drop committed proposals, except for the latest."""
-        while len(self._acks) > MOST_COMMITTED and next(iter(self._acks)) <= committed:
+        while len(self._acks) > MAX_COMMITTED_PROPOSALS and next(iter(self._acks)) <= committed:
             self._acks.popitem(last=False)
 
 
-def may_have_more(switches: Switches) -> str | None:
+def explain_unreported_log(switches: Switches) -> str | None:
     """The reason why a returning server may have more on disk than it reports; ``None`` if it has not.
 
     It reports what it has applied. Some releases do not bring that up to the log when a server that serves leaves its
@@ -99,20 +99,27 @@ def may_have_more(switches: Switches) -> str | None:
 
 
 @dataclass(frozen=True)
-class Scarce(Finding):
+class UnderReplicatedCommit(Finding):
     """A transaction was committed when fewer than a quorum had it on disk."""
 
 
-def scarce(
-    name: str, members: Members, zxid: int, holders: Iterable[int], acks: Iterable[Ack], commit: Base
-) -> Scarce:
+def build_under_replicated_finding(
+    name: str,
+    members: RecordedEnsemble,
+    zxid: int,
+    holders: Iterable[int],
+    acks: Iterable[ProposalAck],
+    commit: Base,
+) -> UnderReplicatedCommit:
     """The finding that only ``holders`` had a transaction on disk when it was committed, since ``acks`` are void."""
     having = sorted(set(holders) & set(members.voters))
-    copies = {0: "no copy on disk", 1: f"one copy on disk, that of server {named(having)}"}.get(
-        len(having), f"{len(having)} copies on disk, those of servers {named(having)}"
+    copies = {0: "no copy on disk", 1: f"one copy on disk, that of server {format_sids(having)}"}.get(
+        len(having), f"{len(having)} copies on disk, those of servers {format_sids(having)}"
     )
-    void = [(ack, ack.void) for ack in acks if ack.void and ack.sid in {*members.voters} - {*having}]
-    return Scarce(
+    void = [
+        (ack, ack.revoked_by) for ack in acks if ack.revoked_by and ack.sid in {*members.voters} - {*having}
+    ]
+    return UnderReplicatedCommit(
         property=name,
         server=commit.server,
         observed=f"{Hex(zxid)} was committed with {copies}: "
@@ -120,25 +127,25 @@ def scarce(
             f"server {ack.sid} had acknowledged it and went back to {Hex(back.zxid)}" for ack, back in void
         ),
         allowed="a commit when a quorum has it on disk: a server that went back to an earlier zxid has it no longer",
-        guard=f"the servers that have {Hex(zxid)} must contain a quorum of {named(members.voters)}: "
-        f"they are {named(having)}",
-        events=(*(event for ack, back in void for event in (ack.event, back.shown_by)), commit),
-        known_bug=BUG,
+        guard=f"the servers that have {Hex(zxid)} must contain a quorum of {format_sids(members.voters)}: "
+        f"they are {format_sids(having)}",
+        events=(*(event for ack, back in void for event in (ack.event, back.event)), commit),
+        known_bug=STALE_ACK_BUG,
         doubt=next((back.doubt for _, back in void if back.doubt), None),
         zxid=Hex(zxid),
     )
 
 
-def named(sids: Iterable[int]) -> str:
+def format_sids(sids: Iterable[int]) -> str:
     """Servers by their numbers, the smallest first."""
     return ", ".join(map(str, sorted(sids))) or "nobody"
 
 
-def outlook(ledger: Ledger) -> Iterator[str]:
+def describe_data_loss(ledger: ValidationContext) -> Iterator[str]:
     """The consequence of a commit with too few copies: a loss, if a later epoch left the transaction out."""
     violations = [found for found in ledger.findings if not found.doubt]
-    scarce = [found for found in violations if isinstance(found, Scarce)]
-    gone = [found for found in scarce if ledger.is_left_out(found.zxid or 0)]
+    scarce = [found for found in violations if isinstance(found, UnderReplicatedCommit)]
+    gone = [found for found in scarce if ledger.is_discarded(found.zxid or 0)]
     if gone:
         yield f"{gone[0].observed}; it is gone"
     elif scarce:

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from zabcheck.model.properties import OF_RECORDINGS, PROPERTIES
+from zabcheck.model.properties import PROPERTIES, RECORDING_GLOSSARY
 from zabcheck.traces.event import Hex
 from zabcheck.traces.results.finding import Anomaly, Finding
 
@@ -14,16 +14,16 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
     from zabcheck.traces.event import Base
-    from zabcheck.traces.membership.members import Members
+    from zabcheck.traces.membership.members import RecordedEnsemble
 
-Handlers: TypeAlias = "Mapping[type[Base], Callable[[Any], None]]"
+EventHandlers: TypeAlias = "Mapping[type[Base], Callable[[Any], None]]"
 """The method that takes each kind of event."""
-MOST_FINDINGS = 1000
+MAX_FINDINGS = 1000
 """Findings of one property that are kept, the rest are counted; and anomalies of one kind, each once."""
 
 
 @dataclass(frozen=True)
-class Property:
+class TraceProperty:
     """A property that is judged on recordings, with the kinds of evidence for it."""
 
     name: str
@@ -38,84 +38,88 @@ class Property:
     @property
     def old_names(self) -> list[str]:
         """Names that it had before."""
-        return [old for old, new in OF_RECORDINGS.former.items() if new == self.name]
+        return [old for old, new in RECORDING_GLOSSARY.former.items() if new == self.name]
 
-    def __or__(self, other: Property) -> Property:
+    def __or__(self, other: TraceProperty) -> TraceProperty:
         """The property with another kind of evidence."""
         shows = f"{self.shows} {other.shows}".strip()
         return replace(self, needs=f"{self.needs}; or {other.needs}", shows=shows)
 
 
-def evidence(name: str, needs: str, shows: str = "", *, of_members: bool = True) -> Property:
+def declare_property(
+    name: str, needs: str, shows: str = "", *, depends_on_membership: bool = True
+) -> TraceProperty:
     """One kind of evidence for a property of the catalogue."""
-    return Property(name, PROPERTIES[name].sentence, needs, shows, of_members)
+    return TraceProperty(name, PROPERTIES[name].sentence, needs, shows, depends_on_membership)
 
 
 @dataclass
-class Ledger:
+class ValidationContext:
     """The findings of all rules, and their common knowledge: the ensemble, and the tracks that are incomplete."""
 
-    members: Members
-    checked: Counter[str] = field(default_factory=Counter)
+    members: RecordedEnsemble
+    check_counts: Counter[str] = field(default_factory=Counter)
     """number of places at which each property was decided"""
-    alias_checks: Counter[str] = field(default_factory=Counter)
+    alias_check_counts: Counter[str] = field(default_factory=Counter)
     """the same by former property name, each of which covers one kind of evidence"""
-    violated: Counter[str] = field(default_factory=Counter)
-    doubtful: Counter[str] = field(default_factory=Counter)
+    violation_counts: Counter[str] = field(default_factory=Counter)
+    inconclusive_counts: Counter[str] = field(default_factory=Counter)
     findings: list[Finding] = field(default_factory=list)
     anomalies: list[Anomaly] = field(default_factory=list)
-    remarked: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
+    anomaly_keys: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     """by kind, the texts of anomalies"""
-    incomplete: dict[tuple[str, int | None], str] = field(default_factory=dict)
+    evidence_gaps: dict[tuple[str, int | None], str] = field(default_factory=dict)
     """kinds of evidence of a server (``log``, ``disk``, ``wire``, ``client``) that lack something, and what"""
 
-    left_out: list[range] = field(default_factory=list)
+    discarded_ranges: list[range] = field(default_factory=list)
     """zxids that a later epoch began without"""
-    first: dict[str, Base] = field(default_factory=dict)
-    latest: dict[str, Base] = field(default_factory=dict)
+    first_events: dict[str, Base] = field(default_factory=dict)
+    last_events: dict[str, Base] = field(default_factory=dict)
     """the first and the last event of each track so far"""
-    logs: dict[int | None, str] = field(default_factory=dict)
+    log_tracks: dict[int | None, str] = field(default_factory=dict)
     """by server, the track of its log"""
 
-    def is_left_out(self, zxid: int) -> bool:
+    def is_discarded(self, zxid: int) -> bool:
         """True if a later epoch began without this transaction."""
         number = int(zxid)  # a `range` looks through its numbers for any other kind
-        return any(number in zxids for zxids in self.left_out)
+        return any(number in zxids for zxids in self.discarded_ranges)
 
     def judge(self, name: str, ok: bool, *, alias: str = "") -> bool:  # noqa: FBT001 - the judged condition
         """Count that property ``name`` was decided at one place; what is not ``ok`` there is to be reported."""
-        self.checked[name] += 1
+        self.check_counts[name] += 1
         if alias:
-            self.alias_checks[alias] += 1
+            self.alias_check_counts[alias] += 1
         return ok
 
-    def add(self, found: Finding) -> None:
+    def add_finding(self, found: Finding) -> None:
         """Keep a finding."""
-        tally = self.doubtful if found.doubt else self.violated
+        tally = self.inconclusive_counts if found.doubt else self.violation_counts
         tally[found.property] += 1
-        if tally[found.property] <= MOST_FINDINGS:
+        if tally[found.property] <= MAX_FINDINGS:
             self.findings.append(found)
 
-    def remark(self, kind: str, text: str, *events: Base) -> None:
+    def add_anomaly(self, kind: str, text: str, *events: Base) -> None:
         """Keep an anomaly, if it is new."""
-        known = self.remarked[kind]
-        if text not in known and len(known) < MOST_FINDINGS:
+        known = self.anomaly_keys[kind]
+        if text not in known and len(known) < MAX_FINDINGS:
             known.add(text)
             self.anomalies.append(Anomaly(kind, text, events))
 
-    def lacks(self, evidence: str, *servers: int | None) -> str | None:
+    def find_evidence_gap(self, evidence: str, *servers: int | None) -> str | None:
         """The gap in the evidence of these servers, or of this kind as a whole; ``None`` if it is complete."""
         for server in (*servers, None):
-            if why := self.incomplete.get((evidence, server)):
+            if why := self.evidence_gaps.get((evidence, server)):
                 return why
         return None
 
-    def outside(self, server: int, event: Base) -> str | None:
+    def explain_outside_log(self, server: int, event: Base) -> str | None:
         """The reason why the log of a server may lack something: it is in parts that are gone, or were written later.
 
         Clocks prove nothing, so this only ever gives a reason for doubt.
         """
-        first, last = (ends.get(self.logs.get(server, "")) for ends in (self.first, self.latest))
+        first, last = (
+            ends.get(self.log_tracks.get(server, "")) for ends in (self.first_events, self.last_events)
+        )
         if event.wall is None:
             return None
         if last is not None and last.wall is not None and last.wall < event.wall:
@@ -131,17 +135,17 @@ class Rule:
     A rule keeps little, so that a recording may be as long as it likes.
     """
 
-    properties: tuple[Property, ...] = ()
+    properties: tuple[TraceProperty, ...] = ()
 
-    def __init__(self, ledger: Ledger) -> None:
-        self.ledger = ledger
+    def __init__(self, ledger: ValidationContext) -> None:
+        self.context = ledger
 
     @property
-    def members(self) -> Members:
+    def members(self) -> RecordedEnsemble:
         """The ensemble."""
-        return self.ledger.members
+        return self.context.members
 
-    def handlers(self) -> Handlers:
+    def get_handlers(self) -> EventHandlers:
         """The method that takes each kind of event."""
         raise NotImplementedError
 
@@ -161,7 +165,9 @@ class Rule:
         """Keep a finding on property ``name``, about the server of the last event if no other is given."""
         server = events[-1].server if server is None else server
         about = None if zxid is None else Hex(zxid)
-        self.ledger.add(Finding(name, server, observed, allowed, guard, events, known_bug, doubt, zxid=about))
+        self.context.add_finding(
+            Finding(name, server, observed, allowed, guard, events, known_bug, doubt, zxid=about)
+        )
 
     def finish(self) -> None:
         """Decide what can only be decided when there are no more events."""

@@ -11,17 +11,17 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Sent
 
-INFO = frozenset({"FOLLOWERINFO", "OBSERVERINFO"})
-SYNCS = frozenset({"DIFF", "TRUNC", "SNAP"})
-PROPOSALS = frozenset({"PROPOSAL", "INFORM", "INFORMANDACTIVATE"})
+LEARNER_INFO_TYPES = frozenset({"FOLLOWERINFO", "OBSERVERINFO"})
+SYNC_TYPES = frozenset({"DIFF", "TRUNC", "SNAP"})
+PROPOSAL_TYPES = frozenset({"PROPOSAL", "INFORM", "INFORMANDACTIVATE"})
 """Packets that bring a transaction; INFORM commits it as well, for observers."""
-INFORMS = frozenset({"INFORM", "INFORMANDACTIVATE"})
-COMMITS = frozenset({"COMMIT", "COMMITANDACTIVATE"})
-ACTIVATIONS = frozenset({"COMMITANDACTIVATE", "INFORMANDACTIVATE"})
+INFORM_TYPES = frozenset({"INFORM", "INFORMANDACTIVATE"})
+COMMIT_TYPES = frozenset({"COMMIT", "COMMITANDACTIVATE"})
+RECONFIG_COMMIT_TYPES = frozenset({"COMMITANDACTIVATE", "INFORMANDACTIVATE"})
 """Packets that commit another ensemble."""
-OF_LEARNERS = INFO | {"ACKEPOCH", "ACK", "REQUEST"}
+LEARNER_ONLY_TYPES = LEARNER_INFO_TYPES | {"ACKEPOCH", "ACK", "REQUEST"}
 """Packets that only a learner sends."""
-MOST_CONNECTIONS = 10_000
+MAX_CONNECTIONS = 10_000
 """Connections that are remembered."""
 
 
@@ -32,31 +32,31 @@ class LearnerConnection:
     connection: str
     learner: int | None = None
     leader: int | None = None
-    observer: bool = False
+    is_observer: bool = False
     learner_track: str = ""
     leader_track: str = ""
-    broken: bool = False
+    is_broken: bool = False
     """some of it cannot be read, or makes no sense any more"""
-    closed: int = 0
+    closed_directions: int = 0
 
-    def is_leaders(self, event: Sent) -> bool:
+    def identify_sender(self, event: Sent) -> bool:
         """True if the leader sent it. The first packet of a direction tells whose it is."""
         if not self.learner_track:
-            ends = event.track, _opposite(event.track)
-            self.learner_track, self.leader_track = ends if event.type in OF_LEARNERS else ends[::-1]
+            ends = event.track, _reverse_track(event.track)
+            self.learner_track, self.leader_track = ends if event.type in LEARNER_ONLY_TYPES else ends[::-1]
         by_leader = event.track == self.leader_track
         leader, learner = (event.server, event.to) if by_leader else (event.to, event.server)
         self.leader = self.leader if leader is None else leader
         self.learner = self.learner if learner is None else learner
-        self.observer |= event.type == "OBSERVERINFO"
+        self.is_observer |= event.type == "OBSERVERINFO"
         return by_leader
 
     def __str__(self) -> str:
-        kind = "observer" if self.observer else "follower"
-        return f"leader {_name(self.leader)} and {kind} {_name(self.learner)}"
+        kind = "observer" if self.is_observer else "follower"
+        return f"leader {_format_sid(self.leader)} and {kind} {_format_sid(self.learner)}"
 
 
-def _opposite(track: str) -> str:
+def _reverse_track(track: str) -> str:
     """The track of the other direction: ``wire/3/b-a`` for ``wire/3/a-b``. Names of both ends may have a hyphen."""
     before, _, ends = track.rpartition("/")
     parts = ends.split("-")
@@ -64,40 +64,40 @@ def _opposite(track: str) -> str:
     return f"{before}/{'-'.join([*parts[middle:], *parts[:middle]])}"
 
 
-def _name(sid: int | None) -> str:
+def _format_sid(sid: int | None) -> str:
     return "(unknown)" if sid is None else str(sid)
 
 
-T = TypeVar("T", bound=LearnerConnection)
+ConnectionT = TypeVar("ConnectionT", bound=LearnerConnection)
 
 
-class LearnerConnections(Generic[T]):
+class ConnectionTable(Generic[ConnectionT]):
     """The connections of all captures, by their names."""
 
-    def __init__(self, make: Callable[[str], T]) -> None:
-        self._make = make
-        self._links: OrderedDict[str, T] = OrderedDict()
+    def __init__(self, make: Callable[[str], ConnectionT]) -> None:
+        self._factory = make
+        self._connections: OrderedDict[str, ConnectionT] = OrderedDict()
 
-    def of(self, event: Sent) -> T:
+    def get_or_create(self, event: Sent) -> ConnectionT:
         """The connection of a packet."""
-        link = self._links.get(event.connection)
+        link = self._connections.get(event.connection)
         if link is None:
-            link = self._links[event.connection] = self._make(event.connection)
-            if len(self._links) > MOST_CONNECTIONS:
-                self._links.popitem(last=False)
+            link = self._connections[event.connection] = self._factory(event.connection)
+            if len(self._connections) > MAX_CONNECTIONS:
+                self._connections.popitem(last=False)
         return link
 
-    def at(self, track: str) -> T | None:
+    def find_by_track(self, track: str) -> ConnectionT | None:
         """The connection that a track is a direction of."""
-        return self._links.get(track.rpartition("/")[0])
+        return self._connections.get(track.rpartition("/")[0])
 
-    def close(self, track: str) -> None:
+    def close_direction(self, track: str) -> None:
         """Forget a connection when both its directions are over."""
-        link = self.at(track)
+        link = self.find_by_track(track)
         if link is not None:
-            link.closed += 1
-            if link.closed > 1:
-                del self._links[link.connection]
+            link.closed_directions += 1
+            if link.closed_directions > 1:
+                del self._connections[link.connection]
 
     def __len__(self) -> int:
-        return len(self._links)
+        return len(self._connections)

@@ -11,126 +11,136 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces import event as e
 from zabcheck.traces.membership.members import is_unset
-from zabcheck.traces.readers.logs.patterns import tells_all
-from zabcheck.traces.results.incident import Complaint, Damage, Incident, Loss, Replaced, clock, incident
+from zabcheck.traces.readers.logs.patterns import logs_sync_details
+from zabcheck.traces.results.incident import (
+    DamagedFile,
+    DataLoss,
+    Incident,
+    ReplacedDisk,
+    ReportedError,
+    build_incident,
+    format_log_time,
+)
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.finding import Finding
-    from zabcheck.traces.rules.base import Handlers, Ledger
-    from zabcheck.traces.rules.disk_consistency import Histories
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.disk_consistency import DiskConsistencyRule
 
-MOST_REASONS = 100
+MAX_DISTINCT_ERRORS = 100
 """Different reasons of a server that are kept."""
 
 
 @dataclass
-class Told:
+class ErrorOccurrences:
     """A reason that a server gave."""
 
     first: e.Base
     last: e.Base
-    times: int = 1
+    count: int = 1
 
 
 @dataclass
-class Career:
+class ServerStatus:
     """A server, as far as its log has told by now."""
 
     server: int
     role: str = "starting"
     leader: int | None = None
-    serving: bool = False
-    served: bool = False
+    is_serving: bool = False
+    served_since_start: bool = False
     """it has served since it was started"""
-    joined: float | None = None
+    last_serving_start: float | None = None
     """the time since which it serves, or did at last"""
-    followed: int | None = None
+    last_serving_leader: int | None = None
     """the leader with which it did"""
-    stopped: bool = False
+    is_stopped: bool = False
     """it did not start, or ended by itself"""
-    tells: bool = False
+    status_known: bool = False
     """it was seen in an election, in a role, or stopped"""
-    since: float | None = None
+    leaderless_since: float | None = None
     """the time since which it has no leader to serve with"""
-    tried: float | None = None
+    looking_since: float | None = None
     """as `since`, but not from before it was started"""
-    last: float | None = None
+    log_end_time: float | None = None
     epoch: int = 0
     """the latest that it was in"""
-    written: int = 0
+    persisted_epoch: int = 0
     """the latest that it has written to disk, as its votes, its activations and its first proposals tell"""
-    is_new: bool = False
+    awaits_first_vote: bool = False
     """it has not voted since it was started"""
-    had: int = 0
+    last_known_zxid: int = 0
     """the last zxid that it is known to have"""
-    elected_with: int = 0
-    exhausted: e.Alarm | None = None
+    election_zxid: int = 0
+    out_of_memory_alarm: e.Alarm | None = None
     """it had no memory left; if nothing follows, it ended by that"""
-    synchronizing: bool = False
+    is_synchronizing: bool = False
     """it is getting what its leader has"""
-    started: e.Started | None = None
-    elected: e.RoleTaken | None = None
+    start_event: e.Started | None = None
+    role_event: e.RoleTaken | None = None
     """the beginning of its present role"""
-    synced: e.SyncReceived | None = None
+    sync_event: e.SyncReceived | None = None
     """the beginning of its synchronization in this role"""
-    established: bool = False
+    role_established: bool = False
     """it led an established epoch in this role, or served with its leader"""
-    learners: dict[int, e.LearnerCame | e.LearnerLost] = field(default_factory=dict)
+    last_learner_events: dict[int, e.LearnerCame | e.LearnerLost] = field(default_factory=dict)
     """by learner, the last that this server, as a leader, saw of it"""
-    told: dict[tuple[Any, ...], Told] = field(default_factory=dict)
+    errors: dict[tuple[Any, ...], ErrorOccurrences] = field(default_factory=dict)
 
-    def serves(self, event: e.Base) -> None:
+    def mark_serving(self, event: e.Base) -> None:
         """Take note that it serves clients from here on."""
-        if not self.serving:
-            self.joined, self.since, self.tried = event.wall, None, None
-            self.told.clear()
-        self.serving = self.served = self.tells = True
-        self.stopped = self.synchronizing = False
-        self.followed = self.leader
+        if not self.is_serving:
+            self.last_serving_start, self.leaderless_since, self.looking_since = event.wall, None, None
+            self.errors.clear()
+        self.is_serving = self.served_since_start = self.status_known = True
+        self.is_stopped = self.is_synchronizing = False
+        self.last_serving_leader = self.leader
 
-    def looks(self, event: e.Base) -> None:
+    def mark_leaderless(self, event: e.Base) -> None:
         """Take note that it has no leader."""
-        self.since = event.wall if self.since is None else self.since
-        self.tried = event.wall if self.tried is None else self.tried
-        self.serving, self.tells = False, True
+        self.leaderless_since = event.wall if self.leaderless_since is None else self.leaderless_since
+        self.looking_since = event.wall if self.looking_since is None else self.looking_since
+        self.is_serving, self.status_known = False, True
 
-    def lost(self) -> dict[int, float]:
+    def find_lost_learners(self) -> dict[int, float]:
         """The learners that it lost and that have not come back, each with the time."""
         return {
-            sid: each.wall or 0.0 for sid, each in self.learners.items() if isinstance(each, e.LearnerLost)
+            sid: each.wall or 0.0
+            for sid, each in self.last_learner_events.items()
+            if isinstance(each, e.LearnerLost)
         }
 
-    def says(self, event: e.Base, about: str, reason: str | None, *more: Any) -> None:
+    def record_error(self, event: e.Base, about: str, reason: str | None, *more: Any) -> None:
         """Count a reason that it gives."""
-        key = about, short(reason or "no reason given"), *more
-        if told := self.told.get(key):
-            told.last, told.times = event, told.times + 1
-        elif len(self.told) < MOST_REASONS:
-            self.told[key] = Told(event, event)
+        key = about, strip_exception_class(reason or "no reason given"), *more
+        if told := self.errors.get(key):
+            told.last, told.count = event, told.count + 1
+        elif len(self.errors) < MAX_DISTINCT_ERRORS:
+            self.errors[key] = ErrorOccurrences(event, event)
 
-    def most(self, about: str) -> int:
+    def count_most_repeated_error(self, about: str) -> int:
         """The number of times that it gave the same reason for something."""
-        return max((told.times for key, told in self.told.items() if key[0] == about), default=0)
+        return max((told.count for key, told in self.errors.items() if key[0] == about), default=0)
 
-    def complaints(self) -> list[Complaint]:
+    def list_complaints(self) -> list[ReportedError]:
         """The reasons that it gave since it last served."""
         return [
-            Complaint(
+            ReportedError(
                 self.server,
                 about,
                 reason,
-                told.times,
-                clock(told.first.wall),
-                clock(told.last.wall),
+                told.count,
+                format_log_time(told.first.wall),
+                format_log_time(told.last.wall),
                 told.first.at,
                 *more,
             )
-            for (about, reason, *more), told in self.told.items()
+            for (about, reason, *more), told in self.errors.items()
         ]
 
 
-def short(reason: str) -> str:
+def strip_exception_class(reason: str) -> str:
     """A reason without the package and class of an exception, if there is more to it."""
     kind, colon, text = reason.partition(": ")
     if " " in kind or not kind.endswith(("Exception", "Error")):
@@ -140,248 +150,282 @@ def short(reason: str) -> str:
     return text if colon and text else kind.rpartition(".")[2]
 
 
-class Careers(Rule):
+class ServerStatusRule(Rule):
     """Follows every server through its log."""
 
-    def __init__(self, ledger: Ledger, histories: Histories) -> None:
+    def __init__(self, ledger: ValidationContext, histories: DiskConsistencyRule) -> None:
         super().__init__(ledger)
-        self._histories = histories
-        self._damages: dict[int, Damage] = {}
-        self._careers: dict[int, Career] = {}
-        self._replaced: dict[int, tuple[Replaced, e.Started]] = {}
-        self._committed = 0
+        self._disk_rule = histories
+        self._damages: dict[int, DamagedFile] = {}
+        self._statuses: dict[int, ServerStatus] = {}
+        self._replaced_disks: dict[int, tuple[ReplacedDisk, e.Started]] = {}
+        self._quorum_zxid_before_replacement = 0
         """the last zxid that a quorum had, by their logs, when a disk was replaced"""
-        self._loss: Loss | None = None
+        self._loss: DataLoss | None = None
 
-    def handlers(self) -> Handlers:
+    def get_handlers(self) -> EventHandlers:
         """The events of a server's life, from its log."""
         return {
-            e.Damaged: self._damaged,
-            e.Started: self._started,
-            e.Refused: self._refused,
-            e.Alarm: self._alarm,
-            e.Looking: self._looking,
-            e.Notified: self._notified,
-            e.ElectionBegan: self._began,
-            e.RoleTaken: self._role,
-            e.Left: self._left,
-            e.LearnerCame: self._learner,
-            e.LearnerLost: self._learner,
-            e.Unreached: self._unreached,
-            e.Activated: self._activated,
-            e.UptodateReceived: self._uptodate,
-            e.PhaseEntered: self._phase,
-            e.EpochSet: self._epoch,
+            e.Damaged: self._on_damaged,
+            e.Started: self._on_started,
+            e.Refused: self._on_start_refused,
+            e.Alarm: self._on_alarm,
+            e.Looking: self._on_looking,
+            e.Notified: self._on_notified,
+            e.ElectionBegan: self._on_election_began,
+            e.RoleTaken: self._on_role_taken,
+            e.Left: self._on_role_left,
+            e.LearnerCame: self._on_learner_event,
+            e.LearnerLost: self._on_learner_event,
+            e.Unreached: self._on_connect_failed,
+            e.Activated: self._on_activated,
+            e.UptodateReceived: self._on_uptodate,
+            e.PhaseEntered: self._on_phase_entered,
+            e.EpochSet: self._on_epoch_set,
             **dict.fromkeys(
-                (e.Loaded, e.FirstProposal, e.LogFileOpened, e.SnapshotTaken, e.SyncReceived), self._has
+                (e.Loaded, e.FirstProposal, e.LogFileOpened, e.SnapshotTaken, e.SyncReceived),
+                self._on_zxid_event,
             ),
         }
 
-    def _of(self, event: e.Base) -> Career:
-        return self._careers.setdefault(event.server or 0, Career(event.server or 0))
+    def _get_status(self, event: e.Base) -> ServerStatus:
+        return self._statuses.setdefault(event.server or 0, ServerStatus(event.server or 0))
 
-    def _damaged(self, event: e.Damaged) -> None:
+    def _on_damaged(self, event: e.Damaged) -> None:
         place, _, what = event.what.partition(": ")
         what = f"{place.rpartition('/')[2]}: {what.partition('; ')[0]}"
-        self._damages.setdefault(event.server or 0, Damage(event.server or 0, what, event.last))
+        self._damages.setdefault(event.server or 0, DamagedFile(event.server or 0, what, event.last))
 
-    def _started(self, event: e.Started) -> None:
-        career = self._of(event)
-        self._remark_end(career, event)
-        career.role, career.leader, career.tried, career.started = "starting", None, None, event
-        career.serving = career.served = career.stopped = False
-        career.is_new = True
+    def _on_started(self, event: e.Started) -> None:
+        career = self._get_status(event)
+        self._flag_unestablished_role(career, event)
+        career.role, career.leader, career.looking_since, career.start_event = "starting", None, None, event
+        career.is_serving = career.served_since_start = career.is_stopped = False
+        career.awaits_first_vote = True
 
-    def _refused(self, event: e.Refused) -> None:
-        career = self._of(event)
-        career.since = event.wall if career.since is None else career.since
-        career.stopped, career.tells, career.serving = True, True, False
-        career.says(event, "start", event.reason)
-        self.ledger.remark("start refused", f"server {event.server} did not start: {event.reason}", event)
+    def _on_start_refused(self, event: e.Refused) -> None:
+        career = self._get_status(event)
+        career.leaderless_since = event.wall if career.leaderless_since is None else career.leaderless_since
+        career.is_stopped, career.status_known, career.is_serving = True, True, False
+        career.record_error(event, "start", event.reason)
+        self.context.add_anomaly(
+            "start refused", f"server {event.server} did not start: {event.reason}", event
+        )
 
-    def _alarm(self, event: e.Alarm) -> None:
-        self.ledger.remark(event.what, f"server {event.server}: {event.text or event.what}", event)
-        career = self._of(event)
+    def _on_alarm(self, event: e.Alarm) -> None:
+        self.context.add_anomaly(event.what, f"server {event.server}: {event.text or event.what}", event)
+        career = self._get_status(event)
         if event.what == "same id":
-            career.says(event, "id", "another server has the same id")
+            career.record_error(event, "id", "another server has the same id")
         elif event.what == "out of memory":
-            career.exhausted = event
+            career.out_of_memory_alarm = event
         elif event.what == "log thread died":
-            career.looks(event)
-            career.stopped = True
-            career.says(event, "stop", event.text)
+            career.mark_leaderless(event)
+            career.is_stopped = True
+            career.record_error(event, "stop", event.text)
 
-    def _looking(self, event: e.Looking) -> None:
-        career = self._of(event)
-        self._remark_end(career, event)
-        career.looks(event)
+    def _on_looking(self, event: e.Looking) -> None:
+        career = self._get_status(event)
+        self._flag_unestablished_role(career, event)
+        career.mark_leaderless(event)
 
-    def _remark_end(self, career: Career, event: e.Base) -> None:
+    def _flag_unestablished_role(self, career: ServerStatus, event: e.Base) -> None:
         """Remark a role that came to nothing."""
-        elected, career.elected = career.elected, None
-        if elected is None or career.established:
+        elected, career.role_event = career.role_event, None
+        if elected is None or career.role_established:
             return
         shown: e.Base = elected
         kind, text = "leader not joined", "had a leader, and got nothing of it"
         if elected.role == "leading":
             kind, text = "epoch not activated", "led, and no quorum joined it"
-        elif synced := career.synced:
+        elif synced := career.sync_event:
             text = f"began to be synchronized ({synced.mode.upper()}), and did not finish"
             kind, shown = "synchronization not completed", synced
-        self.ledger.remark(kind, f"server {event.server} {text}", shown, event)
+        self.context.add_anomaly(kind, f"server {event.server} {text}", shown, event)
 
-    def _notified(self, event: e.Notified) -> None:
+    def _on_notified(self, event: e.Notified) -> None:
         """The last vote for another, or a leader's own word, names whom it will follow."""
-        career = self._of(event)
-        if not career.serving and (event.state == "leading" or event.sender == event.server != event.leader):
+        career = self._get_status(event)
+        if not career.is_serving and (
+            event.state == "leading" or event.sender == event.server != event.leader
+        ):
             career.leader = event.leader
         if event.sender == event.server and event.state == "looking" and not is_unset(event.epoch):
-            self._voted(career, int(event.epoch))
+            self._detect_stale_disk(career, int(event.epoch))
 
-    def _voted(self, career: Career, epoch: int) -> None:
+    def _detect_stale_disk(self, career: ServerStatus, epoch: int) -> None:
         """A vote has the epoch on disk. If that and the last zxid are both from earlier, so is the disk."""
-        is_older = epoch < career.written and career.elected_with < career.had
-        if is_older and career.is_new and career.elected_with >> 32 <= epoch:
-            self._came_back(career, career.elected_with)
-        career.written, career.is_new = max(career.written, epoch), False
+        is_older = epoch < career.persisted_epoch and career.election_zxid < career.last_known_zxid
+        if is_older and career.awaits_first_vote and career.election_zxid >> 32 <= epoch:
+            self._record_disk_replacement(career, career.election_zxid)
+        career.persisted_epoch, career.awaits_first_vote = max(career.persisted_epoch, epoch), False
 
-    def _came_back(self, career: Career, zxid: int) -> None:
+    def _record_disk_replacement(self, career: ServerStatus, zxid: int) -> None:
         """Take note that a server has another disk than it had, which ends with this zxid."""
-        if career.started is not None:
-            self._committed = max(self._committed, self._on_quorum())
-            found = Replaced(career.server, clock(career.started.wall), e.Hex(career.had), e.Hex(zxid))
-            self._replaced[career.server] = found, career.started
-            career.had, career.epoch, career.written = zxid, zxid >> 32, 0
+        if career.start_event is not None:
+            self._quorum_zxid_before_replacement = max(
+                self._quorum_zxid_before_replacement, self._find_quorum_zxid()
+            )
+            found = ReplacedDisk(
+                career.server,
+                format_log_time(career.start_event.wall),
+                e.Hex(career.last_known_zxid),
+                e.Hex(zxid),
+            )
+            self._replaced_disks[career.server] = found, career.start_event
+            career.last_known_zxid, career.epoch, career.persisted_epoch = zxid, zxid >> 32, 0
 
-    def _began(self, event: e.ElectionBegan) -> None:
-        self._has(event)
-        self._of(event).elected_with = 0 if is_unset(event.zxid) else int(event.zxid)
+    def _on_election_began(self, event: e.ElectionBegan) -> None:
+        self._on_zxid_event(event)
+        self._get_status(event).election_zxid = 0 if is_unset(event.zxid) else int(event.zxid)
 
-    def _role(self, event: e.RoleTaken) -> None:
-        career = self._of(event)
-        career.role, career.tells, career.synchronizing = event.role, True, False
-        career.elected, career.synced, career.established = event, None, False
+    def _on_role_taken(self, event: e.RoleTaken) -> None:
+        career = self._get_status(event)
+        career.role, career.status_known, career.is_synchronizing = event.role, True, False
+        career.role_event, career.sync_event, career.role_established = event, None, False
         career.leader = event.server if event.role == "leading" else event.leader or career.leader
 
-    def _left(self, event: e.Left) -> None:
-        career = self._of(event)
+    def _on_role_left(self, event: e.Left) -> None:
+        career = self._get_status(event)
         reason = event.reason
-        if career.synchronizing and "timed out" in (reason or ""):
+        if career.is_synchronizing and "timed out" in (reason or ""):
             reason = "it was not synchronized within initLimit"
-        if not career.serving:
-            career.says(event, "join", reason)
-        career.looks(event)
+        if not career.is_serving:
+            career.record_error(event, "join", reason)
+        career.mark_leaderless(event)
         if "rolled over" in (event.reason or ""):
             text = f"server {event.server} had no zxids left in its epoch, and gave way to a new one ({event.at})"
-            if event.wall is not None and career.elected is not None and career.elected.wall is not None:
-                due = clock(2 * event.wall - career.elected.wall)
-                text += f" at {clock(event.wall)}; at this rate the next one is full at {due}"
-            self.ledger.remark("epoch full", text, event)
+            if (
+                event.wall is not None
+                and career.role_event is not None
+                and career.role_event.wall is not None
+            ):
+                due = format_log_time(2 * event.wall - career.role_event.wall)
+                text += f" at {format_log_time(event.wall)}; at this rate the next one is full at {due}"
+            self.context.add_anomaly("epoch full", text, event)
 
-    def _learner(self, event: e.LearnerCame | e.LearnerLost) -> None:
+    def _on_learner_event(self, event: e.LearnerCame | e.LearnerLost) -> None:
         """The end of an older connection may be noticed after the learner has come again."""
-        learners = self._of(event).learners
+        learners = self._get_status(event).last_learner_events
         last = learners.get(event.learner or 0, event)
         if event.learner is not None and (isinstance(event, e.LearnerCame) or event.address == last.address):
             learners[event.learner] = event
 
-    def _unreached(self, event: e.Unreached) -> None:
+    def _on_connect_failed(self, event: e.Unreached) -> None:
         about = "listen" if event.to == event.server else "reach"
-        self._of(event).says(event, about, event.reason, event.to, event.address)
+        self._get_status(event).record_error(event, about, event.reason, event.to, event.address)
 
-    def _uptodate(self, event: e.UptodateReceived) -> None:
-        career = self._of(event)
-        career.established = True
-        career.serves(event)
+    def _on_uptodate(self, event: e.UptodateReceived) -> None:
+        career = self._get_status(event)
+        career.role_established = True
+        career.mark_serving(event)
 
-    def _phase(self, event: e.PhaseEntered) -> None:
+    def _on_phase_entered(self, event: e.PhaseEntered) -> None:
         if event.phase == "broadcast" and event.role != "leading":
-            self._of(event).serves(event)
+            self._get_status(event).mark_serving(event)
 
-    def _has(self, event: Any) -> None:
-        career = self._of(event)
+    def _on_zxid_event(self, event: Any) -> None:
+        career = self._get_status(event)
         if not is_unset(event.zxid):
-            career.had = max(career.had, int(event.zxid))
-            career.epoch = max(career.epoch, career.had >> 32)
+            career.last_known_zxid = max(career.last_known_zxid, int(event.zxid))
+            career.epoch = max(career.epoch, career.last_known_zxid >> 32)
         if isinstance(event, e.FirstProposal):
-            career.written = max(career.written, int(event.zxid) >> 32)
-            leader = self._careers.get(career.leader or 0)
-            if leader is not None and leader.serving and leader.epoch == event.zxid >> 32:
-                leader.had = max(leader.had, int(event.zxid))
+            career.persisted_epoch = max(career.persisted_epoch, int(event.zxid) >> 32)
+            leader = self._statuses.get(career.leader or 0)
+            if leader is not None and leader.is_serving and leader.epoch == event.zxid >> 32:
+                leader.last_known_zxid = max(leader.last_known_zxid, int(event.zxid))
         if isinstance(event, e.SyncReceived):
-            career.synchronizing, career.synced = True, event
-        release = career.started.release if career.started else None
+            career.is_synchronizing, career.sync_event = True, event
+        release = career.start_event.release if career.start_event else None
         if isinstance(event, e.FirstProposal) or (
-            isinstance(event, e.SyncReceived) and not tells_all(release or self.members.release)
+            isinstance(event, e.SyncReceived) and not logs_sync_details(release or self.members.release)
         ):
-            career.serves(event)
+            career.mark_serving(event)
 
-    def _epoch(self, event: e.EpochSet) -> None:
+    def _on_epoch_set(self, event: e.EpochSet) -> None:
         """A server that was in an epoch, and finds no file with it, has another disk than it had."""
-        career = self._of(event)
-        if event.epoch == 0 < career.epoch and not career.served:
-            self._came_back(career, 0)
+        career = self._get_status(event)
+        if event.epoch == 0 < career.epoch and not career.served_since_start:
+            self._record_disk_replacement(career, 0)
         career.epoch = max(career.epoch, int(event.epoch))
 
-    def _on_quorum(self) -> int:
+    def _find_quorum_zxid(self) -> int:
         """The last zxid that a quorum has, as far as logs show."""
-        had = {sid: career.had for sid, career in self._careers.items()}
+        had = {sid: career.last_known_zxid for sid, career in self._statuses.items()}
         for zxid in sorted(set(had.values()), reverse=True):
             if self.members.is_quorum(frozenset(sid for sid in had if had[sid] >= zxid)):
                 return zxid
         return 0
 
-    def _activated(self, event: e.Activated) -> None:
-        career = self._of(event)
-        if self._replaced and career.elected_with < self._committed and self._loss is None:
-            self._loss = Loss(e.Hex(career.elected_with), e.Hex(self._committed), clock(event.wall))
-        career.role, career.leader, career.established = "leading", event.server, True
-        career.epoch = career.written = max(career.epoch, int(event.epoch))
-        career.serves(event)
+    def _on_activated(self, event: e.Activated) -> None:
+        career = self._get_status(event)
+        if (
+            self._replaced_disks
+            and career.election_zxid < self._quorum_zxid_before_replacement
+            and self._loss is None
+        ):
+            self._loss = DataLoss(
+                e.Hex(career.election_zxid),
+                e.Hex(self._quorum_zxid_before_replacement),
+                format_log_time(event.wall),
+            )
+        career.role, career.leader, career.role_established = "leading", event.server, True
+        career.epoch = career.persisted_epoch = max(career.epoch, int(event.epoch))
+        career.mark_serving(event)
 
     def finish(self) -> None:
         """Take back what contradicts the time before a disk was replaced."""
-        ledger = self.ledger
-        explained = [found for found in ledger.findings if self._explains(found)] if self._replaced else []
+        ledger = self.context
+        explained = (
+            [found for found in ledger.findings if self._spans_disk_replacement(found)]
+            if self._replaced_disks
+            else []
+        )
         for found in explained:
             ledger.findings.remove(found)
-            tally = ledger.doubtful if found.doubt else ledger.violated
+            tally = ledger.inconclusive_counts if found.doubt else ledger.violation_counts
             tally[found.property] -= 1
-            if not ledger.violated[found.property] and not ledger.doubtful[found.property]:
-                ledger.checked[found.property] = 0
+            if not ledger.violation_counts[found.property] and not ledger.inconclusive_counts[found.property]:
+                ledger.check_counts[found.property] = 0
 
-    def _explains(self, finding: Finding) -> bool:
+    def _spans_disk_replacement(self, finding: Finding) -> bool:
         """True if some of what shows it is from before a disk was replaced, and some from that server afterwards."""
-        after = [self._is_after(event) for event in finding.events]
+        after = [self._is_after_disk_replacement(event) for event in finding.events]
         return any(after) and not all(after)
 
-    def _is_after(self, event: e.Base) -> bool:
-        replaced = self._replaced.get(event.server or 0)
+    def _is_after_disk_replacement(self, event: e.Base) -> bool:
+        replaced = self._replaced_disks.get(event.server or 0)
         return replaced is not None and (event.track != replaced[1].track or event.seq >= replaced[1].seq)
 
-    def incident(self, changed: str | None) -> Incident | None:
+    def summarize_incident(self, changed: str | None) -> Incident | None:
         """The state at the end of the logs; ``changed`` says why the ensemble is known to have changed."""
-        for sid, career in self._careers.items():
-            latest = self.ledger.latest.get(self.ledger.logs.get(sid, ""))
-            career.last = latest.wall if latest is not None else None
-            if (end := career.exhausted) is not None and end is latest:
-                career.looks(end)
-                career.stopped = True
-                career.says(end, "stop", end.text)
-        found = incident(self._careers, self.members)
+        for sid, career in self._statuses.items():
+            latest = self.context.last_events.get(self.context.log_tracks.get(sid, ""))
+            career.log_end_time = latest.wall if latest is not None else None
+            if (end := career.out_of_memory_alarm) is not None and end is latest:
+                career.mark_leaderless(end)
+                career.is_stopped = True
+                career.record_error(end, "stop", end.text)
+        found = build_incident(self._statuses, self.members)
         if found is None:
             return None
         loss = self._loss
         if loss is not None:
             having = tuple(
-                sid for sid in found.out if sid not in self._replaced and self._careers[sid].had >= loss.until
+                sid
+                for sid in found.out
+                if sid not in self._replaced_disks and self._statuses[sid].last_known_zxid >= loss.until
             )
             loss = replace(loss, still_on=having)
-        sound = [(h.end, sid) for sid, h in self._histories.final().items() if sid not in self._damages]
+        sound = [
+            (h.last_zxid, sid)
+            for sid, h in self._disk_rule.get_final_histories().items()
+            if sid not in self._damages
+        ]
         zxid, server = max(sound, default=(0, 0))
         return replace(
             found,
-            replaced=tuple(disk for disk, _ in self._replaced.values()),
+            replaced=tuple(disk for disk, _ in self._replaced_disks.values()),
             loss=loss,
             changed=changed,
             damages=tuple(self._damages.values()),

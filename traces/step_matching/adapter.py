@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces.event import Step
 from zabcheck.traces.results.finding import Finding
-from zabcheck.traces.results.outcome import Covered, Judged, Outcome, Shown
-from zabcheck.traces.rules.base import Property, evidence
+from zabcheck.traces.results.outcome import ModelCoverage, Outcome, PropertyOutcome, RelevantEvent
+from zabcheck.traces.rules.base import TraceProperty, declare_property
 from zabcheck.traces.step_matching.validate import validate_steps
 
 if TYPE_CHECKING:
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.step_matching.validate import StepOutcome
 
-RUN = evidence("Refinement", "steps of the model")
-BEFORE, AFTER = 20, 5
+REFINEMENT_PROPERTY = declare_property("Refinement", "steps of the model")
+STEPS_BEFORE, STEPS_AFTER = 20, 5
 """Steps that are shown around those of a finding."""
 
 
-def refined(model: Model[Any], events: list[Base], limits: Limits) -> Outcome:
+def validate_step_recording(model: Model[Any], events: list[Base], limits: Limits) -> Outcome:
     """Look for a run of ``model`` that explains the steps among ``events``, and judge the model's properties on it."""
     steps = [event for event in events if isinstance(event, Step)]
     found = validate_steps(model, model.scope(), events, limits)
@@ -31,16 +31,18 @@ def refined(model: Model[Any], events: list[Base], limits: Limits) -> Outcome:
         taken.instance.name for taken in found.path
     }
     verdicts = {"conforms": "conforms", "inconclusive": "inconclusive"}
-    findings = _findings(model, found, steps)
+    findings = _build_findings(model, found, steps)
     run = {"rejected": "violated", "inconclusive": "inconclusive"}.get(found.verdict, "holds")
     return Outcome(
         verdict=verdicts.get(found.verdict, "violates"),  # type: ignore[arg-type]
         reason=found.reason or f"a run of the model explains it; {found.states} states were visited",
         properties=(
-            Judged(RUN, run, len(steps)),  # type: ignore[arg-type]
+            PropertyOutcome(REFINEMENT_PROPERTY, run, len(steps)),  # type: ignore[arg-type]
             *(
-                Judged(
-                    _property(model, name), "violated" if found.verdict == "violates" else "inconclusive", 1
+                PropertyOutcome(
+                    _convert_property(model, name),
+                    "violated" if found.verdict == "violates" else "inconclusive",
+                    1,
                 )
                 for name in found.properties
             ),
@@ -50,38 +52,38 @@ def refined(model: Model[Any], events: list[Base], limits: Limits) -> Outcome:
         events=len(events),
         kinds={"Step": len(steps)},
         tracks=found.tracks,
-        coverage=Covered(
+        coverage=ModelCoverage(
             seen=tuple(name for name in model.transitions if name in seen),
             never=tuple(name for name in model.transitions if name not in seen),
             phases=(),
             never_in=(),
         ),
         seconds=found.seconds,
-        shown=tuple(_around(findings, steps)),
+        shown=tuple(_select_context_steps(findings, steps)),
     )
 
 
-def _around(findings: list[Finding], steps: list[Step]) -> Iterator[Shown]:
+def _select_context_steps(findings: list[Finding], steps: list[Step]) -> Iterator[RelevantEvent]:
     """The steps that show the first finding, with those before and after them."""
     own = {place for place, step in enumerate(steps) if findings and step in findings[0].events}
     if own:
-        around = slice(max(min(own) - BEFORE, 0), max(own) + AFTER + 1)
-        yield from (Shown(step.wall, step) for step in steps[around])
+        around = slice(max(min(own) - STEPS_BEFORE, 0), max(own) + STEPS_AFTER + 1)
+        yield from (RelevantEvent(step.wall, step) for step in steps[around])
 
 
-def _property(model: Model[Any], name: str) -> Property:
-    return Property(name, model.properties[name].sentence, RUN.needs)
+def _convert_property(model: Model[Any], name: str) -> TraceProperty:
+    return TraceProperty(name, model.properties[name].sentence, REFINEMENT_PROPERTY.needs)
 
 
-def _findings(model: Model[Any], found: StepOutcome, steps: list[Step]) -> list[Finding]:
+def _build_findings(model: Model[Any], found: StepOutcome, steps: list[Step]) -> list[Finding]:
     """The findings of a search: a step that no run allows, or a property that every run violates."""
     if found.rejection is not None:
         first = found.rejection.blocked[0]
-        reasons = [line for candidate in first.candidates for line in candidate.lines()]
+        reasons = [line for candidate in first.candidates for line in candidate.format_lines()]
         alternatives = ", ".join(first.alternatives) or "nothing"
         return [
             Finding(
-                property=RUN.name,
+                property=REFINEMENT_PROPERTY.name,
                 server=first.event.server if first.event else None,
                 observed=f"event {first.number} of {first.track} is {first.name}",
                 allowed=f"there, on this track: {alternatives}",

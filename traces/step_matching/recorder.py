@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from zabcheck.checker.counterexample.builder import shown
-from zabcheck.checker.dsl.scope import options
+from zabcheck.checker.counterexample.builder import render_named_values
+from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.evaluation.evaluator import Evaluator
-from zabcheck.checker.evaluation.memoized import Remembering
-from zabcheck.checker.evaluation.selection import select
-from zabcheck.checker.exploration.simulation import Random
+from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checker.exploration.simulation import SplitMix64
 from zabcheck.traces.event import Recording, Step
 from zabcheck.traces.track import Track
 
@@ -24,35 +24,35 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 
     from zabcheck.checker.dsl.model import Instance, Model
-    from zabcheck.checker.evaluation.evaluator import Taken
+    from zabcheck.checker.evaluation.evaluator import PathStep
     from zabcheck.checker.result import Trace
     from zabcheck.traces.event import Base
 
-ENVIRONMENT = "environment/steps"
+ENVIRONMENT_TRACK = "environment/steps"
 """The track of the steps that belong to nobody."""
 
 
-def track_of(model: Model[Any], instance: Instance) -> str:
+def get_step_track(model: Model[Any], instance: Instance) -> str:
     """The name of the track on which a step is recorded."""
-    actor = model.transitions[instance.name].actor(instance)
+    actor = model.transitions[instance.name].get_actor(instance)
     if actor is None:
-        return ENVIRONMENT
+        return ENVIRONMENT_TRACK
     return f"s{actor}/steps" if isinstance(actor, int) else f"{actor}/steps"
 
 
-class StepWriter:
+class StepRecorder:
     """Writes steps down as they are taken, each on the track of who takes it."""
 
     def __init__(self, model: Model[Any]) -> None:
         self._model = model
         self._tracks: dict[str, Track] = {}
 
-    def recording(self, scope: Any, made_by: str | None = None) -> Recording:
+    def build_header(self, scope: Any, made_by: str | None = None) -> Recording:
         """The first event: the bounds that the steps keep to."""
-        bounds = {f.name: getattr(scope, f.name) for f in options(type(scope))}
+        bounds = {f.name: getattr(scope, f.name) for f in list_options(type(scope))}
         return Recording(track="recording", seq=0, made_by=made_by, model=self._model.name, bounds=bounds)
 
-    def step(
+    def record_step(
         self,
         instance: Instance,
         choices: tuple[int, ...] = (),
@@ -60,15 +60,15 @@ class StepWriter:
         at: str = "",
     ) -> Step:
         """A step as an event. ``seen`` are fields of the state after it, by their labels."""
-        name = track_of(self._model, instance)
+        name = get_step_track(self._model, instance)
         if name not in self._tracks:
-            actor = self._model.transitions[instance.name].actor(instance)
+            actor = self._model.transitions[instance.name].get_actor(instance)
             self._tracks[name] = Track(name, actor if isinstance(actor, int) else None)
-        return self._tracks[name].event(
+        return self._tracks[name].create_event(
             Step,
             at,
             transition=instance.name,
-            arguments=shown(instance.named_arguments),
+            arguments=render_named_values(instance.named_arguments),
             choices=choices or None,
             seen=dict(seen or {}),
         )
@@ -82,43 +82,47 @@ def record_walk(
     ``seen`` says of which fields, by label, the new value is noted wherever a step changes one. The walk may be
     shorter where nothing more can happen.
     """
-    evaluator = Evaluator(model, scope, select(model, scope, ()))
-    remembering, writer, random = Remembering(evaluator), StepWriter(model), Random(seed, 1)
-    labels = [field.label for field in evaluator.shape.fields]
-    ids = remembering.ids_of(evaluator.initial[random.below(len(evaluator.initial))])
+    evaluator = Evaluator(model, scope, build_selection(model, scope, ()))
+    remembering, writer, random = MemoizedEvaluator(evaluator), StepRecorder(model), SplitMix64(seed, 1)
+    labels = [field.label for field in evaluator.schema.fields]
+    ids = remembering.intern_state(evaluator.initial[random.draw_below(len(evaluator.initial))])
     recorded: list[Step] = []
     while len(recorded) < steps:
         enabled = [
             (instance, way)
             for instance in evaluator.selection.transitions
-            for way in remembering.answer(instance, ids).ways
+            for way in remembering.get_effects(instance, ids).branches
         ]
         if not enabled:
             break
-        instance, way = enabled[random.below(len(enabled))]
-        before, ids = ids, remembering.after(ids, way)
+        instance, way = enabled[random.draw_below(len(enabled))]
+        before, ids = ids, remembering.apply_branch(ids, way)
         values = {
-            labels[i]: remembering.shown(ids, i)
+            labels[i]: remembering.render_field(ids, i)
             for i, (old, new) in enumerate(zip(before, ids, strict=True))
             if old != new and seen(labels[i])
         }
-        recorded.append(writer.step(instance, way.choices, values, at=f"walk {seed}, step {len(recorded)}"))
+        recorded.append(
+            writer.record_step(instance, way.choices, values, at=f"walk {seed}, step {len(recorded)}")
+        )
     return recorded
 
 
 def record_run(
-    model: Model[Any], scope: Any, path: Sequence[Taken], trace: Trace, made_by: str
+    model: Model[Any], scope: Any, path: Sequence[PathStep], trace: Trace, made_by: str
 ) -> list[Base]:
     """A run that is known, with all that each step changed: ``path`` and ``trace`` are the same one."""
-    writer = StepWriter(model)
+    writer = StepRecorder(model)
     steps = (
-        writer.step(taken.instance, taken.choices, {change.field: change.after for change in step.changes})
+        writer.record_step(
+            taken.instance, taken.choices, {change.field: change.after for change in step.changes}
+        )
         for taken, step in zip(path, trace.steps, strict=True)
     )
-    return [writer.recording(scope, made_by), *steps]
+    return [writer.build_header(scope, made_by), *steps]
 
 
-def hide(events: Iterable[Step], which: Container[int]) -> list[Step]:
+def hide_steps(events: Iterable[Step], which: Container[int]) -> list[Step]:
     """The events without those in ``which``, by their place in the list.
 
     What is left of the last one of a track is that there was one: without it nobody could tell that it is missing.

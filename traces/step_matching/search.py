@@ -18,36 +18,36 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.checker.evaluation.evaluator import Taken
-from zabcheck.checker.evaluation.memoized import Remembering
-from zabcheck.checker.exploration.problem import current_memory
+from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
+from zabcheck.checker.exploration.problem import read_current_memory
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from zabcheck.checker.evaluation.evaluator import State
-    from zabcheck.checker.evaluation.read_tracking import Ids
+    from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.exploration.problem import Limits
-    from zabcheck.traces.step_matching.tracks import Cut, Item, StepTracks
+    from zabcheck.traces.step_matching.tracks import Cut, RecordedStep, StepTracks
 
-    Edge = Callable[[Ids, Taken, Ids], bool]
+    EdgePredicate = Callable[[StateIds, PathStep, StateIds], bool]
 
-PATIENCE = 20
+RESTART_STATES_PER_STEP = 20
 """After so many states for each step of the recording, the search begins again."""
 
-KEPT = 8
+MAX_FURTHEST_STATES = 8
 """So many of the furthest states are kept, to be explained."""
 
 
-class Attempt(NamedTuple):
+class MatchAttempt(NamedTuple):
     """An attempt to take the next item of a track in one state."""
 
     reads: int
     writes: int
-    successors: tuple[tuple[Taken | None, Ids], ...]
+    successors: tuple[tuple[PathStep | None, StateIds], ...]
 
 
-class Attempted(NamedTuple):
+class AccessSummary(NamedTuple):
     """All attempts below a pair at one item: what they read and wrote, at most and at least; what led to them all.
 
     What led to an attempt are the steps, from the pair on, without which it would not have been made, or not so.
@@ -60,9 +60,9 @@ class Attempted(NamedTuple):
     past_reads: int
     past_writes: int
 
-    def either(self, other: Attempted) -> Attempted:
+    def merge(self, other: AccessSummary) -> AccessSummary:
         """The common knowledge of two attempts."""
-        return Attempted(
+        return AccessSummary(
             self[0] | other[0],
             self[1] | other[1],
             self[2] & other[2],
@@ -72,65 +72,70 @@ class Attempted(NamedTuple):
         )
 
 
-Place = tuple[int, int]
+TrackPosition = tuple[int, int]
 """A track, and the number of an item on it."""
 
 
-class BoundError(Exception):
+class SearchLimitError(Exception):
     """A limit was reached."""
 
 
-class _ImpatienceError(Exception):
+class _RestartError(Exception):
     """The search may do better if it begins again."""
 
 
 @dataclass
-class Frame:
+class SearchFrame:
     """A pair on the way to the current one, and what was tried there."""
 
     cut: Cut
-    ids: Ids
-    attempts: dict[int, Attempt] = field(default_factory=dict)
-    current: int = -1
+    ids: StateIds
+    attempts: dict[int, MatchAttempt] = field(default_factory=dict)
+    current_track: int = -1
     """the track whose steps are being tried"""
-    pending: Iterator[tuple[Taken | None, Ids]] = field(default_factory=lambda: iter(()))
-    taken: Taken | None = None
-    explored: list[int] = field(default_factory=list)
-    below: dict[int, dict[Place, Attempted]] = field(default_factory=dict)
+    pending: Iterator[tuple[PathStep | None, StateIds]] = field(default_factory=lambda: iter(()))
+    taken: PathStep | None = None
+    explored_tracks: list[int] = field(default_factory=list)
+    accesses_after: dict[int, dict[TrackPosition, AccessSummary]] = field(default_factory=dict)
     """by explored track, what was attempted after its steps"""
-    total: dict[Place, Attempted] = field(default_factory=dict)
+    subtree_accesses: dict[TrackPosition, AccessSummary] = field(default_factory=dict)
     """the attempts here and after all explored steps"""
 
 
-class Search:
+class TraceSearch:
     """A depth-first search for a run that explains the recorded steps.
 
     Without ``reduced`` every order of steps is tried. ``forbids`` leaves out steps, and needs every order.
     """
 
     def __init__(
-        self, recorded: StepTracks, limits: Limits, *, reduced: bool = True, forbids: Edge | None = None
+        self,
+        recorded: StepTracks,
+        limits: Limits,
+        *,
+        reduced: bool = True,
+        forbids: EdgePredicate | None = None,
     ) -> None:
         self.recorded = recorded
         self.limits = limits
         self.states = 0
-        self.remembering = Remembering(recorded.evaluator)
+        self.memoized = MemoizedEvaluator(recorded.evaluator)
         self.furthest: dict[Cut, list[State]] = {}
         """the pairs from which nothing goes on and that are the furthest, some of their states"""
-        self.possible: set[Place] = set()
+        self.matched_positions: set[TrackPosition] = set()
         """the items that could be taken somewhere"""
-        self._best = (-1, -1)
+        self._best_progress = (-1, -1)
         self._forbids = forbids
-        self._reduced = reduced and not recorded.is_open and forbids is None
+        self._reduced = reduced and not recorded.has_unbounded_gap and forbids is None
         self._tracks = recorded.tracks
-        self._ends = tuple(map(len, recorded.tracks))
+        self._final_cut = tuple(map(len, recorded.tracks))
         self._started = time.monotonic()
-        self._failed: dict[tuple[Cut, Ids], dict[Place, Attempted]] = {}
-        self._same: dict[Attempted, Attempted] = {}
-        self._patience = 0
+        self._failed: dict[tuple[Cut, StateIds], dict[TrackPosition, AccessSummary]] = {}
+        self._interned: dict[AccessSummary, AccessSummary] = {}
+        self._restart_at = 0
         self._jitter = 0.0
         self._random = random.Random(0)
-        self._observed = [
+        self._observed_counts = [
             [sum(item.event is not None for item in items[:n]) for n in range(len(items) + 1)]
             for items in recorded.tracks
         ]
@@ -140,28 +145,28 @@ class Search:
         """Since the search began."""
         return time.monotonic() - self._started
 
-    def run(self) -> tuple[int, list[Taken]] | None:
+    def run(self) -> tuple[int, list[PathStep]] | None:
         """An initial state and a run from it; nothing when there is none. Raises `BoundError` at a limit.
 
         A search that takes a wrong turn early notices it late. So it begins again now and then, with other turns and
         more patience, and knows what has failed before.
         """
-        patience = PATIENCE * sum(self._ends)
+        patience = RESTART_STATES_PER_STEP * sum(self._final_cut)
         while True:
-            self._patience = self.states + patience
+            self._restart_at = self.states + patience
             try:
                 for number, root in enumerate(self.recorded.evaluator.initial):
-                    path = self._from(self.remembering.ids_of(root))
+                    path = self._search_from(self.memoized.intern_state(root))
                     if path is not None:
                         return number, path
                 return None
-            except _ImpatienceError:
+            except _RestartError:
                 patience = patience * 5 // 4
                 self._jitter = (0.02, 0.05, 0.1)[self._random.randrange(3)]
 
-    def _from(self, root: Ids) -> list[Taken] | None:
-        start = Frame((0,) * len(self._tracks), root)
-        if start.cut == self._ends:
+    def _search_from(self, root: StateIds) -> list[PathStep] | None:
+        start = SearchFrame((0,) * len(self._tracks), root)
+        if start.cut == self._final_cut:
             return []
         if (start.cut, root) in self._failed:
             return None
@@ -174,131 +179,136 @@ class Search:
                 frame.taken, after = step
                 if self._forbids and frame.taken and self._forbids(frame.ids, frame.taken, after):
                     continue
-                cut = self._advanced(frame)
-                if cut == self._ends:
+                cut = self._advance_cut(frame)
+                if cut == self._final_cut:
                     return [f.taken for f in stack if f.taken is not None]
                 known = self._failed.get((cut, after))
                 if known is not None:
-                    self._absorb(frame, known)
+                    self._merge_child_summary(frame, known)
                 else:
-                    stack.append(Frame(cut, after))
+                    stack.append(SearchFrame(cut, after))
                     self._visit(stack[-1])
-            elif not self._turn(frame):
+            elif not self._switch_track(frame):
                 stack.pop()
-                summary = self._summary(frame)
+                summary = self._summarize_subtree(frame)
                 self._failed[frame.cut, frame.ids] = summary
                 if stack:
-                    self._absorb(stack[-1], summary)
+                    self._merge_child_summary(stack[-1], summary)
         return None
 
-    def _visit(self, frame: Frame) -> None:
+    def _visit(self, frame: SearchFrame) -> None:
         self.states += 1
-        if self._reduced and self.states > self._patience:
-            raise _ImpatienceError
+        if self._reduced and self.states > self._restart_at:
+            raise _RestartError
         limits = self.limits
         if limits.states is not None and self.states > limits.states:
-            raise BoundError(f"the limit of {limits.states:,} states was reached")
+            raise SearchLimitError(f"the limit of {limits.states:,} states was reached")
         if self.states % 64 == 0:
             if limits.seconds is not None and self.seconds > limits.seconds:
-                raise BoundError(f"the limit of {limits.seconds:g} seconds was reached")
-            if limits.memory is not None and self.states % 4096 == 0 and current_memory() > limits.memory:
-                raise BoundError(f"the limit of {limits.memory:,} bytes was reached")
+                raise SearchLimitError(f"the limit of {limits.seconds:g} seconds was reached")
+            if (
+                limits.memory is not None
+                and self.states % 4096 == 0
+                and read_current_memory() > limits.memory
+            ):
+                raise SearchLimitError(f"the limit of {limits.memory:,} bytes was reached")
         if not self._reduced:
             self._failed[frame.cut, frame.ids] = {}
 
-    def _advanced(self, frame: Frame) -> Cut:
-        t, cut = frame.current, frame.cut
-        if frame.taken is not None and self._tracks[t][cut[t]].open:
+    def _advance_cut(self, frame: SearchFrame) -> Cut:
+        t, cut = frame.current_track, frame.cut
+        if frame.taken is not None and self._tracks[t][cut[t]].is_unbounded_gap:
             return cut
         return (*cut[:t], cut[t] + 1, *cut[t + 1 :])
 
     # -- attempts --
 
-    def _attempt(self, frame: Frame, t: int) -> Attempt:
+    def _get_attempt(self, frame: SearchFrame, t: int) -> MatchAttempt:
         made = frame.attempts.get(t)
         if made is None:
-            made = frame.attempts[t] = self.try_item(self._tracks[t][frame.cut[t]], frame.ids)
+            made = frame.attempts[t] = self.match_step(self._tracks[t][frame.cut[t]], frame.ids)
             if made.successors:
-                self.possible.add((t, frame.cut[t]))
+                self.matched_positions.add((t, frame.cut[t]))
         return made
 
-    def try_item(self, item: Item, ids: Ids) -> Attempt:
+    def match_step(self, item: RecordedStep, ids: StateIds) -> MatchAttempt:
         """The result of taking an item in a state."""
-        reads, writes = item.mask, 0
-        successors: list[tuple[Taken | None, Ids]] = [(None, ids)] if item.open else []
-        known = {ids} if item.open else set()
-        remembering = self.remembering
+        reads, writes = item.observed_mask, 0
+        successors: list[tuple[PathStep | None, StateIds]] = [(None, ids)] if item.is_unbounded_gap else []
+        known = {ids} if item.is_unbounded_gap else set()
+        remembering = self.memoized
         for instance in item.candidates:
-            answer = remembering.answer(instance, ids)
+            answer = remembering.get_effects(instance, ids)
             reads |= answer.footprint.reads
             writes |= answer.footprint.writes
-            for way in answer.ways:
+            for way in answer.branches:
                 if item.choices is None or item.choices == way.choices:
-                    after = remembering.after(ids, way)
+                    after = remembering.apply_branch(ids, way)
                     if (after not in known or self._forbids) and all(
-                        remembering.shown(after, index) == value for index, value in item.seen
+                        remembering.render_field(after, index) == value
+                        for index, value in item.observed_fields
                     ):
                         known.add(after)
-                        successors.append((Taken(instance, way.choices), after))
-        return Attempt(reads, writes, tuple(successors))
+                        successors.append((PathStep(instance, way.choices), after))
+        return MatchAttempt(reads, writes, tuple(successors))
 
     # -- whose turn it is --
 
-    def _turn(self, frame: Frame) -> bool:
+    def _switch_track(self, frame: SearchFrame) -> bool:
         """Begin to try the steps of another track; false if no other is needed."""
-        if frame.current >= 0:
-            frame.explored.append(frame.current)
-        t = self._first(frame) if frame.current < 0 else self._next(frame)
+        if frame.current_track >= 0:
+            frame.explored_tracks.append(frame.current_track)
+        t = self._pick_first_track(frame) if frame.current_track < 0 else self._pick_backtrack_track(frame)
         if t is None:
             return False
-        frame.current = t
-        successors: Sequence[tuple[Taken | None, Ids]] = self._attempt(frame, t).successors
+        frame.current_track = t
+        successors: Sequence[tuple[PathStep | None, StateIds]] = self._get_attempt(frame, t).successors
         if len(successors) > 1:
-            successors = self._promising(frame, successors)
+            successors = self._rank_successors(frame, successors)
         frame.pending = iter(successors)
         return True
 
-    def _unfinished(self, frame: Frame) -> list[int]:
+    def _rank_unfinished_tracks(self, frame: SearchFrame) -> list[int]:
         """The tracks that have a next item, those first that are to be tried first.
 
         At first these are observed steps, then faults, then what was not observed, and the track of which least was
         taken; after that, about the last alone.
         """
         tracks = self._tracks
-        left = [t for t, end in enumerate(self._ends) if frame.cut[t] < end]
+        left = [t for t, end in enumerate(self._final_cut) if frame.cut[t] < end]
         items = {t: tracks[t][frame.cut[t]] for t in left}
-        ends, cut, jitter = self._ends, frame.cut, self._jitter
+        ends, cut, jitter = self._final_cut, frame.cut, self._jitter
 
         def turn(t: int) -> tuple[bool, bool, float]:
             progress = cut[t] / ends[t]
             if jitter:
                 return False, False, progress + jitter * self._random.random()
-            return items[t].event is None, items[t].fault, progress
+            return items[t].event is None, items[t].is_fault, progress
 
         return sorted(left, key=turn)
 
-    def _first(self, frame: Frame) -> int | None:
-        for t in self._unfinished(frame):
-            if self._attempt(frame, t).successors:
+    def _pick_first_track(self, frame: SearchFrame) -> int | None:
+        for t in self._rank_unfinished_tracks(frame):
+            if self._get_attempt(frame, t).successors:
                 return t
-        self._note(frame)
+        self._record_dead_end(frame)
         return None
 
-    def _next(self, frame: Frame) -> int | None:
+    def _pick_backtrack_track(self, frame: SearchFrame) -> int | None:
         """A track whose next step may have to come before those that were tried."""
-        unfinished = self._unfinished(frame)
-        enabled = [t for t in unfinished if self._attempt(frame, t).successors]
-        needed = self._needed(frame, unfinished) if self._reduced else set(unfinished)
-        return next((t for t in enabled if t in needed and t not in frame.explored), None)
+        unfinished = self._rank_unfinished_tracks(frame)
+        enabled = [t for t in unfinished if self._get_attempt(frame, t).successors]
+        needed = self._compute_backtrack_set(frame, unfinished) if self._reduced else set(unfinished)
+        return next((t for t in enabled if t in needed and t not in frame.explored_tracks), None)
 
-    def _needed(self, frame: Frame, unfinished: list[int]) -> set[int]:
+    def _compute_backtrack_set(self, frame: SearchFrame, unfinished: list[int]) -> set[int]:
         """The tracks explored, with all that can come before one of their steps and matter to it."""
-        needed = set(frame.explored)
-        racing: list[tuple[int, Attempted]] = []
-        for p in frame.explored:
+        needed = set(frame.explored_tracks)
+        racing: list[tuple[int, AccessSummary]] = []
+        for p in frame.explored_tracks:
             reads, writes = frame.attempts[p][:2]
             both = reads | writes
-            for (q, _), seen in frame.below[p].items():
+            for (q, _), seen in frame.accesses_after[p].items():
                 if q == p or seen.past_writes & both or seen.past_reads & writes:
                     continue
                 racing.append((q, seen))
@@ -315,22 +325,22 @@ class Search:
                             grown = True
         return needed
 
-    def _promising(
-        self, frame: Frame, successors: Sequence[tuple[Taken | None, Ids]]
-    ) -> list[tuple[Taken | None, Ids]]:
+    def _rank_successors(
+        self, frame: SearchFrame, successors: Sequence[tuple[PathStep | None, StateIds]]
+    ) -> list[tuple[PathStep | None, StateIds]]:
         """The ways to take a step, those first after which most tracks can go on with what was observed."""
-        t = frame.current
+        t = frame.current_track
         cut = frame.cut
         following = [
             items[n]
             for number, items in enumerate(self._tracks)
-            if (n := cut[number] + (number == t)) < self._ends[number] and items[n].event is not None
+            if (n := cut[number] + (number == t)) < self._final_cut[number] and items[n].event is not None
         ]
         transitions = self.recorded.model.transitions
 
-        def rank(step: tuple[Taken | None, Ids]) -> tuple[int, bool, float]:
+        def rank(step: tuple[PathStep | None, StateIds]) -> tuple[int, bool, float]:
             taken, after = step
-            possible = sum(bool(self.try_item(item, after).successors) for item in following)
+            possible = sum(bool(self.match_step(item, after).successors) for item in following)
             fault = taken is not None and transitions[taken.instance.name].fault
             return -possible, fault, self._jitter and self._random.random()
 
@@ -338,51 +348,51 @@ class Search:
 
     # -- what failed --
 
-    def _summary(self, frame: Frame) -> dict[Place, Attempted]:
+    def _summarize_subtree(self, frame: SearchFrame) -> dict[TrackPosition, AccessSummary]:
         if not self._reduced:
             return {}
-        total = frame.total
-        for t in self._unfinished(frame):
-            reads, writes, _ = self._attempt(frame, t)
-            here = Attempted(reads, writes, reads, writes, 0, 0)
+        total = frame.subtree_accesses
+        for t in self._rank_unfinished_tracks(frame):
+            reads, writes, _ = self._get_attempt(frame, t)
+            here = AccessSummary(reads, writes, reads, writes, 0, 0)
             place = (t, frame.cut[t])
-            total[place] = self._share(total[place].either(here) if place in total else here)
+            total[place] = self._intern(total[place].merge(here) if place in total else here)
         return total
 
-    def _share(self, seen: Attempted) -> Attempted:
-        return self._same.setdefault(seen, seen)
+    def _intern(self, seen: AccessSummary) -> AccessSummary:
+        return self._interned.setdefault(seen, seen)
 
-    def _absorb(self, frame: Frame, failed: dict[Place, Attempted]) -> None:
+    def _merge_child_summary(self, frame: SearchFrame, failed: dict[TrackPosition, AccessSummary]) -> None:
         """Note what was attempted after a step of the current track, which has failed."""
         if not self._reduced:
             return
-        p = frame.current
+        p = frame.current_track
         reads, writes, _ = frame.attempts[p]
         both = reads | writes
-        below = frame.below.setdefault(p, {})
-        total = frame.total
+        below = frame.accesses_after.setdefault(p, {})
+        total = frame.subtree_accesses
         for place, seen in failed.items():
             old = below.get(place)
-            below[place] = seen if old is None or old is seen else self._share(old.either(seen))
+            below[place] = seen if old is None or old is seen else self._intern(old.merge(seen))
             if place[0] == p or (
                 (seen.must_write | seen.past_writes) & both or (seen.must_read | seen.past_reads) & writes
             ):
-                joined = self._share(
+                joined = self._intern(
                     seen._replace(past_reads=seen.past_reads | reads, past_writes=seen.past_writes | writes)
                 )
             else:
                 joined = seen
             old = total.get(place)
-            total[place] = joined if old is None or old is joined else self._share(old.either(joined))
+            total[place] = joined if old is None or old is joined else self._intern(old.merge(joined))
 
-    def _note(self, frame: Frame) -> None:
+    def _record_dead_end(self, frame: SearchFrame) -> None:
         """Remember a pair from which nothing goes on, if none is further."""
         reached = (
-            sum(counts[n] for counts, n in zip(self._observed, frame.cut, strict=True)),
+            sum(counts[n] for counts, n in zip(self._observed_counts, frame.cut, strict=True)),
             sum(frame.cut),
         )
-        if reached > self._best:
-            self._best = reached
+        if reached > self._best_progress:
+            self._best_progress = reached
             self.furthest.clear()
-        if reached == self._best and sum(map(len, self.furthest.values())) < KEPT:
-            self.furthest.setdefault(frame.cut, []).append(self.remembering.state_of(frame.ids))
+        if reached == self._best_progress and sum(map(len, self.furthest.values())) < MAX_FURTHEST_STATES:
+            self.furthest.setdefault(frame.cut, []).append(self.memoized.decode_state(frame.ids))

@@ -12,14 +12,14 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
-from zabcheck.checker.counterexample.builder import replay
-from zabcheck.checker.dsl.model import Kind
-from zabcheck.checker.evaluation.evaluator import Evaluator, Taken
-from zabcheck.checker.evaluation.memoized import Remembering
-from zabcheck.checker.evaluation.selection import select
+from zabcheck.checker.counterexample.builder import replay_path
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
+from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
+from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.exploration.problem import Limits
-from zabcheck.traces.step_matching.rejection import Rejection, explain
-from zabcheck.traces.step_matching.search import BoundError, Search
+from zabcheck.traces.step_matching.rejection import TraceRejection, explain_rejection
+from zabcheck.traces.step_matching.search import SearchLimitError, TraceSearch
 from zabcheck.traces.step_matching.tracks import StepTracks
 
 if TYPE_CHECKING:
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Model, Property
     from zabcheck.checker.evaluation.evaluator import State
-    from zabcheck.checker.evaluation.read_tracking import Ids
+    from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.traces.event import Base
 
-Verdict = Literal["conforms", "violates", "rejected", "inconclusive"]
-LIMITS = Limits(states=1_000_000, seconds=60, memory=None)
+StepVerdict = Literal["conforms", "violates", "rejected", "inconclusive"]
+DEFAULT_LIMITS = Limits(states=1_000_000, seconds=60, memory=None)
 """The limits when no others are given."""
 
 
@@ -43,27 +43,27 @@ class StepOutcome:
     of ``properties``. ``rejected``: no run does. ``inconclusive``: ``reason`` says why it is not known.
     """
 
-    verdict: Verdict
+    verdict: StepVerdict
     reason: str
     tracks: dict[str, int]
     """number of steps of each, the unobserved ones too"""
     states: int
     """pairs of a cut and a state that were visited"""
     seconds: float
-    path: tuple[Taken, ...] = ()
+    path: tuple[PathStep, ...] = ()
     """a run that explains the recording"""
     root: int = 0
     """the initial state that it begins in"""
     properties: dict[str, str] = field(default_factory=dict)
     """properties that the run violates, each with the place and the reason"""
-    rejection: Rejection | None = None
+    rejection: TraceRejection | None = None
 
 
 def validate_steps(
     model: Model[Any],
     scope: Any,
     events: Iterable[Base],
-    limits: Limits = LIMITS,
+    limits: Limits = DEFAULT_LIMITS,
     *,
     properties: bool = True,
     reduced: bool = True,
@@ -76,29 +76,29 @@ def validate_steps(
     """
     started = time.monotonic()
     recorded = StepTracks(model, scope, events)
-    search = Search(recorded, limits, reduced=reduced)
+    search = TraceSearch(recorded, limits, reduced=reduced)
     tracks = {name: len(items) for name, items in zip(recorded.names, recorded.tracks, strict=True)}
 
-    def outcome(verdict: Verdict, reason: str, **more: Any) -> StepOutcome:
+    def outcome(verdict: StepVerdict, reason: str, **more: Any) -> StepOutcome:
         return StepOutcome(verdict, reason, tracks, search.states, time.monotonic() - started, **more)
 
     try:
         found = search.run()
-    except BoundError as bound:
+    except SearchLimitError as bound:
         return outcome("inconclusive", f"{bound} before a run was found that explains the recording")
     if found is None:
-        rejection = explain(recorded, search)
+        rejection = explain_rejection(recorded, search)
         return outcome("rejected", rejection.headline, rejection=rejection)
     number, path = found
     run = {"path": tuple(path), "root": number}
-    judge = Judge(recorded)
-    violated = judge.judge(number, path) if properties else {}
+    judge = RunPropertyChecker(recorded)
+    violated = judge.find_violations(number, path) if properties else {}
     if not violated:
         return outcome("conforms", "", **run)
     for name, where in violated.items():
         try:
-            other = judge.without(recorded.model.properties[name], limits)
-        except BoundError as bound:
+            other = judge.has_satisfying_run(recorded.model.properties[name], limits)
+        except SearchLimitError as bound:
             return outcome(
                 "inconclusive",
                 f"the run that was found violates {name} ({where}); {bound} before it was known whether all do",
@@ -121,50 +121,50 @@ def validate_steps(
     )
 
 
-class Judge:
+class RunPropertyChecker:
     """Holds runs against the properties of a model."""
 
     def __init__(self, recorded: StepTracks) -> None:
         self._recorded = recorded
         self._evaluator = Evaluator(recorded.model, recorded.scope, recorded.selection)
-        self._remembering = Remembering(self._evaluator)
+        self._memoized = MemoizedEvaluator(self._evaluator)
         self._invariants = [
             (prop, instance)
             for prop, instance in recorded.selection.predicates
-            if prop.kind is Kind.INVARIANT
+            if prop.kind is PropertyKind.INVARIANT
         ]
 
-    def judge(self, root: int, path: list[Taken]) -> dict[str, str]:
+    def find_violations(self, root: int, path: list[PathStep]) -> dict[str, str]:
         """The properties that a run violates, each with where it does first, and what the property says of it."""
-        states = replay(self._evaluator, self._evaluator.initial[root], path)
+        states = replay_path(self._evaluator, self._evaluator.initial[root], path)
         violated: dict[str, str] = {}
         for number, state in enumerate(states):
             after = f"after step {number}, {path[number - 1].instance}" if number else "in the initial state"
-            for name in sorted(state[self._evaluator.shape.failed]):
+            for name in sorted(state[self._evaluator.schema.failed_index]):
                 violated.setdefault(name, after)
-            ids = self._remembering.ids_of(state)
+            ids = self._memoized.intern_state(state)
             for prop, instance in self._invariants:
-                if prop.name not in violated and not (said := self._remembering.holds(prop, instance, ids)):
+                if prop.name not in violated and not (said := self._memoized.evaluate(prop, instance, ids)):
                     violated[prop.name] = f"{after}: {said}" if isinstance(said, str) else after
         return violated
 
-    def without(self, prop: Property, limits: Limits) -> bool:
+    def has_satisfying_run(self, prop: Property, limits: Limits) -> bool:
         """True if some run explains the recording and does not violate ``prop``."""
         recorded = self._recorded
-        selection = select(recorded.model, recorded.scope, (prop.name,))
+        selection = build_selection(recorded.model, recorded.scope, (prop.name,))
         evaluator = Evaluator(recorded.model, recorded.scope, selection)
-        invariants = [pair for pair in selection.predicates if pair[0].kind is Kind.INVARIANT]
+        invariants = [pair for pair in selection.predicates if pair[0].kind is PropertyKind.INVARIANT]
 
         def violates(state: State) -> bool:
-            return bool(state[evaluator.shape.failed]) or not all(
-                evaluator.holds(state, declared, instance) for declared, instance in invariants
+            return bool(state[evaluator.schema.failed_index]) or not all(
+                evaluator.evaluate(state, declared, instance) for declared, instance in invariants
             )
 
-        def forbids(before: Ids, taken: Taken, after: Ids) -> bool:
+        def forbids(before: StateIds, taken: PathStep, after: StateIds) -> bool:
             if invariants:
-                return violates(search.remembering.state_of(after))
-            led_to = evaluator.take(search.remembering.state_of(before), taken)
+                return violates(search.memoized.decode_state(after))
+            led_to = evaluator.take_step(search.memoized.decode_state(before), taken)
             return led_to is not None and violates(led_to)
 
-        search = Search(recorded, limits, forbids=forbids)
+        search = TraceSearch(recorded, limits, forbids=forbids)
         return not all(map(violates, evaluator.initial)) and search.run() is not None

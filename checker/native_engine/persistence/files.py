@@ -15,8 +15,8 @@ from typing import IO, TYPE_CHECKING, Any
 from zabcheck.checker.dsl.class_names import find_stable_name, is_shipped_module
 from zabcheck.checker.dsl.dict_of import Kept
 from zabcheck.checker.dsl.process import Answer, Task
-from zabcheck.checker.dsl.values import LEAVES, Exact, Id, class_name
-from zabcheck.checker.native_engine.source_dependencies import modules_of
+from zabcheck.checker.dsl.values import LEAF_TYPES, Exact, Id, get_stable_class_name
+from zabcheck.checker.native_engine.source_dependencies import find_model_modules
 from zabcheck.checker.native_engine.state_layout import Layout
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ class ValueUnpickler(pickle.Unpickler):
             for value in vars(sys.modules[module]).values()
             if _is_value_class(value, module)
         ]
-        self._shipped = {class_name(cls): cls for cls in (*shipped, *CHECKER_CLASSES)}
+        self._shipped = {get_stable_class_name(cls): cls for cls in (*shipped, *CHECKER_CLASSES)}
 
     def find_class(self, module: str, name: str) -> Any:
         """Resolve a class of the model, even if its module has moved within zabcheck."""
@@ -85,14 +85,14 @@ def _find_modules(model: Model[Any]) -> set[str]:
     functions += [model._initial, getattr(model, "recipe", None)]  # noqa: SLF001 - same package
     roots = {getattr(each, "__module__", None) or "" for each in (model.scope, *functions)}
     roots = {name for name in roots if name in sys.modules and not name.startswith("zabcheck.checker")}
-    return set(modules_of(roots))
+    return set(find_model_modules(roots))
 
 
 def _is_value_class(cls: object, module: str) -> bool:
     return (
         isinstance(cls, type)
         and cls.__module__ == module
-        and (issubclass(cls, (*LEAVES, tuple, frozenset)) or dataclasses.is_dataclass(cls))
+        and (issubclass(cls, (*LEAF_TYPES, tuple, frozenset)) or dataclasses.is_dataclass(cls))
     )
 
 

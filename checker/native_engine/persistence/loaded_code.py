@@ -17,12 +17,12 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.process import Process
-from zabcheck.checker.dsl.values import ATOMS
+from zabcheck.checker.dsl.values import ATOMIC_TYPES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-LITERALS = ATOMS | {float, range, slice, re.Pattern, type(...)}
+LITERALS = ATOMIC_TYPES | {float, range, slice, re.Pattern, type(...)}
 INERT_TYPES = {"member_descriptor", "getset_descriptor", "_tuplegetter", "_abc_data"}
 """Class attributes that Python generates, and that hold no behaviour of the model."""
 

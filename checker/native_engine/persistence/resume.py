@@ -7,13 +7,13 @@ import hashlib
 import secrets
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import LIVENESS
-from zabcheck.checker.dsl.values import render, unfit
+from zabcheck.checker.dsl.model import LIVENESS_KINDS
+from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import CheckpointError, OtherQueryError, StaleCheckpointError, TableMismatchError
 from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
 from zabcheck.checker.native_engine.persistence.loaded_code import hash_shipped_code
 from zabcheck.checker.native_engine.persistence.verification import TableVerifier
-from zabcheck.checker.native_engine.session import TaughtCore
+from zabcheck.checker.native_engine.session import NativeSession
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,9 +25,9 @@ HEADERLESS_MODEL_VERSION = 1
 """The version of every model in the release that wrote format 5."""
 
 
-def save_search(taught: TaughtCore, path: Path, progress: dict[str, Any]) -> None:
+def save_search(taught: NativeSession, path: Path, progress: dict[str, Any]) -> None:
     """Write a checkpoint. Other ranks write first, under new names, so that one checkpoint is always complete."""
-    problem, spread, stamp = taught.problem, taught.spread, secrets.token_hex(4)
+    problem, spread, stamp = taught.problem, taught.distributed, secrets.token_hex(4)
     header = {
         "model_version": problem.model.version,
         "query": _describe_query(problem),
@@ -37,21 +37,21 @@ def save_search(taught: TaughtCore, path: Path, progress: dict[str, Any]) -> Non
     }
     progress = progress | {
         "store": problem.options.store,
-        "journal": taught.teacher.journal,
-        "evaluations": taught.teacher.evaluations,
+        "journal": taught.builder.journal,
+        "evaluations": taught.builder.evaluations,
         "instances": problem.selection.list_labels(),
-        "value_hash": _hash_values(taught, taught.teacher.journal),
+        "value_hash": _hash_values(taught, taught.builder.journal),
         "stamp": stamp,
         "ranks": spread.ranks if spread else 1,
     }
     if spread:
-        spread.ask("save", path, stamp)
-    write_checkpoint(path, header, taught.own_core, progress)
+        spread.call_all("save", path, stamp)
+    write_checkpoint(path, header, taught.local_core, progress)
     if spread:
-        spread.ask("drop_earlier", path, stamp)
+        spread.call_all("drop_earlier", path, stamp)
 
 
-def load_search(problem: Problem, path: Path) -> tuple[TaughtCore, dict[str, Any]]:
+def load_search(problem: Problem, path: Path) -> tuple[NativeSession, dict[str, Any]]:
     """Return a core that holds a saved search, and the progress that was passed to `save_search`.
 
     Raises:
@@ -86,7 +86,7 @@ def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
         raise StaleCheckpointError("the model's initial states have changed")
 
 
-def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, Any]) -> TaughtCore:
+def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, Any]) -> NativeSession:
     path, journal = checkpoint.path, progress["journal"]
     if progress["store"] != problem.options.store:
         raise _make_query_error(path, f"store was {progress['store']}")
@@ -94,35 +94,35 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         raise TableMismatchError("the properties differ")
     problem.selection = problem.evaluator.selection = problem.selection.reorder(progress.get("instances", []))
     try:
-        taught = TaughtCore(problem, journal[0][1])
+        taught = NativeSession(problem, journal[0][1])
     except (IndexError, ValueError) as error:
         raise TableMismatchError("the state has different fields") from error
-    spread, teacher = taught.spread, taught.teacher
+    spread, teacher = taught.distributed, taught.builder
     if progress["ranks"] != (spread.ranks if spread else 1):
         raise CheckpointError(f"the checkpoint {path} has to be resumed with mpirun -n {progress['ranks']}")
     if taught.table_key and taught.table_key == checkpoint.header.get("table_key"):
-        taught.begin(journal)
+        taught.initialize_tables(journal)
     else:
         TableVerifier(teacher, journal).verify()
-        taught.begin([])
+        taught.initialize_tables([])
     if checkpoint.header and progress["value_hash"] != _hash_values(taught, journal):
         raise TableMismatchError("the stored values have different names")
     teacher.evaluations = progress["evaluations"]
-    checkpoint.load_into(taught.own_core, taught.memory_limit)
+    checkpoint.load_into(taught.local_core, taught.memory_limit)
     if spread:
-        spread.ask("restore", path, progress["stamp"], taught.memory_limit)
+        spread.call_all("restore", path, progress["stamp"], taught.memory_limit)
     if not checkpoint.header:
         _check_headerless_search(taught, path, progress["levels"][0])
     return taught
 
 
-def _check_headerless_search(taught: TaughtCore, path: Path, initial_count: int) -> None:
+def _check_headerless_search(taught: NativeSession, path: Path, initial_count: int) -> None:
     """Check the symmetry setting and the initial states, which neither a header nor the tables record."""
-    problem, spread, teacher = taught.problem, taught.spread, taught.teacher
+    problem, spread, teacher = taught.problem, taught.distributed, taught.builder
     if bool(taught.core.statistics()["orbit_states"]) != problem.options.symmetry:
         raise _make_query_error(path, "--symmetry differs")
-    initial = {teacher.fingerprint(teacher.ids_of(state)) for state in problem.evaluator.initial}
-    visited = all(spread.ask("has_initial_states")) if spread else taught.core.has_initial_states()
+    initial = {teacher.fingerprint(teacher.intern_state(state)) for state in problem.evaluator.initial}
+    visited = all(spread.call_all("has_initial_states")) if spread else taught.core.has_initial_states()
     if len(initial) != initial_count or not visited:
         raise TableMismatchError("the initial states differ")
 
@@ -136,11 +136,15 @@ def _describe_query(problem: Problem) -> dict[str, str]:
     return {
         "model": problem.model.name,
         "--variant": ", ".join(problem.variants) or "none",
-        **{f"scope option {name}": render(value) for name, value in bounds.items() if not unfit(value)},
+        **{
+            f"scope option {name}": render(value)
+            for name, value in bounds.items()
+            if not explain_invalid_value(value)
+        },
         "--property": ", ".join(selected),
         "--symmetry": str(options.symmetry),
-        "--all-violations": str(selection.forgives),
-        "--no-liveness": str(not options.liveness and any(kind in LIVENESS for kind in unchecked)),
+        "--all-violations": str(selection.clears_failed_assertions),
+        "--no-liveness": str(not options.liveness and any(kind in LIVENESS_KINDS for kind in unchecked)),
     }
 
 
@@ -153,8 +157,8 @@ def _hash_initial_states(problem: Problem) -> str:
     return hashlib.sha256(str(fingerprints).encode()).hexdigest()
 
 
-def _hash_values(taught: TaughtCore, journal: Journal) -> int:
-    return taught.teacher.hash_values(sum(record[0] == "value" for record in journal))
+def _hash_values(taught: NativeSession, journal: Journal) -> int:
+    return taught.builder.hash_values(sum(record[0] == "value" for record in journal))
 
 
 def _make_query_error(path: Path, difference: str) -> OtherQueryError:

@@ -25,7 +25,7 @@ def make_table_key(problem: Problem) -> str | None:
     # Tables record the order of reads, which can follow set order and hence the hash seed.
     order = hash("set order"), selection.list_labels()
     properties = [prop.name for prop in selection.checked]
-    return make_key(code, order, properties, problem.options.symmetry, selection.forgives)
+    return make_key(code, order, properties, problem.options.symmetry, selection.clears_failed_assertions)
 
 
 def load_tables(problem: Problem, key: str) -> tuple[Journal, int]:

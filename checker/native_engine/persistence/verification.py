@@ -16,7 +16,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
-from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import CheckerError, StaleCheckpointError, TableMismatchError
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from zabcheck.checker.native_engine.persistence.tables import Journal
-    from zabcheck.checker.native_engine.table_builder import Path, Teacher, Write
+    from zabcheck.checker.native_engine.table_builder import Path, TableBuilder, Write
 
 Candidates = frozenset[int]
 Region = dict[int, Candidates]
@@ -71,7 +71,7 @@ class StoredTables:
 
     def _list_constraints(self, path: Path, outcome: int) -> Iterator[tuple[int, Candidates]]:
         fields = len(self.values)
-        for slot, value in _pair(path):
+        for slot, value in _iterate_reads(path):
             if slot >= fields:
                 yield self._viewed_fields[slot - fields], self._preimages[slot][value]
             elif slot >= 0:
@@ -89,8 +89,8 @@ class StoredTables:
 class TableVerifier:
     """Fills a new teacher's tables from the loaded model, and compares them with the stored ones."""
 
-    def __init__(self, teacher: Teacher, journal: Journal) -> None:
-        self._teacher, self._journal = teacher, journal
+    def __init__(self, teacher: TableBuilder, journal: Journal) -> None:
+        self._builder, self._journal = teacher, journal
         self._stored = StoredTables(journal)
         self._all_values = {field: frozenset(values) for field, values in self._stored.values.items()}
         self._budget = EVALUATIONS_PER_ENTRY * len(self._stored.entries) + EXTRA_EVALUATIONS
@@ -99,19 +99,21 @@ class TableVerifier:
 
     def verify(self) -> None:
         """Raise `StaleCheckpointError` unless the model agrees with every entry."""
-        teacher, stored = self._teacher, self._stored
+        teacher, stored = self._builder, self._stored
         selection, instances = teacher.selection, teacher.selection.instances
-        if len(stored.values) != len(teacher.shape.fields):
+        if len(stored.values) != len(teacher.schema.fields):
             raise TableMismatchError("the state has different fields")
         if {tree for tree, _, _ in stored.entries} != set(range(len(instances))):
             raise TableMismatchError("the transitions or properties differ")
         try:  # stored states refer to values by id, so the values are numbered as before
-            teacher.teach_again([each for each in self._journal if each[0] in ("layout", "members", "value")])
+            teacher.replay_journal(
+                [each for each in self._journal if each[0] in ("layout", "members", "value")]
+            )
         except (LookupError, AttributeError, TypeError) as error:
             raise TableMismatchError("the stored values do not fit the state") from error
         # Liveness is decided after the search, so no stored state depends on these predicates.
         predicates = enumerate(selection.predicates, len(selection.transitions))
-        liveness = {tree for tree, (prop, _) in predicates if prop.kind in LIVENESS}
+        liveness = {tree for tree, (prop, _) in predicates if prop.kind in LIVENESS_KINDS}
         for tree, path, outcome in dict.fromkeys(stored.entries):
             name = instances[tree].name
             try:
@@ -131,7 +133,9 @@ class TableVerifier:
             region, state = regions.pop(), [0] * len(self._all_values)
             for field, candidates in region.items():
                 state[field] = next(iter(candidates))
-            path, outcome = self._teacher.learn_branch(tree, tuple(state), [option for _, option in choices])
+            path, outcome = self._builder.memoize_branch(
+                tree, tuple(state), [option for _, option in choices]
+            )
             regions += self._narrow(region, path)
             if _list_choices(path) != choices or not self._compare_outcomes(region, stored_outcome, outcome):
                 return False
@@ -139,8 +143,8 @@ class TableVerifier:
 
     def _narrow(self, region: Region, path: Path) -> Iterator[Region]:
         """Restrict ``region`` to the states that take ``path``, and yield the parts that were removed."""
-        viewed = self._teacher.viewed
-        for slot, result in _pair(path):
+        viewed = self._builder.projections
+        for slot, result in _iterate_reads(path):
             if slot >= 0:
                 field = viewed[slot][0] if slot in viewed else slot
                 parts = self._partition_once(slot, region.get(field, self._all_values[field]))
@@ -149,11 +153,11 @@ class TableVerifier:
 
     def _partition(self, slot: int, candidates: Candidates) -> dict[int, Candidates]:
         """Group candidate values by the result of a read."""
-        view = self._teacher.viewed.get(slot)
+        view = self._builder.projections.get(slot)
         parts: dict[int, list[int]] = defaultdict(list)
         for value in candidates:
             try:
-                parts[self._teacher.project(*view, value)[1] if view else value].append(value)
+                parts[self._builder.project(*view, value)[1] if view else value].append(value)
             except Exception as error:  # the model's code, possibly on a value that it never meets
                 raise StaleCheckpointError(str(error)) from error
         return {result: frozenset(part) if len(parts) > 1 else candidates for result, part in parts.items()}
@@ -161,7 +165,10 @@ class TableVerifier:
     def _compare_outcomes(self, region: Region, stored: int, current: int) -> bool:
         if stored < 0 or current < 0:
             return stored == current
-        old, new = self._stored.leaves[stored], {write[0]: write for write in self._teacher.writes[current]}
+        old, new = (
+            self._stored.leaves[stored],
+            {write[0]: write for write in self._builder.leaf_writes[current]},
+        )
         return all(
             self._compare_writes_once(
                 old.get(field), new.get(field), region.get(field, self._all_values[field])
@@ -174,14 +181,14 @@ class TableVerifier:
             return True
         return all(
             (self._stored.apply_write(old, value) if old else value)
-            == (self._teacher.apply_write(new, value) if new else value)
+            == (self._builder.apply_write(new, value) if new else value)
             for value in candidates
         )
 
 
-def _pair(path: Path) -> Iterator[tuple[int, int]]:
+def _iterate_reads(path: Path) -> Iterator[tuple[int, int]]:
     return zip(path[::2], path[1::2], strict=True)
 
 
 def _list_choices(path: Path) -> list[tuple[int, int]]:
-    return [(slot, option) for slot, option in _pair(path) if slot < 0]
+    return [(slot, option) for slot, option in _iterate_reads(path) if slot < 0]

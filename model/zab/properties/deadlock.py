@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
-from zabcheck.model.formatting import named
+from zabcheck.model.formatting import format_server_name
 from zabcheck.model.zab.messages import Cepoch
 from zabcheck.model.zab.scope import model
 from zabcheck.model.zab.state import Phase, Role
@@ -25,15 +25,15 @@ def at_rest(state: State) -> Verdict:
     """
     for name, server in state.servers.items():
         if server.role is Role.LOOKING:
-            return because(f"{named(name)} is looking for a leader")
+            return because(f"{format_server_name(name)} is looking for a leader")
         if server.role is Role.FOLLOWING and server.leader is None:
-            return because(f"{named(name)} follows no leader")
-        if server.role is Role.LEADING and not (verdict := _leader_at_rest(state, name)):
+            return because(f"{format_server_name(name)} follows no leader")
+        if server.role is Role.LEADING and not (verdict := _check_leader_quiescent(state, name)):
             return verdict
     return True
 
 
-def heard(state: State, leader: Id) -> list[Id]:
+def list_unblocked_followers(state: State, leader: Id) -> list[Id]:
     """The followers of ``leader`` that no bound keeps it from hearing."""
     return [
         peer
@@ -44,7 +44,7 @@ def heard(state: State, leader: Id) -> list[Id]:
     ]
 
 
-def _missed(state: State, leader: Id, followers: list[Id]) -> bool:
+def _has_missed_commit(state: State, leader: Id, followers: list[Id]) -> bool:
     """True if the leader missed the moment to commit its first outstanding transaction.
 
     As the specification has it, a leader tries to commit a transaction when an ACK of that one arrives: not
@@ -66,21 +66,23 @@ def _missed(state: State, leader: Id, followers: list[Id]) -> bool:
     )
 
 
-def _leader_at_rest(state: State, leader: Id) -> Verdict:
-    me, followers = state.servers[leader], heard(state, leader)
+def _check_leader_quiescent(state: State, leader: Id) -> Verdict:
+    me, followers = state.servers[leader], list_unblocked_followers(state, leader)
     if me.phase is Phase.BROADCAST:
         for peer in followers:
             follower = state.servers[peer]
             if follower.phase is not Phase.BROADCAST:
-                return because(f"{named(leader)} broadcasts, {named(peer)} is in {follower.phase.value}")
+                return because(
+                    f"{format_server_name(leader)} broadcasts, {format_server_name(peer)} is in {follower.phase.value}"
+                )
             if follower.history.txns != me.history.txns or follower.last_committed != me.last_committed:
-                return because(f"{named(peer)} has not delivered all that its leader has")
+                return because(f"{format_server_name(peer)} has not delivered all that its leader has")
     if not followers or not state.has_quorum(1 + len(followers)):
         return True  # a leader moves only on what followers answer, even one that is a quorum by itself
     if me.phase is not Phase.BROADCAST:
-        return because(f"{named(leader)} hears a quorum and does not broadcast")
-    if me.last_committed.index < me.history.length and not _missed(state, leader, followers):
-        return because(f"{named(leader)} has not committed all of its log")
+        return because(f"{format_server_name(leader)} hears a quorum and does not broadcast")
+    if me.last_committed.index < me.history.length and not _has_missed_commit(state, leader, followers):
+        return because(f"{format_server_name(leader)} has not committed all of its log")
     return state.spent.transactions >= state.scope.transactions or because(
-        f"{named(leader)} takes no request"
+        f"{format_server_name(leader)} takes no request"
     )

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
-from zabcheck.model.broadcast_properties import missing
-from zabcheck.model.formatting import named, transactions, zxids
-from zabcheck.model.zab.properties.ordering import delivered, is_established
+from zabcheck.model.broadcast_properties import find_missing
+from zabcheck.model.formatting import format_server_name, format_transactions, format_zxids
+from zabcheck.model.zab.properties.ordering import get_delivered, is_established
 from zabcheck.model.zab.scope import epoch, epoch_pair, model, server, server_and_epoch
 from zabcheck.model.zab.state import Phase, Role
 
@@ -21,17 +21,19 @@ if TYPE_CHECKING:
     from zabcheck.model.broadcast_properties import Verdict
     from zabcheck.model.zab.state import State
 
-GHOSTS = {"ghosts": 1}
+NEEDS_GHOSTS = {"ghosts": 1}
 
 
-@model.invariant(name="P1s", over=epoch, needs=GHOSTS, exercised_by="LaterEpochDelivers")
+@model.invariant(name="P1s", over=epoch, needs=NEEDS_GHOSTS, exercised_by="LaterEpochDelivers")
 def p1s(state: State, epoch: int) -> Verdict:
     """Checked from the moment an epoch is established, and at each commit that an earlier leader still makes."""
     initial = state.ghosts.established[epoch]
-    return initial is None or broadcast_properties.p1s(epoch, initial, state.ghosts.committed.before(epoch))
+    return initial is None or broadcast_properties.check_p1s(
+        epoch, initial, state.ghosts.committed.before(epoch)
+    )
 
 
-@model.invariant(name="P2", over=server_and_epoch, needs=GHOSTS, exercised_by="OrphanDiscarded")
+@model.invariant(name="P2", over=server_and_epoch, needs=NEEDS_GHOSTS, exercised_by="OrphanDiscarded")
 def p2(state: State, server: Id, epoch: int) -> Verdict:
     """Nothing is claimed while no epoch is established without the proposal.
 
@@ -43,22 +45,28 @@ def p2(state: State, server: Id, epoch: int) -> Verdict:
         return True
     me = state.servers[server]
     joined = me.current_epoch >= epoch
-    kept = me.history.txns_before(epoch) if joined else broadcast_properties.earlier(delivered(me), epoch)
-    orphans = missing(kept, initial)
+    kept = (
+        me.history.txns_before(epoch)
+        if joined
+        else broadcast_properties.filter_before_epoch(get_delivered(me), epoch)
+    )
+    orphans = find_missing(kept, initial)
     if orphans:
-        orphans = missing(orphans, state.ghosts.committed.before(epoch))
-    return broadcast_properties.p2(server, epoch, orphans, joined=joined)
+        orphans = find_missing(orphans, state.ghosts.committed.before(epoch))
+    return broadcast_properties.check_p2(server, epoch, orphans, joined=joined)
 
 
-@model.invariant(name="InitialHistoryIntegrity", over=epoch_pair, needs=GHOSTS)
+@model.invariant(name="InitialHistoryIntegrity", over=epoch_pair, needs=NEEDS_GHOSTS)
 def initial_history_integrity(state: State, earlier: int, later: int) -> Verdict:
     first, second = state.ghosts.established[earlier], state.ghosts.established[later]
-    if first is None or second is None or broadcast_properties.begins(first, second):
+    if first is None or second is None or broadcast_properties.is_prefix(first, second):
         return True
-    return because(f"epoch {earlier} began with {zxids(first)}, epoch {later} with {zxids(second)}")
+    return because(
+        f"epoch {earlier} began with {format_zxids(first)}, epoch {later} with {format_zxids(second)}"
+    )
 
 
-@model.invariant(name="CommitConsistency", over=server, needs=GHOSTS)
+@model.invariant(name="CommitConsistency", over=server, needs=NEEDS_GHOSTS)
 def commit_consistency(state: State, server: Id) -> Verdict:
     me = state.servers[server]
     if me.phase is not Phase.BROADCAST:
@@ -66,46 +74,48 @@ def commit_consistency(state: State, server: Id) -> Verdict:
     epoch = me.current_epoch
     initial = state.ghosts.established.get(epoch)
     if initial is None:
-        return because(f"{named(server)} takes part in epoch {epoch}, which is not established")
-    return broadcast_properties.commit_consistency(server, epoch, initial, delivered(me))
+        return because(f"{format_server_name(server)} takes part in epoch {epoch}, which is not established")
+    return broadcast_properties.check_commit_consistency(server, epoch, initial, get_delivered(me))
 
 
-@model.invariant(name="LeaderLogCompleteness", over=server, needs=GHOSTS)
+@model.invariant(name="LeaderLogCompleteness", over=server, needs=NEEDS_GHOSTS)
 def leader_log_completeness(state: State, server: Id) -> Verdict:
     """The leader's own epoch counts as well."""
     me = state.servers[server]
     if not is_established(me):
         return True
     known, epoch = me.history.txns, me.current_epoch
-    return broadcast_properties.completeness(
-        server, epoch, missing(state.ghosts.committed.before(epoch + 1), known)
+    return broadcast_properties.check_leader_completeness(
+        server, epoch, find_missing(state.ghosts.committed.before(epoch + 1), known)
     )
 
 
-@model.invariant(name="CommittedLogMonotonicity", over=server, needs=GHOSTS)
+@model.invariant(name="CommittedLogMonotonicity", over=server, needs=NEEDS_GHOSTS)
 def committed_log_monotonicity(state: State, server: Id) -> Verdict:
     me = state.servers[server]
     if me.role is not Role.LEADING or me.phase is not Phase.BROADCAST:
         return True
-    known, epoch = delivered(me), me.current_epoch
-    return broadcast_properties.completeness(
-        server, epoch, missing(state.ghosts.committed.before(epoch + 1), known)
+    known, epoch = get_delivered(me), me.current_epoch
+    return broadcast_properties.check_leader_completeness(
+        server, epoch, find_missing(state.ghosts.committed.before(epoch + 1), known)
     )
 
 
-@model.step_property(name="CommittedLogKept", over=server, needs=GHOSTS)
+@model.step_property(name="CommittedLogKept", over=server, needs=NEEDS_GHOSTS)
 def committed_log_kept(before: State, after: State, server: Id) -> Verdict:
-    removed = missing(before.servers[server].history.txns, after.servers[server].history.txns)
+    removed = find_missing(before.servers[server].history.txns, after.servers[server].history.txns)
     if not removed:
         return True
     epochs = len(after.ghosts.established)
     lost = [txn for txn in after.ghosts.committed.before(epochs + 1) if txn in removed]
-    return not lost or because(f"{named(server)} took {transactions(lost, 'committed')}, off its log")
+    return not lost or because(
+        f"{format_server_name(server)} took {format_transactions(lost, 'committed')}, off its log"
+    )
 
 
-@model.invariant(name="PrimaryIntegrity", over=server_and_epoch, needs=GHOSTS)
+@model.invariant(name="PrimaryIntegrity", over=server_and_epoch, needs=NEEDS_GHOSTS)
 def primary_integrity(state: State, server: Id, epoch: int) -> Verdict:
     known = state.ghosts.opened[epoch]
-    return known is None or broadcast_properties.primary_integrity(
-        server, delivered(state.servers[server]), epoch, known
+    return known is None or broadcast_properties.check_primary_integrity(
+        server, get_delivered(state.servers[server]), epoch, known
     )

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
-from zabcheck.model.broadcast_properties import begins
-from zabcheck.model.formatting import named, zxids
+from zabcheck.model.broadcast_properties import is_prefix
+from zabcheck.model.formatting import format_server_name, format_zxids
 from zabcheck.model.zab.properties.ordering import is_established
 from zabcheck.model.zab.scope import model, ordered_pair, pair, server
 
@@ -22,7 +22,7 @@ def epoch_files(state: State, server: Id) -> Verdict:
     me = state.servers[server]
     accepted, current, last = me.accepted_epoch, me.current_epoch, me.history.last_zxid
     return accepted >= current >= last.epoch or because(
-        f"{named(server)} has acceptedEpoch {accepted}, currentEpoch {current} and last zxid {last}"
+        f"{format_server_name(server)} has acceptedEpoch {accepted}, currentEpoch {current} and last zxid {last}"
     )
 
 
@@ -36,7 +36,7 @@ def epochs_monotone(before: State, after: State, server: Id) -> Verdict:
 def log_contiguity(state: State, server: Id) -> Verdict:
     history = state.servers[server].history
     return history.is_contiguous or because(
-        f"{named(server)} has {zxids(history.txns)} in its log, with a gap"
+        f"{format_server_name(server)} has {format_zxids(history.txns)} in its log, with a gap"
     )
 
 
@@ -47,10 +47,10 @@ def history_consistency(state: State, one: Id, other: Id) -> Verdict:
         return True
     first, second = a.history.txns, b.history.txns
     return (
-        begins(first, second)
-        or begins(second, first)
+        is_prefix(first, second)
+        or is_prefix(second, first)
         or because(
-            f"{named(one)} has {zxids(first)} in its log, and {named(other)}, of the same epoch, {zxids(second)}"
+            f"{format_server_name(one)} has {format_zxids(first)} in its log, and {format_server_name(other)}, of the same epoch, {format_zxids(second)}"
         )
     )
 
@@ -60,4 +60,6 @@ def process_consistency(state: State, leader: Id, follower: Id) -> Verdict:
     me, other = state.servers[follower], state.servers[leader]
     if me.leader != leader or not is_established(other) or me.current_epoch != other.current_epoch:
         return True
-    return broadcast_properties.process_consistency(follower, me.history.txns, leader, other.history.txns)
+    return broadcast_properties.check_process_consistency(
+        follower, me.history.txns, leader, other.history.txns
+    )

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.model.zab.messages import Propose
-from zabcheck.model.zab.properties.durability import GHOSTS
-from zabcheck.model.zab.properties.ordering import delivered
+from zabcheck.model.zab.properties.durability import NEEDS_GHOSTS
+from zabcheck.model.zab.properties.ordering import get_delivered
 from zabcheck.model.zab.scope import model, ordered_pair, server, server_and_epoch
 from zabcheck.model.zab.state import Phase, Role
 
@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from zabcheck.model.zab.state import Proposal, Server, State
 
 
-def broadcasts(server: Server, role: Role) -> bool:
+def is_in_broadcast(server: Server, role: Role) -> bool:
     """True if ``server`` is in the broadcast phase, as leader or as follower."""
     return server.role is role and server.phase is Phase.BROADCAST
 
 
 @model.goal(name="LeaderInBroadcast", over=server)
 def leader_in_broadcast(state: State, leader: Id) -> bool:
-    if not broadcasts(state.servers[leader], Role.LEADING):
+    if not is_in_broadcast(state.servers[leader], Role.LEADING):
         return False
     followers = [me for me in state.servers.values() if me.leader == leader and me.phase is Phase.BROADCAST]
     return state.has_quorum(1 + len(followers))
@@ -39,7 +39,7 @@ def committed_everywhere(state: State) -> bool:
 @model.goal(name="CommitSeenByLeaderOnly", over=server)
 def commit_seen_by_leader_only(state: State, leader: Id) -> bool:
     me = state.servers[leader]
-    if not broadcasts(me, Role.LEADING) or me.last_committed.zxid.epoch != me.current_epoch:
+    if not is_in_broadcast(me, Role.LEADING) or me.last_committed.zxid.epoch != me.current_epoch:
         return False
     others = [server for name, server in state.servers.items() if name != leader]
     return all(server.last_committed.zxid < me.last_committed.zxid for server in others)
@@ -50,14 +50,16 @@ def commit_seen_by_leader_only(state: State, leader: Id) -> bool:
 )
 def later_epoch_delivers(state: State, leader: Id) -> bool:
     me = state.servers[leader]
-    if not broadcasts(me, Role.LEADING) or me.current_epoch < 2:
+    if not is_in_broadcast(me, Role.LEADING) or me.current_epoch < 2:
         return False
-    return any(txn.zxid.epoch < me.current_epoch for txn in delivered(me))
+    return any(txn.zxid.epoch < me.current_epoch for txn in get_delivered(me))
 
 
 @model.goal(name="DeposedLeaderStays", over=ordered_pair)
 def deposed_leader_stays(state: State, deposed: Id, leader: Id) -> bool:
-    return broadcasts(state.servers[leader], Role.LEADING) and state.servers[deposed].role is Role.LEADING
+    return (
+        is_in_broadcast(state.servers[leader], Role.LEADING) and state.servers[deposed].role is Role.LEADING
+    )
 
 
 @model.goal(name="JoinsDuringBroadcast", over=ordered_pair)
@@ -65,7 +67,7 @@ def joins_during_broadcast(state: State, leader: Id, follower: Id) -> bool:
     me = state.servers[leader]
     if state.servers[follower].leader != leader or me.peers[follower].ackld.connected:
         return False
-    return broadcasts(me, Role.LEADING) and me.last_committed.index < me.history.length
+    return is_in_broadcast(me, Role.LEADING) and me.last_committed.index < me.history.length
 
 
 def _next_txn(queue: tuple[Message, ...]) -> Txn | None:
@@ -89,7 +91,7 @@ def _sources(proposals: frozenset[Proposal], epoch: int) -> frozenset[tuple[Id, 
 )
 def orphan_discarded(state: State, server: Id) -> bool:
     me = state.servers[server]
-    if not broadcasts(me, Role.FOLLOWING):
+    if not is_in_broadcast(me, Role.FOLLOWING):
         return False
     known = me.history.txns
     sources = state.proposals.view(_sources, me.current_epoch)
@@ -100,16 +102,16 @@ def _committed_late(known: Commitments, epoch: int) -> frozenset[Txn]:
     return frozenset(c.txn for c in known if c.txn.zxid.epoch < c.epoch == epoch)
 
 
-@model.goal(name="OldLeaderCommits", over=server_and_epoch, needs=GHOSTS)
+@model.goal(name="OldLeaderCommits", over=server_and_epoch, needs=NEEDS_GHOSTS)
 def old_leader_commits(state: State, leader: Id, epoch: int) -> bool:
     """The legal counterpart of P2: no epoch was established without the proposal."""
     me = state.servers[leader]
-    if not broadcasts(me, Role.LEADING) or me.current_epoch != epoch:
+    if not is_in_broadcast(me, Role.LEADING) or me.current_epoch != epoch:
         return False
     late = state.ghosts.committed.view(_committed_late, epoch)
     return any(txn in late and source == leader for source, txn in state.proposals.view(_sources, epoch))
 
 
-@model.goal(name="TwoEpochsEstablished", needs=GHOSTS)
+@model.goal(name="TwoEpochsEstablished", needs=NEEDS_GHOSTS)
 def two_epochs_established(state: State) -> bool:
     return sum(initial is not None for initial in state.ghosts.established.values()) >= 2

@@ -9,9 +9,9 @@ from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
-from zabcheck.model.broadcast_properties import earlier, missing
-from zabcheck.model.formatting import named, zxids
-from zabcheck.model.zab.properties.ordering import agreement, delivered, integrity, total_order
+from zabcheck.model.broadcast_properties import filter_before_epoch, find_missing
+from zabcheck.model.formatting import format_server_name, format_zxids
+from zabcheck.model.zab.properties.ordering import agreement, get_delivered, integrity, total_order
 from zabcheck.model.zab.scope import model, ordered_pair, pair, server, server_and_epoch
 from zabcheck.model.zab.state import Phase, Role
 
@@ -67,7 +67,7 @@ def published_primary_integrity(state: State, primary: Id, server: Id) -> Verdic
     if other.last_committed.index <= 0:
         return True
     epoch = me.current_epoch
-    late = missing(earlier(delivered(other), epoch), delivered(me))
+    late = find_missing(filter_before_epoch(get_delivered(other), epoch), get_delivered(me))
     return not late or because(
-        f"{named(server)} delivered {zxids(late)}, and its leader, {named(primary)}, did not"
+        f"{format_server_name(server)} delivered {format_zxids(late)}, and its leader, {format_server_name(primary)}, did not"
     )

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import named, zxids
+from zabcheck.model.formatting import format_server_name, format_zxids
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zab.assertions import ack_consistent, commit_consistent, proposal_consistent
-from zabcheck.model.zab.ghosts import note_broadcast, note_commit
+from zabcheck.model.zab.ghosts import record_broadcast, record_commit
 from zabcheck.model.zab.history import LogEntry
 from zabcheck.model.zab.messages import Ack, Commit, Propose
 from zabcheck.model.zab.scope import model, ordered_pair, server
@@ -27,7 +27,7 @@ def leader_process_request(state: State, leader: Id) -> None:
     require(me.phase is Phase.BROADCAST)
     require(spent.transactions < state.scope.transactions)
     zxid = state.scope.rules.next_zxid(me.history.last_zxid, me.current_epoch)
-    narrate(lambda: f"{named(leader)} writes a client's request to disk, as {zxid}")
+    narrate(lambda: f"{format_server_name(leader)} writes a client's request to disk, as {zxid}")
     me.history.append(LogEntry(Txn(zxid, spent.requests), frozenset({leader})))
     spent.requests += 1
     spent.transactions = max(server.history.length for server in state.servers.values())
@@ -43,13 +43,13 @@ def leader_broadcast_propose(state: State, leader: Id) -> None:
     require(last.epoch == me.current_epoch)
     require(counter <= last.counter)
     txn = me.history.txn_with(Zxid(me.current_epoch, counter))
-    narrate(lambda: f"{named(leader)} proposes {txn.zxid}")
+    narrate(lambda: f"{format_server_name(leader)} proposes {txn.zxid}")
     me.send_counter = counter
     for peer, known in me.peers.items():
         if peer != leader and known.learner and state.scope.rules.hears_proposals(known):
             state.send(leader, peer, Propose(txn))
     state.proposals.add(Proposal(leader, me.current_epoch, txn))
-    note_broadcast(state, me)
+    record_broadcast(state, me)
 
 
 @model.transition(over=ordered_pair)
@@ -62,17 +62,25 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
 
     if state.scope.rules.is_next(me.history.last_zxid, txn.zxid):
         rules.log(me.history, txn)
-        narrate(lambda: f"{named(follower)} has {zxids(me.history.txns)} on disk and acknowledges {txn.zxid}")
+        narrate(
+            lambda: (
+                f"{format_server_name(follower)} has {format_zxids(me.history.txns)} on disk and acknowledges {txn.zxid}"
+            )
+        )
         state.send(follower, leader, Ack(txn.zxid))
         return
 
     known = 0 < me.history.index_of(txn.zxid) <= me.history.length
     narrate(
-        lambda: f"{named(follower)} gets {txn.zxid}, which {'it has' if known else 'does not fit its log'}"
+        lambda: (
+            f"{format_server_name(follower)} gets {txn.zxid}, which {'it has' if known else 'does not fit its log'}"
+        )
     )
     proposal_consistent.check(
         known and rules.redundant_proposal_is_legal(),
-        lambda: f"{named(follower)} is proposed {txn.zxid}, and its log ends in {me.history.last_zxid}",
+        lambda: (
+            f"{format_server_name(follower)} is proposed {txn.zxid}, and its log ends in {me.history.last_zxid}"
+        ),
     )
     if rules.acknowledges_redundant_proposal():
         state.send(follower, leader, Ack(txn.zxid))
@@ -86,12 +94,12 @@ def leader_process_ack(state: State, leader: Id, follower: Id) -> None:
     require(me.role is Role.LEADING)
     require(me.peers[follower].learner)
 
-    narrate(lambda: f"{named(leader)} gets ACK of {zxid} from {named(follower)}")
+    narrate(lambda: f"{format_server_name(leader)} gets ACK of {zxid} from {format_server_name(follower)}")
     index, length = me.history.index_of(zxid), me.history.length
     before = me.history.last_acked(follower)
     legal = 1 <= index <= length and before in (-1, index - 1)
     ack_consistent.check(
-        legal, lambda: f"{named(follower)} acknowledges {zxid}, which is not its next proposal"
+        legal, lambda: f"{format_server_name(follower)} acknowledges {zxid}, which is not its next proposal"
     )
     if legal:
         acks = me.history.ack_count_with(index, follower)
@@ -101,18 +109,18 @@ def leader_process_ack(state: State, leader: Id, follower: Id) -> None:
         if outstanding and state.scope.rules.may_commit(index, committed.index, acks, state.scope.servers):
             commit_consistent.check(
                 committed.index + 1 == index,
-                lambda: f"{named(leader)} commits {zxid} right after {committed.zxid}",
+                lambda: f"{format_server_name(leader)} commits {zxid} right after {committed.zxid}",
             )
-            commit(state, leader, me, LastCommitted(index, zxid))
+            commit_up_to(state, leader, me, LastCommitted(index, zxid))
 
 
-def commit(state: State, leader: Id, me: Server, upto: LastCommitted) -> None:
+def commit_up_to(state: State, leader: Id, me: Server, upto: LastCommitted) -> None:
     """Deliver up to a transaction, and tell the followers that acknowledged NEWLEADER to."""
     me.last_committed = upto
     for peer, known in me.peers.items():
         if peer != leader and known.learner and state.scope.rules.hears_commits(known):
             state.send(leader, peer, Commit(upto.zxid))
-    note_commit(state, me, upto.index)
+    record_commit(state, me, upto.index)
     narrate(lambda: f"{upto.zxid} is committed")
 
 
@@ -124,13 +132,15 @@ def follower_process_commit(state: State, follower: Id, leader: Id) -> None:
     require(me.role is Role.FOLLOWING)
     require(me.leader == leader)
 
-    narrate(lambda: f"{named(follower)} gets COMMIT of {zxid}")
+    narrate(lambda: f"{format_server_name(follower)} gets COMMIT of {zxid}")
     index = me.last_committed.index + 1
     pending = me.history.txn_at(index)
     if pending is not None:
         commit_consistent.check(
             pending.zxid == zxid,
-            lambda: f"{named(follower)} gets COMMIT of {zxid}, and its next one is {pending.zxid}",
+            lambda: (
+                f"{format_server_name(follower)} gets COMMIT of {zxid}, and its next one is {pending.zxid}"
+            ),
         )
         if pending.zxid == zxid:
             me.last_committed = LastCommitted(index, zxid)

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import named, zxids
+from zabcheck.model.formatting import format_server_name, format_zxids
 from zabcheck.model.zab.assertions import state_consistent
-from zabcheck.model.zab.history import owned
+from zabcheck.model.zab.history import make_log_acked_by
 from zabcheck.model.zab.messages import Ackepoch, Cepoch, Newepoch, Newleader
 from zabcheck.model.zab.scope import model, ordered_pair
 from zabcheck.model.zab.state import Phase, Proposal, Reported, Role
-from zabcheck.model.zab.transitions.faults import part
+from zabcheck.model.zab.transitions.faults import disconnect_follower
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -32,7 +32,11 @@ def connect_and_follower_send_cepoch(state: State, leader: Id, follower: Id) -> 
     known.learner = True
     me.leader = leader
     state.send(follower, leader, Cepoch(me.accepted_epoch))
-    narrate(lambda: f"{named(follower)} sends {named(leader)} CEPOCH {me.accepted_epoch}")
+    narrate(
+        lambda: (
+            f"{format_server_name(follower)} sends {format_server_name(leader)} CEPOCH {me.accepted_epoch}"
+        )
+    )
 
 
 @model.transition(over=ordered_pair)
@@ -48,12 +52,17 @@ def leader_process_cepoch(state: State, leader: Id, follower: Id) -> None:
     me.peers[follower].cepoch.record(cepoch.epoch)
     if decided:
         state.send(leader, follower, Newepoch(me.accepted_epoch))
-        narrate(lambda: f"{named(leader)} sends {named(follower)} NEWEPOCH {me.accepted_epoch}")
+        narrate(
+            lambda: (
+                f"{format_server_name(leader)} sends {format_server_name(follower)} NEWEPOCH {me.accepted_epoch}"
+            )
+        )
         return
 
-    narrate(lambda: f"{named(leader)} gets CEPOCH from {named(follower)}")
+    narrate(lambda: f"{format_server_name(leader)} gets CEPOCH from {format_server_name(follower)}")
     state_consistent.check(
-        me.phase is Phase.DISCOVERY, lambda: f"{named(leader)} gets CEPOCH in phase {me.phase.value}"
+        me.phase is Phase.DISCOVERY,
+        lambda: f"{format_server_name(leader)} gets CEPOCH in phase {me.phase.value}",
     )
     answers = [known.cepoch.content for known in me.peers.values()]
     heard = tuple(epoch for epoch in answers if epoch is not None)
@@ -77,13 +86,19 @@ def follower_process_newepoch(state: State, follower: Id, leader: Id) -> None:
     require(me.leader == leader)
 
     if not rules.may_accept(newepoch.epoch, me.accepted_epoch):
-        narrate(lambda: f"{named(follower)} accepted a later epoch before, and leaves {named(leader)}")
-        part(state, leader, follower)
+        narrate(
+            lambda: (
+                f"{format_server_name(follower)} accepted a later epoch before, and leaves {format_server_name(leader)}"
+            )
+        )
+        disconnect_follower(state, leader, follower)
         return
 
-    narrate(lambda: f"{named(follower)} accepts epoch {newepoch.epoch} and sends ACKEPOCH")
+    narrate(lambda: f"{format_server_name(follower)} accepts epoch {newepoch.epoch} and sends ACKEPOCH")
     expected = me.phase is Phase.DISCOVERY
-    state_consistent.check(expected, lambda: f"{named(follower)} gets NEWEPOCH in phase {me.phase.value}")
+    state_consistent.check(
+        expected, lambda: f"{format_server_name(follower)} gets NEWEPOCH in phase {me.phase.value}"
+    )
     if expected:
         me.accepted_epoch = rules.promise(newepoch.epoch, me.accepted_epoch)
         me.phase = Phase.SYNCHRONIZATION
@@ -100,14 +115,15 @@ def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
 
     decided = state.has_quorum(sum(known.acke.present for known in me.peers.values()))
     me.peers[follower].acke.record(Reported(ackepoch.epoch, ackepoch.history))
-    narrate(lambda: f"{named(leader)} gets ACKEPOCH from {named(follower)}")
+    narrate(lambda: f"{format_server_name(leader)} gets ACKEPOCH from {format_server_name(follower)}")
     if decided:
-        narrate(lambda: f"it sends NEWLEADER with {zxids(me.history.txns)}")
+        narrate(lambda: f"it sends NEWLEADER with {format_zxids(me.history.txns)}")
         send_newleader(state, leader, (follower,))
         return
 
     state_consistent.check(
-        me.phase is Phase.DISCOVERY, lambda: f"{named(leader)} gets ACKEPOCH in phase {me.phase.value}"
+        me.phase is Phase.DISCOVERY,
+        lambda: f"{format_server_name(leader)} gets ACKEPOCH in phase {me.phase.value}",
     )
     reports = {peer: known.acke for peer, known in me.peers.items() if known.acke.present}
     if state.has_quorum(len(reports)):
@@ -115,9 +131,9 @@ def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
         me.current_epoch = epoch
         if epoch in state.epoch_leaders:
             state.epoch_leaders[epoch].add(leader)
-        me.history.value = owned(rules.initial_history(leader, reports), leader)
+        me.history.value = make_log_acked_by(rules.initial_history(leader, reports), leader)
         me.phase = Phase.SYNCHRONIZATION
-        narrate(lambda: f"it leads epoch {epoch} and has {zxids(me.history.txns)}")
+        narrate(lambda: f"it leads epoch {epoch} and has {format_zxids(me.history.txns)}")
         connected = (
             peer
             for peer, known in me.peers.items()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import named
+from zabcheck.model.formatting import format_server_name
 from zabcheck.model.zab.scope import model, server
 from zabcheck.model.zab.state import Phase, Reported, Role
 
@@ -20,7 +20,7 @@ def update_leader(state: State, server: Id) -> None:
     me = state.servers[server]
     require(me.role is Role.LOOKING)
     require(state.oracle != server)
-    narrate(lambda: f"{named(server)} is elected")
+    narrate(lambda: f"{format_server_name(server)} is elected")
     state.oracle = server
     start_leading(me, server)
 
@@ -32,10 +32,10 @@ def follow_leader(state: State, server: Id) -> None:
     require(me.role is Role.LOOKING)
     require(state.oracle is not None)
     if state.oracle == server:
-        narrate(lambda: f"{named(server)} is elected")
+        narrate(lambda: f"{format_server_name(server)} is elected")
         start_leading(me, server)
     else:
-        narrate(lambda: f"{named(server)} follows {named(state.oracle)}")
+        narrate(lambda: f"{format_server_name(server)} follows {format_server_name(state.oracle)}")
         me.role = Role.FOLLOWING
         me.phase = Phase.DISCOVERY
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import named
+from zabcheck.model.formatting import format_server_name
 from zabcheck.model.zab.assertions import message_legal
 from zabcheck.model.zab.messages import TO_FOLLOWER, TO_LEADER
 from zabcheck.model.zab.scope import model, ordered_pair, server
@@ -25,7 +25,11 @@ def timeout(state: State, leader: Id, follower: Id) -> None:
     require(state.servers[follower].leader == leader)
     require(state.spent.timeouts < state.scope.timeouts)
     state.spent.timeouts += 1
-    narrate(lambda: f"the connection between {named(leader)} and {named(follower)} breaks")
+    narrate(
+        lambda: (
+            f"the connection between {format_server_name(leader)} and {format_server_name(follower)} breaks"
+        )
+    )
     lose_follower(state, leader, follower)
 
 
@@ -36,7 +40,7 @@ def restart(state: State, server: Id) -> None:
     require(state.spent.timeouts < state.scope.timeouts)
     state.spent.restarts += 1
     state.spent.timeouts += 1
-    narrate(lambda: f"{named(server)} crashes and starts again")
+    narrate(lambda: f"{format_server_name(server)} crashes and starts again")
     me = state.servers[server]
     if me.role is Role.LEADING:
         stop_leading(state, server)
@@ -44,8 +48,8 @@ def restart(state: State, server: Id) -> None:
         if me.leader is not None:
             lose_follower(state, me.leader, server)
         else:
-            look(me)
-            forget_messages_to(state, server)
+            become_looking(me)
+            drop_messages_to(state, server)
     state.scope.rules.restart(me)
 
 
@@ -54,19 +58,19 @@ def lose_follower(state: State, leader: Id, follower: Id) -> None:
     peers = state.servers[leader].peers
     learners = sum(known.learner for peer, known in peers.items() if peer != follower)
     if state.has_quorum(learners):
-        part(state, leader, follower)
+        disconnect_follower(state, leader, follower)
     else:
         stop_leading(state, leader)
 
 
-def part(state: State, leader: Id, follower: Id) -> None:
+def disconnect_follower(state: State, leader: Id, follower: Id) -> None:
     """A follower leaves a leader that goes on, and that keeps its answers as those of a disconnected server."""
     known = state.servers[leader].peers[follower]
     known.learner = False
     known.cepoch.disconnect()
     known.acke.disconnect()
     known.ackld.disconnect()
-    look(state.servers[follower])
+    become_looking(state.servers[follower])
     if state.scope.rules.forgets_messages_of_broken_connection():
         state.channels[leader][follower].clear()
         state.channels[follower][leader].clear()
@@ -74,22 +78,22 @@ def part(state: State, leader: Id, follower: Id) -> None:
 
 def stop_leading(state: State, leader: Id) -> None:
     """A leader and its followers start looking; the leader keeps their answers (LeaderShutdown)."""
-    narrate(lambda: f"{named(leader)} stops leading")
+    narrate(lambda: f"{format_server_name(leader)} stops leading")
     for peer, known in state.servers[leader].peers.items():
         if known.learner:
             known.learner = False
-            look(state.servers[peer])
-            forget_messages_to(state, peer)
+            become_looking(state.servers[peer])
+            drop_messages_to(state, peer)
 
 
-def look(server: Server) -> None:
+def become_looking(server: Server) -> None:
     """Start looking for a leader."""
     server.role = Role.LOOKING
     server.phase = Phase.ELECTION
     server.leader = None
 
 
-def forget_messages_to(state: State, receiver: Id) -> None:
+def drop_messages_to(state: State, receiver: Id) -> None:
     """Lose all that is in transit to ``receiver`` (CleanInputBuffer)."""
     if state.scope.rules.forgets_messages_of_broken_connection():
         for channel in state.channels[receiver].values():
@@ -105,6 +109,13 @@ def filter_nonexistent_message(state: State, receiver: Id, sender: Id) -> None:
         require(channel.next_is(*TO_FOLLOWER) or not me.peers[sender].learner)
     elif me.role is Role.FOLLOWING:
         require(channel.next_is(*TO_LEADER) or me.leader != sender)
-    narrate(lambda: f"{named(receiver)} drops a message from {named(sender)} that it cannot handle")
-    message_legal.check(False, lambda: f"{named(receiver)} can never handle what {named(sender)} sent")
+    narrate(
+        lambda: (
+            f"{format_server_name(receiver)} drops a message from {format_server_name(sender)} that it cannot handle"
+        )
+    )
+    message_legal.check(
+        False,
+        lambda: f"{format_server_name(receiver)} can never handle what {format_server_name(sender)} sent",
+    )
     channel.receive()

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
-from zabcheck.model.formatting import named, zxids
+from zabcheck.model.formatting import format_server_name, format_zxids
 from zabcheck.model.zab.assertions import proposal_consistent, state_consistent
-from zabcheck.model.zab.ghosts import note_established
+from zabcheck.model.zab.ghosts import record_established
 from zabcheck.model.zab.messages import Ackld, Commitld, Newleader
 from zabcheck.model.zab.scope import model, ordered_pair
 from zabcheck.model.zab.state import LastCommitted, Phase, Role
-from zabcheck.model.zab.transitions.faults import part
+from zabcheck.model.zab.transitions.faults import disconnect_follower
 
 if TYPE_CHECKING:
     from zabcheck.checker import Id
@@ -27,18 +27,26 @@ def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
     require(me.leader == leader)
 
     if not rules.keeps_promise(newleader.epoch, me.accepted_epoch):
-        narrate(lambda: f"{named(follower)} accepted another epoch since, and leaves {named(leader)}")
-        part(state, leader, follower)
+        narrate(
+            lambda: (
+                f"{format_server_name(follower)} accepted another epoch since, and leaves {format_server_name(leader)}"
+            )
+        )
+        disconnect_follower(state, leader, follower)
         return
 
     state_consistent.check(
         me.phase is Phase.SYNCHRONIZATION,
-        lambda: f"{named(follower)} gets NEWLEADER in phase {me.phase.value}",
+        lambda: f"{format_server_name(follower)} gets NEWLEADER in phase {me.phase.value}",
     )
     me.current_epoch = newleader.epoch
     rules.adopt(me.history, newleader.history)
     state.send(follower, leader, Ackld(me.history.last_zxid))
-    narrate(lambda: f"{named(follower)} writes the history of {named(leader)} to disk and sends ACKLD")
+    narrate(
+        lambda: (
+            f"{format_server_name(follower)} writes the history of {format_server_name(leader)} to disk and sends ACKLD"
+        )
+    )
 
 
 @model.transition(over=ordered_pair)
@@ -52,11 +60,11 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
     decided = state.has_quorum(sum(known.ackld.present for known in me.peers.values()))
     me.peers[follower].ackld.record(None)
     me.history.acknowledge_up_to(ackld.zxid, follower)
-    narrate(lambda: f"{named(leader)} gets ACKLD from {named(follower)}")
+    narrate(lambda: f"{format_server_name(leader)} gets ACKLD from {format_server_name(follower)}")
     if decided:
         state_consistent.check(
             me.phase is Phase.BROADCAST,
-            lambda: f"{named(leader)} gets a late ACKLD in phase {me.phase.value}",
+            lambda: f"{format_server_name(leader)} gets a late ACKLD in phase {me.phase.value}",
         )
         zxid = rules.latecomer_delivers_up_to(ackld.zxid, me.last_committed.zxid)
         if rules.announces_establishment():
@@ -64,13 +72,14 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
         return
 
     state_consistent.check(
-        me.phase is Phase.SYNCHRONIZATION, lambda: f"{named(leader)} gets ACKLD in phase {me.phase.value}"
+        me.phase is Phase.SYNCHRONIZATION,
+        lambda: f"{format_server_name(leader)} gets ACKLD in phase {me.phase.value}",
     )
     if state.has_quorum(sum(known.ackld.present for known in me.peers.values())):
         zxid = me.history.last_zxid
         me.last_committed = LastCommitted(rules.established_up_to(me), zxid)
         me.phase = Phase.BROADCAST
-        note_established(state, me)
+        record_established(state, me)
         narrate(lambda: f"epoch {me.current_epoch} is established")
         for peer, known in me.peers.items():
             if peer != leader and known.learner and known.ackld.connected and rules.announces_establishment():
@@ -85,13 +94,13 @@ def follower_process_commitld(state: State, follower: Id, leader: Id) -> None:
     require(me.role is Role.FOLLOWING)
     require(me.leader == leader)
 
-    narrate(lambda: f"{named(follower)} gets COMMITLD")
+    narrate(lambda: f"{format_server_name(follower)} gets COMMITLD")
     index = me.history.index_of(commitld.zxid)
     proposal_consistent.check(
         0 <= index <= me.history.length,
-        lambda: f"{named(follower)} is to deliver up to {commitld.zxid}, which it does not have",
+        lambda: f"{format_server_name(follower)} is to deliver up to {commitld.zxid}, which it does not have",
     )
     if state.scope.rules.delivers_initial_history():
         me.last_committed = LastCommitted(index, commitld.zxid)
-        narrate(lambda: f"it delivers {zxids(me.history.first_txns(index))}")
+        narrate(lambda: f"it delivers {format_zxids(me.history.first_txns(index))}")
     me.phase = Phase.BROADCAST

@@ -13,9 +13,15 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.formatting import together
+from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.switches import switched
-from zabcheck.model.zookeeper.catalog.versions import MASTER, first_after, is_among, numbers, spoken
+from zabcheck.model.zookeeper.catalog.versions import (
+    MASTER,
+    format_ranges,
+    is_in_ranges,
+    list_fix_releases,
+    version_key,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -311,7 +317,7 @@ value-mangled
     A follower logs something else than what was proposed.
     | logs-what-was-proposed=no | | Integrity SameZxid
 """
-OUTSIDE = {
+UNMODELED_BUGS = {
     "ZOOKEEPER-2080": "a deadlock between locks of a server while its election starts anew; the model has no locks",
     "ZOOKEEPER-2778": "a deadlock between locks of a server that synchronizes; the model has no locks",
     "ZOOKEEPER-2746": "another server leads than the designated one; the model does so too, and only a test was wrong",
@@ -339,12 +345,12 @@ HARMS = (
     "a stale read",
 )
 """The harm that a bug can do to those who run ZooKeeper, the worst first."""
-OF_DATA = HARMS[:3]
+DATA_HARMS = HARMS[:3]
 """The harms that stay when all servers are up again."""
 
 
 @dataclass(frozen=True)
-class Mistake:
+class Defect:
     """A row of the catalogue, as far as the model goes."""
 
     name: str
@@ -356,14 +362,14 @@ class Mistake:
 
 
 @dataclass(frozen=True, kw_only=True)
-class HarmlessMutant(Mistake):
+class HarmlessMutant(Defect):
     """A mutant that no property catches, by design."""
 
     reason: str
 
 
 @dataclass(frozen=True, kw_only=True)
-class Bug(Mistake):
+class Bug(Defect):
     """A mistake that releases have made."""
 
     affects: str
@@ -377,17 +383,17 @@ class Bug(Mistake):
     @property
     def fixed_in(self) -> tuple[str, ...]:
         """The first release without it, of each line that had it; none for one that is open."""
-        return first_after(self.affects)
+        return list_fix_releases(self.affects)
 
     @property
     def is_open(self) -> bool:
         """True if no release to come has it fixed."""
-        return is_among(MASTER, self.affects)
+        return is_in_ranges(MASTER, self.affects)
 
     @property
     def history(self) -> str:
         """The releases that have it and those that fix it: ``in 3.9.0 and 3.9.1; fixed in 3.9.2``."""
-        return f"in {self.affected}; {self.remedy()}"
+        return f"in {self.affected}; {self.describe_fix()}"
 
     @property
     def url(self) -> str:
@@ -399,17 +405,17 @@ class Bug(Mistake):
     @property
     def affected(self) -> str:
         """The releases that have it, in words."""
-        return spoken(self.affects)
+        return format_ranges(self.affects)
 
-    def remedy(self, after: str = "0") -> str:
+    def describe_fix(self, after: str = "0") -> str:
         """The releases ``after`` one that fix it, in words."""
-        fixed = together([name for name in self.fixed_in if numbers(name) > numbers(after)])
+        fixed = join_with_and([name for name in self.fixed_in if version_key(name) > version_key(after)])
         if self.is_open:
             return f"fixed in {fixed}, not in later lines" if fixed else "not fixed yet"
         return f"fixed in {fixed}"
 
 
-def _read(name: str, affects: str, harm: str, text: str) -> Mistake:
+def _read(name: str, affects: str, harm: str, text: str) -> Defect:
     columns = [part.strip() for part in " ".join(text.split()).split("|")]
     operators = (
         {"affects": affects, "harm": harm, "trigger": columns.pop(0), "sign": columns.pop(0)} if harm else {}
@@ -419,7 +425,7 @@ def _read(name: str, affects: str, harm: str, text: str) -> Mistake:
     needs = {option: int(value) if value.isdigit() else value for option, value in pairs}
     if reason := caught_by.partition("harmless: ")[2]:
         return HarmlessMutant(name, sentence, switched(switches), needs, (), *source, reason=reason)
-    kind = Bug if harm else Mistake
+    kind = Bug if harm else Defect
     return kind(name, sentence, switched(switches), needs, tuple(caught_by.split()), *source, **operators)
 
 
@@ -430,6 +436,6 @@ BUGS = tuple(row for row in _ROWS if isinstance(row, Bug))
 MUTANTS = tuple(row for row in _ROWS if not isinstance(row, Bug))
 
 
-def named(name: str) -> Bug | None:
+def find_bug(name: str) -> Bug | None:
     """The bug of this name; another report of it may be named beside the place in the code."""
     return next((bug for bug in BUGS if name == bug.name or name in bug.source.split()), None)

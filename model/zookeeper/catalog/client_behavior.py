@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER, is_among
+from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER, is_in_ranges
 
-DIFFERENCES = {
+BEHAVIOR_RELEASES = {
     "exists_needs_read": "3.8.4-3.8.6, since 3.9.2",
     "events_need_read": "3.8.4-3.8.6, since 3.9.2",
     "events_have_zxid": "since 3.9.0",
@@ -19,7 +19,7 @@ DIFFERENCES = {
     "versions_skip_minus_one": "since master",
 }
 
-KNOWN_SINCE = {
+REQUEST_RELEASES = {
     "CREATE_2 RECONFIG CHECK_WATCHES REMOVE_WATCHES": "since 3.5.0",
     "CREATE_CONTAINER DELETE_CONTAINER": "since 3.5.1",
     "CREATE_TTL": "since 3.5.3",
@@ -49,11 +49,13 @@ class Answers:
     """types of requests, by the names in `KNOWN_SINCE`, that are refused and end the connection"""
 
 
-def answers(release: str) -> Answers:
+def get_client_behavior(release: str) -> Answers:
     """The answers of a release; one with every known bug fixed answers as ``master`` does."""
     release = MASTER if release == FIXED else release
-    unknown = (kinds.split() for kinds, ranges in KNOWN_SINCE.items() if not is_among(release, ranges))
+    unknown = (
+        kinds.split() for kinds, ranges in REQUEST_RELEASES.items() if not is_in_ranges(release, ranges)
+    )
     return Answers(
-        **{name: is_among(release, ranges) for name, ranges in DIFFERENCES.items()},
+        **{name: is_in_ranges(release, ranges) for name, ranges in BEHAVIOR_RELEASES.items()},
         unknown=frozenset(kind for kinds in unknown for kind in kinds),
     )

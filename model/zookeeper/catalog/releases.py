@@ -6,13 +6,13 @@ import dataclasses
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.zookeeper.catalog.bugs import BUGS
-from zabcheck.model.zookeeper.catalog.switches import Switches, shown, switched
-from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASED, is_among
+from zabcheck.model.zookeeper.catalog.switches import Switches, format_switch_value, switched
+from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASE_NAMES, is_in_ranges
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.catalog.bugs import Bug
 
-BEHAVIOURS = {
+SWITCHES_BY_RANGE = {
     "3.4.0-3.4.9, 3.5.0-3.5.2": "newleader=3.4.0 diff-takes-snapshot=yes retains-database=no",
     "3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2": "newleader=3.4.0",
     "3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1": "newleader=zookeeper-3911",
@@ -26,39 +26,39 @@ BEHAVIOURS = {
 """Differences between releases besides known bugs, and the value of a switch in which several bugs meet."""
 
 
-def bugs_of(release: str) -> tuple[Bug, ...]:
+def list_release_bugs(release: str) -> tuple[Bug, ...]:
     """The known bugs of a release."""
-    return tuple(bug for bug in BUGS if release != FIXED and is_among(release, bug.affects))
+    return tuple(bug for bug in BUGS if release != FIXED and is_in_ranges(release, bug.affects))
 
 
-def upgrade_from(release: str) -> str | None:
+def find_upgrade_target(release: str) -> str | None:
     """The first later release that has none but open bugs, or ``None`` where that is so already."""
-    later = RELEASED[RELEASED.index(release) :]
-    first = next(name for name in later if all(bug.is_open for bug in bugs_of(name)))
+    later = RELEASE_NAMES[RELEASE_NAMES.index(release) :]
+    first = next(name for name in later if all(bug.is_open for bug in list_release_bugs(name)))
     return None if first == release else first
 
 
-def _switches(release: str) -> Switches:
+def _build_switches(release: str) -> Switches:
     changes: dict[str, Any] = {}
-    for bug in bugs_of(release):
+    for bug in list_release_bugs(release):
         changes |= bug.switches
-    for ranges, behaviour in BEHAVIOURS.items():
-        if release != FIXED and is_among(release, ranges):
+    for ranges, behaviour in SWITCHES_BY_RANGE.items():
+        if release != FIXED and is_in_ranges(release, ranges):
             changes |= switched(behaviour)
     return dataclasses.replace(Switches(), **changes)
 
 
-RELEASES = {name: _switches(name) for name in RELEASED}
+RELEASE_SWITCHES = {name: _build_switches(name) for name in RELEASE_NAMES}
 """The switches of each release, oldest first."""
-DEFAULT = "3.9.4"
+DEFAULT_RELEASE = "3.9.4"
 """The release that is asked about where none is named."""
 
 
-def described() -> list[dict[str, Any]]:
+def describe_releases() -> list[dict[str, Any]]:
     """Every release as plain data: the one that it behaves like, its bugs, the one to take instead, its switches."""
-    fixed, listed = RELEASES[FIXED], []
+    fixed, listed = RELEASE_SWITCHES[FIXED], []
     first: dict[tuple[str, Switches], str] = {}
-    for name, switches in RELEASES.items():
+    for name, switches in RELEASE_SWITCHES.items():
         same = first.setdefault((name.rpartition(".")[0] or name, switches), name)
         values = {f.name: getattr(switches, f.name) for f in dataclasses.fields(switches)}
         aliases = {"log_writes_fail": not switches.stops_when_log_fails}
@@ -66,10 +66,10 @@ def described() -> list[dict[str, Any]]:
             {
                 "name": name,
                 "same_as": None if same == name else same,
-                "bugs": [bug.name for bug in bugs_of(name)],
-                "upgrade_to": upgrade_from(name),
-                "differs": {k: shown(v) for k, v in values.items() if v != getattr(fixed, k)},
-                "switches": {k: shown(v) for k, v in (values | aliases).items()},
+                "bugs": [bug.name for bug in list_release_bugs(name)],
+                "upgrade_to": find_upgrade_target(name),
+                "differs": {k: format_switch_value(v) for k, v in values.items() if v != getattr(fixed, k)},
+                "switches": {k: format_switch_value(v) for k, v in (values | aliases).items()},
             }
         )
     return listed

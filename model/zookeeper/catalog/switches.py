@@ -26,7 +26,7 @@ class Sync(Enum):
     COMMIT_REST = "commit what was committed meanwhile"
 
 
-NEWLEADER = {
+NEWLEADER_STEPS = {
     # After a DIFF nothing is on disk yet; up to 3.4.9 and 3.5.2 with `Switches.diff_takes_snapshot`.
     "3.4.0": (Sync.SNAPSHOT, Sync.EPOCH, Sync.ACK_NEWLEADER),
     # The log thread has the proposals before the acknowledgement, and writes them later.
@@ -37,8 +37,8 @@ NEWLEADER = {
     "zookeeper-4394": (Sync.SNAPSHOT, Sync.LOG_COMMITTED, Sync.EPOCH, Sync.ACK_NEWLEADER),
 }
 """The answers to NEWLEADER that were released, by the release or issue that brought each."""
-UPTODATE = (Sync.ACK_UPTODATE, Sync.START, Sync.LOG_REST, Sync.COMMIT_REST)
-LOGGING = frozenset({Sync.QUEUE_ALL, Sync.LOG_ALL, Sync.LOG_COMMITTED})
+UPTODATE_STEPS = (Sync.ACK_UPTODATE, Sync.START, Sync.LOG_REST, Sync.COMMIT_REST)
+FOLLOWER_ONLY_STEPS = frozenset({Sync.QUEUE_ALL, Sync.LOG_ALL, Sync.LOG_COMMITTED})
 """The steps of an answer to NEWLEADER that only a follower takes."""
 
 
@@ -133,7 +133,7 @@ class Switches:
     """UPTODATE waits for a quorum of acknowledgements of NEWLEADER"""
 
     # synchronization, at the learner
-    newleader: tuple[Sync, ...] = NEWLEADER["zookeeper-4394"]
+    newleader: tuple[Sync, ...] = NEWLEADER_STEPS["zookeeper-4394"]
     diff_takes_snapshot: bool = False
     """up to 3.4.9: what a DIFF brings is applied at once and saved with a snapshot"""
     diff_sets_zxid: bool = False
@@ -200,26 +200,26 @@ class Switches:
     """UPTODATE does not activate a change that is still a proposal; no release sees to that"""
 
 
-def shown(value: Any) -> str:
+def format_switch_value(value: Any) -> str:
     """A switch's value in a word, as it is typed and listed."""
     if isinstance(value, tuple):
-        return next(name for name, steps in NEWLEADER.items() if steps == value)
+        return next(name for name, steps in NEWLEADER_STEPS.items() if steps == value)
     if isinstance(value, bool):
         return "yes" if value else "no"
     return str(value.name).lower().replace("_", "-")
 
 
-def _values(default: object) -> tuple[object, ...]:
+def _list_values(default: object) -> tuple[object, ...]:
     """The values that a switch can have; of a yes or no, the one that it does not have by default."""
     if isinstance(default, bool):
         return (not default,)
-    return tuple(type(default)) if isinstance(default, Enum) else tuple(NEWLEADER.values())
+    return tuple(type(default)) if isinstance(default, Enum) else tuple(NEWLEADER_STEPS.values())
 
 
-SETTINGS = {
-    f"{f.name.replace('_', '-')}={shown(value)}": (f.name, value)
+SWITCH_SETTINGS = {
+    f"{f.name.replace('_', '-')}={format_switch_value(value)}": (f.name, value)
     for f in fields(Switches)
-    for value in _values(f.default)
+    for value in _list_values(f.default)
 }
 """Each value of each switch, by the words with which it is typed: ``checks-round=no``."""
 
@@ -229,6 +229,6 @@ def switched(words: str) -> dict[str, Any]:
     changed: dict[str, Any] = {}
     for word in words.split():
         name, _, steps = word.partition("=")
-        switch, value = SETTINGS.get(word) or (name, tuple(Sync[step] for step in steps.split(",")))
+        switch, value = SWITCH_SETTINGS.get(word) or (name, tuple(Sync[step] for step in steps.split(",")))
         changed[switch] = value
     return changed

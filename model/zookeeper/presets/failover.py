@@ -6,11 +6,11 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import Suggestion, option, override_default
-from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.model.zookeeper.bug_attribution import list_missed_bugs
-from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED
+from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED_RELEASES
 from zabcheck.model.zookeeper.presets.builder import make_preset
-from zabcheck.model.zookeeper.properties.reachability import LEADER_CHANGE, ZAB
+from zabcheck.model.zookeeper.properties.reachability import LEADER_CHANGE_BOUNDS, NEEDS_ALL_PHASES
 from zabcheck.model.zookeeper.scope import Scope
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ class FailoverScope(Scope):
         return True
 
 
-CAUGHT: dict[str, dict[str, int | str]] = {
+CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
     **{
         name: {}
         for name in (
@@ -68,11 +68,14 @@ CAUGHT: dict[str, dict[str, int | str]] = {
         )
     },
 }
-LOST_WRITE = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
+LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
 """The options with which trunc-of-committed loses a write."""
 
 model = make_preset(
-    "failover", "a serving ensemble through a crash and a vote-by-vote election", FailoverScope, CAUGHT
+    "failover",
+    "a serving ensemble through a crash and a vote-by-vote election",
+    FailoverScope,
+    CAUGHT_VARIANTS,
 )
 model.guarantees = {
     "P1s": "committed proposals survive",
@@ -81,7 +84,7 @@ model.guarantees = {
 for _name, _goal in (("P1s", "UnannouncedCommitSurvives"), ("P2", "LeaderOnlyProposalTruncated")):
     model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
 for _property in model.base.properties.values():
-    if _property.kind in LIVENESS:
+    if _property.kind in LIVENESS_KINDS:
         model.properties[_property.name] = replace(
             _property,
             needs={**_property.needs, "liveness": "on"},
@@ -95,19 +98,25 @@ def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator
     """Keep readers from taking a pass of release ``fixed`` for a statement about a real release."""
     yield from list_missed_bugs(scope, selected)
     if scope.release == FIXED:
-        latest = NUMBERED[-1]
+        latest = NUMBERED_RELEASES[-1]
         yield f"release {FIXED} is the model with all known bugs fixed; no released ZooKeeper has all these fixes"
-        yield Suggestion(f"{latest} fails", f"zabcheck check failover --release {latest} {LOST_WRITE}")
+        yield Suggestion(
+            f"{latest} fails", f"zabcheck check failover --release {latest} {LOST_WRITE_OPTIONS}"
+        )
 
 
-@model.goal(name="UnannouncedCommitSurvives", needs=ZAB, reached_with=LEADER_CHANGE)
+@model.goal(name="UnannouncedCommitSurvives", needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
 def has_kept_unannounced_commit(state: State) -> bool:
     ghosts = state.ghosts
     at_risk = sorted(ghosts.at_crash.unannounced.value) if ghosts.at_crash else ()
     return any(txn.zxid.epoch < ghosts.established_epoch and txn in ghosts.initial_history for txn in at_risk)
 
 
-@model.goal(name="LeaderOnlyProposalTruncated", needs=ZAB, reached_with=LEADER_CHANGE | {"servers": 3})
+@model.goal(
+    name="LeaderOnlyProposalTruncated",
+    needs=NEEDS_ALL_PHASES,
+    reached_with=LEADER_CHANGE_BOUNDS | {"servers": 3},
+)
 def has_truncated_leader_only_proposal(state: State) -> bool:
     """All servers must have joined the later epoch: P2 constrains a log from then on."""
     at_risk = sorted(state.ghosts.at_crash.leader_only.value) if state.ghosts.at_crash else ()

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import because, override_default
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.builder import make_preset
-from zabcheck.model.zookeeper.properties.liveness import elected
-from zabcheck.model.zookeeper.properties.reachability import ZAB
+from zabcheck.model.zookeeper.properties.liveness import is_election_complete
+from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES
 from zabcheck.model.zookeeper.scope import Scope, learner_and_leader, voter
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.server import Server
 
-ELECTION: dict[str, int | str] = {"phases": "election"}
+NEEDS_ELECTION_ONLY: dict[str, int | str] = {"phases": "election"}
 ELECTION_PROPERTIES = frozenset(
     {"NoVoteCircle", "DecisionSupport", "OwnRound", "LeaderElected", "Deadlock", "ElectionTerminates", "Join"}
 )
@@ -37,7 +37,7 @@ class ElectionScope(Scope):
     start: str = override_default(Scope, "start", "divergent")
 
 
-CAUGHT: dict[str, dict[str, int | str]] = {
+CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
     name: {}
     for name in (
         "ZOOKEEPER-975",
@@ -49,7 +49,9 @@ CAUGHT: dict[str, dict[str, int | str]] = {
     )
 }
 
-model = make_preset("fle", "FastLeaderElection alone, from equal and divergent logs", ElectionScope, CAUGHT)
+model = make_preset(
+    "fle", "FastLeaderElection alone, from equal and divergent logs", ElectionScope, CAUGHT_VARIANTS
+)
 model.variants["vote-by-sid"] = replace(model.variants["vote-by-sid"], caught_by=("LeaderUpToDate",))
 model.guarantees = {
     "LeaderUpToDate": "the elected leader is up to date",
@@ -57,7 +59,7 @@ model.guarantees = {
 }
 for _property in model.base.properties.values():
     if _property.name not in ELECTION_PROPERTIES:
-        model.properties[_property.name] = replace(_property, needs={**_property.needs, **ZAB})
+        model.properties[_property.name] = replace(_property, needs={**_property.needs, **NEEDS_ALL_PHASES})
 model.properties["ElectionTerminates"] = replace(
     model.properties["ElectionTerminates"], exercised_by="ElectionEnded"
 )
@@ -67,7 +69,7 @@ def _get_recency(me: Server) -> tuple[int, Zxid]:
     return me.current_epoch, me.disk.zxid
 
 
-@model.invariant(name="LeaderUpToDate", over=voter, needs=ELECTION, exercised_by="LongerLogLoses")
+@model.invariant(name="LeaderUpToDate", over=voter, needs=NEEDS_ELECTION_ONLY, exercised_by="LongerLogLoses")
 def is_leader_up_to_date(state: State, leader: int) -> Verdict:
     """Disks do not change in the election. With later phases, a delayed vote can elect an outdated leader."""
     me = state.servers[leader]
@@ -97,9 +99,9 @@ def is_longer_log_following(state: State, learner: int, leader: int) -> bool:
 
 @model.goal(name="ElectionEnded")
 def has_election_ended(state: State) -> bool:
-    return elected(state)
+    return is_election_complete(state)
 
 
-@model.eventually(name="ElectionEndsEventually", needs=ELECTION, exercised_by="ElectionEnded")
+@model.eventually(name="ElectionEndsEventually", needs=NEEDS_ELECTION_ONLY, exercised_by="ElectionEnded")
 def ends_eventually(state: State) -> bool:
-    return elected(state)
+    return is_election_complete(state)

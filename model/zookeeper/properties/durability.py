@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
-from zabcheck.model.broadcast_properties import earlier, missing
-from zabcheck.model.formatting import disks_of
-from zabcheck.model.zookeeper.properties.ordering import delivered
+from zabcheck.model.broadcast_properties import filter_before_epoch, find_missing
+from zabcheck.model.formatting import format_disks
+from zabcheck.model.zookeeper.properties.ordering import get_delivered
 from zabcheck.model.zookeeper.scope import learner_and_leader, model, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase, SyncMode
@@ -24,16 +24,18 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
 
-def committed_before(state: State, epoch: int) -> Txns:
+def list_committed_before(state: State, epoch: int) -> Txns:
     """The committed transactions of epochs before ``epoch``, by zxid."""
-    return earlier(sorted(state.ghosts.committed.value), epoch)
+    return filter_before_epoch(sorted(state.ghosts.committed.value), epoch)
 
 
 @model.invariant(name="P1s", exercised_by="OldProposalCommitted")
 def p1s(state: State) -> Verdict:
     """`InitialHistoryIntegrity` compares the initial histories themselves."""
     epoch = state.ghosts.established_epoch
-    return broadcast_properties.p1s(epoch, state.ghosts.initial_history, committed_before(state, epoch))
+    return broadcast_properties.check_p1s(
+        epoch, state.ghosts.initial_history, list_committed_before(state, epoch)
+    )
 
 
 @model.invariant(name="P2", over=server, exercised_by="OrphanDiscarded")
@@ -45,9 +47,9 @@ def p2(state: State, server: int) -> Verdict:
     me, ghosts = state.servers[server], state.ghosts
     epoch = ghosts.established_epoch
     joined = me.current_epoch >= epoch and not (me.steps or me.phase is Phase.SYNCHRONIZATION)
-    kept = me.disk.log if joined else delivered(me)
-    return broadcast_properties.p2(
-        server, epoch, missing(earlier(kept, epoch), ghosts.initial_history), joined=joined
+    kept = me.disk.log if joined else get_delivered(me)
+    return broadcast_properties.check_p2(
+        server, epoch, find_missing(filter_before_epoch(kept, epoch), ghosts.initial_history), joined=joined
     )
 
 
@@ -57,8 +59,8 @@ def leader_log_completeness(state: State, server: int) -> Verdict:
     me, ghosts = state.servers[server], state.ghosts
     if me.role is not Role.LEADING or me.phase is Phase.DISCOVERY or me.epoch < ghosts.established_epoch:
         return True
-    return broadcast_properties.completeness(
-        server, me.epoch, missing(committed_before(state, me.epoch), me.tree.log)
+    return broadcast_properties.check_leader_completeness(
+        server, me.epoch, find_missing(list_committed_before(state, me.epoch), me.tree.log)
     )
 
 
@@ -68,25 +70,27 @@ def committed_log_monotonicity(state: State, server: int) -> Verdict:
     if me.role is not Role.LEADING or me.phase is not Phase.BROADCAST or me.epoch != ghosts.established_epoch:
         return True
     known = me.tree.log.extend(me.to_apply.value)
-    return broadcast_properties.completeness(server, me.epoch, missing(sorted(ghosts.committed.value), known))
+    return broadcast_properties.check_leader_completeness(
+        server, me.epoch, find_missing(sorted(ghosts.committed.value), known)
+    )
 
 
 @model.invariant(name="CommittedLogDurability")
 def committed_log_durability(state: State) -> Verdict:
     """One server may rightly be told to cut a transaction that others commit meanwhile; a quorum may not."""
     for txn in sorted(state.ghosts.committed.value):
-        if where := too_few_disks(state, txn):
+        if where := describe_under_replication(state, txn):
             return because(f"transaction {txn.zxid} was committed, and is on {where}")
     return True
 
 
-def too_few_disks(state: State, txn: Txn) -> str:
+def describe_under_replication(state: State, txn: Txn) -> str:
     """The disks that have a transaction, in words; empty if they are a quorum's."""
     holders = frozenset(sid for sid in voter(state.scope) if txn in state.servers[sid].disk.log)
     latest = state.changes.latest if state.changes else state.scope.configuration
     if state.scope.rolls:  # a new list has no moment from which it counts: no quorum may be without
-        return disks_of(holders) if latest.quorums.contains_quorum(latest.voters - holders) else ""
-    return "" if latest.quorums.contains_quorum(holders) else disks_of(holders & latest.voters)
+        return format_disks(holders) if latest.quorums.contains_quorum(latest.voters - holders) else ""
+    return "" if latest.quorums.contains_quorum(holders) else format_disks(holders & latest.voters)
 
 
 @model.invariant(name="CommitConsistency", over=server)
@@ -98,7 +102,7 @@ def commit_consistency(state: State, server: int) -> Verdict:
         return True
     if me.phase is not Phase.BROADCAST or epoch != ghosts.established_epoch:
         return True
-    return broadcast_properties.commit_consistency(
+    return broadcast_properties.check_commit_consistency(
         server, epoch, ghosts.initial_history.txns, me.tree.log.txns
     )
 
@@ -107,15 +111,15 @@ def commit_consistency(state: State, server: int) -> Verdict:
 def process_consistency(state: State, learner: int, leader: int) -> Verdict:
     """Transactions that wait for the log thread count as logged."""
     me, other = state.servers[learner], state.servers[leader]
-    if me.leader != leader or not _has_acknowledged(me) or other.role is not Role.LEADING:
+    if me.leader != leader or not _has_acked_newleader(me) or other.role is not Role.LEADING:
         return True
     if me.current_epoch != other.epoch:
         return True
     mine, theirs = me.disk.log.txns + me.to_log.value, other.disk.log.txns + other.to_log.value
-    return broadcast_properties.process_consistency(learner, mine, leader, theirs)
+    return broadcast_properties.check_process_consistency(learner, mine, leader, theirs)
 
 
-def _has_acknowledged(me: Server) -> bool:
+def _has_acked_newleader(me: Server) -> bool:
     """True if a learner has acknowledged NEWLEADER of the leader it is connected with."""
     if not me.connected or me.phase not in (Phase.SYNCHRONIZATION, Phase.BROADCAST):
         return False

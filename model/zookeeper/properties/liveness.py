@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.model.zookeeper.properties.reachability import ZAB, serves
+from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES, is_serving_as
 from zabcheck.model.zookeeper.scope import model, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
 
 
-def recovered(state: State) -> bool:
+def is_recovered(state: State) -> bool:
     """True if one leader serves, and all others that run serve with it and have the same tree."""
-    leaders = [me for me in state.servers.values() if serves(me, Role.LEADING)]
+    leaders = [me for me in state.servers.values() if is_serving_as(me, Role.LEADING)]
     if len(leaders) != 1:
         return False
     leader = leaders[0]
@@ -31,7 +31,7 @@ def recovered(state: State) -> bool:
     )
 
 
-def elected(state: State) -> bool:
+def is_election_complete(state: State) -> bool:
     """True if one server leads, no other names another leader, and none looks for one."""
     leaders = [sid for sid, me in state.servers.items() if me.role is Role.LEADING]
     return (
@@ -45,7 +45,7 @@ def elected(state: State) -> bool:
 def final(state: State) -> bool:
     """A leader serves and all others with it, or the last epoch or round that the scope allows is spent."""
     scope = state.scope
-    if (elected if scope.phases == "election" else recovered)(state):
+    if (is_election_complete if scope.phases == "election" else is_recovered)(state):
         return True
     return any(me.promised_epoch >= scope.epochs or me.round >= scope.rounds for me in state.servers.values())
 
@@ -57,28 +57,28 @@ def is_stable(state: State) -> bool:
     )
 
 
-def _serves(state: State) -> bool:
+def _has_serving_leader(state: State) -> bool:
     return any(state.serves(sid) for sid in voter(state.scope))
 
 
-@model.recoverable(name="Recovery", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
+@model.recoverable(name="Recovery", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
 def recovery(state: State) -> bool:
-    return _serves(state)
+    return _has_serving_leader(state)
 
 
-@model.recoverable(name="Progress", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
+@model.recoverable(name="Progress", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
 def progress(state: State) -> bool:
-    return _serves(state) and all(me.outstanding.first is None for me in state.servers.values())
+    return _has_serving_leader(state) and all(me.outstanding.first is None for me in state.servers.values())
 
 
-@model.recoverable(name="CatchUp", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
+@model.recoverable(name="CatchUp", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
 def catch_up(state: State) -> bool:
-    return recovered(state)
+    return is_recovered(state)
 
 
 @model.recoverable(name="ElectionTerminates", when=is_stable, exercised_by="LeaderElected")
 def election_terminates(state: State) -> bool:
-    return elected(state)
+    return is_election_complete(state)
 
 
 def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the same for every server
@@ -94,6 +94,8 @@ def join(state: State, server: int) -> bool:
     return me.role is not Role.LOOKING
 
 
-@model.eventually(name="RecoversEventually", when=is_stable, needs=ZAB, exercised_by="LeaderInBroadcast")
+@model.eventually(
+    name="RecoversEventually", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast"
+)
 def recovers_eventually(state: State) -> bool:
-    return _serves(state)
+    return _has_serving_leader(state)

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
 from zabcheck.model.zookeeper.scope import model, ordered_voters, pair, server
-from zabcheck.model.zookeeper.state.log import EMPTY, Log
+from zabcheck.model.zookeeper.state.log import EMPTY_LOG, Log
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 
@@ -22,14 +22,14 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
 
-def delivered(server: Server) -> Log:
+def get_delivered(server: Server) -> Log:
     """The transactions that a server has delivered."""
-    return server.tree.log if server.phase is Phase.BROADCAST else EMPTY
+    return server.tree.log if server.phase is Phase.BROADCAST else EMPTY_LOG
 
 
-def deliveries(state: State, one: int, other: int) -> tuple[int, Txns, int, Txns]:
+def get_delivered_pair(state: State, one: int, other: int) -> tuple[int, Txns, int, Txns]:
     """Two servers and their deliveries."""
-    return one, delivered(state.servers[one]).txns, other, delivered(state.servers[other]).txns
+    return one, get_delivered(state.servers[one]).txns, other, get_delivered(state.servers[other]).txns
 
 
 @model.invariant(name="Leadership1", over=pair)
@@ -43,23 +43,23 @@ def leadership1(state: State, one: int, other: int) -> Verdict:
 
 @model.invariant(name="PrefixConsistency", over=pair)
 def prefix_consistency(state: State, one: int, other: int) -> Verdict:
-    return broadcast_properties.prefix_consistency(*deliveries(state, one, other))
+    return broadcast_properties.check_prefix_consistency(*get_delivered_pair(state, one, other))
 
 
 @model.invariant(name="Agreement", over=pair)
 def agreement(state: State, one: int, other: int) -> Verdict:
-    return broadcast_properties.agreement(*deliveries(state, one, other))
+    return broadcast_properties.check_agreement(*get_delivered_pair(state, one, other))
 
 
 @model.invariant(name="TotalOrder", over=ordered_voters)
 def total_order(state: State, one: int, other: int) -> Verdict:
-    return broadcast_properties.total_order(*deliveries(state, one, other))
+    return broadcast_properties.check_total_order(*get_delivered_pair(state, one, other))
 
 
 @model.invariant(name="Integrity", over=server)
 def integrity(state: State, server: int) -> Verdict:
-    return broadcast_properties.integrity(
-        server, delivered(state.servers[server]).txns, state.ghosts.proposed.value
+    return broadcast_properties.check_integrity(
+        server, get_delivered(state.servers[server]).txns, state.ghosts.proposed.value
     )
 
 
@@ -70,13 +70,13 @@ def local_primary_order(state: State, server: int) -> Verdict:
     def before(b: Txn) -> set[Txn]:
         return {txn for txn in known if txn.zxid.epoch == b.zxid.epoch and txn.zxid < b.zxid}
 
-    skipped = broadcast_properties.skipped(delivered(state.servers[server]).txns, before)
-    return broadcast_properties.local_primary_order(server, skipped)
+    skipped = broadcast_properties.find_skipped_pair(get_delivered(state.servers[server]).txns, before)
+    return broadcast_properties.check_local_primary_order(server, skipped)
 
 
 @model.invariant(name="GlobalPrimaryOrder", over=server)
 def global_primary_order(state: State, server: int) -> Verdict:
-    return broadcast_properties.global_primary_order(server, delivered(state.servers[server]).txns)
+    return broadcast_properties.check_global_primary_order(server, get_delivered(state.servers[server]).txns)
 
 
 @model.invariant(name="PrimaryIntegrity", over=server)
@@ -85,7 +85,9 @@ def primary_integrity(state: State, server: int) -> Verdict:
     epoch, known = ghosts.established_epoch, ghosts.initial_history
     if not any(txn.zxid.epoch == epoch for txn in ghosts.proposed.value):
         return True
-    return broadcast_properties.primary_integrity(server, delivered(state.servers[server]).txns, epoch, known)
+    return broadcast_properties.check_primary_integrity(
+        server, get_delivered(state.servers[server]).txns, epoch, known
+    )
 
 
 @model.invariant(name="SameZxid", over=pair)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
-from zabcheck.model.formatting import zxids
-from zabcheck.model.transaction import NONE, successor
-from zabcheck.model.zookeeper.protocol.election import beats
+from zabcheck.model.formatting import format_zxids
+from zabcheck.model.transaction import ZERO_ZXID, next_zxid
+from zabcheck.model.zookeeper.protocol.election import is_better_vote
 from zabcheck.model.zookeeper.protocol.threads import can_start
 from zabcheck.model.zookeeper.scope import model, pair, server
 from zabcheck.model.zookeeper.state.messages import Role
@@ -35,16 +35,16 @@ def mem_disk(state: State, server: int) -> Verdict:
         return True
     tree, disk = me.tree.value, me.disk.value
     complete = tree.zxid.counter == 0 or tree.zxid <= disk.zxid
-    return (complete and tree.log.begins(disk.log)) or because(
-        f"server {server} votes with zxid {tree.zxid}, and has {zxids(disk.log)} on disk"
+    return (complete and tree.log.is_prefix_of(disk.log)) or because(
+        f"server {server} votes with zxid {tree.zxid}, and has {format_zxids(disk.log)} on disk"
     )
 
 
 @model.invariant(name="LogContiguity", over=server)
 def log_contiguity(state: State, server: int) -> Verdict:
-    previous = NONE
+    previous = ZERO_ZXID
     for txn in state.servers[server].disk.log:
-        if txn.zxid != successor(previous, txn.zxid.epoch):
+        if txn.zxid != next_zxid(previous, txn.zxid.epoch):
             return because(f"server {server} has {txn.zxid} on disk right after {previous}")
         previous = txn.zxid
     return True
@@ -62,6 +62,6 @@ def no_vote_circle(state: State, one: int, other: int) -> Verdict:
     if a.role is not Role.LOOKING or b.role is not Role.LOOKING:
         return True
     mine, theirs = a.vote, b.vote
-    return beats(state.scope, mine, theirs) != beats(state.scope, theirs, mine) or because(
+    return is_better_vote(state.scope, mine, theirs) != is_better_vote(state.scope, theirs, mine) or because(
         f"the votes {mine} and {theirs} beat each other"
     )

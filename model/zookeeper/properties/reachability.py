@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.model.zookeeper.properties.ordering import delivered
+from zabcheck.model.zookeeper.properties.ordering import get_delivered
 from zabcheck.model.zookeeper.scope import learner_and_leader, model, ordered_voters, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase, Stage
@@ -16,17 +16,17 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
 
-ZAB: dict[str, int | str] = {"phases": "all"}
-LEADER_CHANGE: dict[str, int | str] = {"transactions": 1, "crashes": 1, "epochs": 3, "rounds": 2}
+NEEDS_ALL_PHASES: dict[str, int | str] = {"phases": "all"}
+LEADER_CHANGE_BOUNDS: dict[str, int | str] = {"transactions": 1, "crashes": 1, "epochs": 3, "rounds": 2}
 """Bounds that allow a write, the leader's crash, and a new epoch."""
 
 
-def serves(server: Server, role: Role) -> bool:
+def is_serving_as(server: Server, role: Role) -> bool:
     """True if a server is in the broadcast phase, in this role."""
     return server.role is role and server.phase is Phase.BROADCAST
 
 
-def _is_new(txn: Txn) -> bool:
+def _is_proposed_in_run(txn: Txn) -> bool:
     """True unless all servers began with the transaction."""
     return not isinstance(txn.value, int) or txn.value > 0
 
@@ -39,17 +39,19 @@ def leader_elected(state: State, leader: int) -> bool:
     )
 
 
-@model.goal(name="LeaderInBroadcast", over=voter, needs=ZAB)
+@model.goal(name="LeaderInBroadcast", over=voter, needs=NEEDS_ALL_PHASES)
 def leader_in_broadcast(state: State, leader: int) -> bool:
     return state.serves(leader)
 
 
-@model.goal(name="CommittedEverywhere", needs=ZAB)
+@model.goal(name="CommittedEverywhere", needs=NEEDS_ALL_PHASES)
 def committed_everywhere(state: State) -> bool:
-    return all(any(map(_is_new, delivered(me))) for me in state.servers.values())
+    return all(any(map(_is_proposed_in_run, get_delivered(me))) for me in state.servers.values())
 
 
-@model.goal(name="TwoEpochsEstablished", needs=ZAB, reached_with={"crashes": 1, "epochs": 3, "rounds": 2})
+@model.goal(
+    name="TwoEpochsEstablished", needs=NEEDS_ALL_PHASES, reached_with={"crashes": 1, "epochs": 3, "rounds": 2}
+)
 def two_epochs_established(state: State) -> bool:
     """The epoch that the servers begin with, where they have a history, does not count."""
     return state.ghosts.established_epoch >= (3 if state.scope.history else 2)
@@ -59,36 +61,36 @@ def _kinds(queue: tuple[Packet | End, ...]) -> tuple[str, ...]:
     return tuple(type(packet).__name__ for packet in queue)
 
 
-def _is_sent(state: State, learner: int, leader: int, *kinds: str) -> bool:
+def _link_starts_with(state: State, learner: int, leader: int, *kinds: str) -> bool:
     return state.links[learner][leader].view(_kinds)[: len(kinds)] == kinds
 
 
-@model.goal(name="EmptyDiff", over=learner_and_leader, needs=ZAB)
+@model.goal(name="EmptyDiff", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def empty_diff(state: State, learner: int, leader: int) -> bool:
-    return _is_sent(state, learner, leader, "Diff", "NewLeader")
+    return _link_starts_with(state, learner, leader, "Diff", "NewLeader")
 
 
-@model.goal(name="Diff", over=learner_and_leader, needs=ZAB)
+@model.goal(name="Diff", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def diff(state: State, learner: int, leader: int) -> bool:
-    return _is_sent(state, learner, leader, "Diff", "Proposal", "Commit")
+    return _link_starts_with(state, learner, leader, "Diff", "Proposal", "Commit")
 
 
-@model.goal(name="Trunc", over=learner_and_leader, needs=ZAB)
+@model.goal(name="Trunc", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def trunc(state: State, learner: int, leader: int) -> bool:
-    return _is_sent(state, learner, leader, "Trunc", "NewLeader")
+    return _link_starts_with(state, learner, leader, "Trunc", "NewLeader")
 
 
-@model.goal(name="TruncAndDiff", over=learner_and_leader, needs=ZAB)
+@model.goal(name="TruncAndDiff", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def trunc_and_diff(state: State, learner: int, leader: int) -> bool:
-    return _is_sent(state, learner, leader, "Trunc", "Proposal", "Commit")
+    return _link_starts_with(state, learner, leader, "Trunc", "Proposal", "Commit")
 
 
-@model.goal(name="Snap", over=learner_and_leader, needs=ZAB)
+@model.goal(name="Snap", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def snap(state: State, learner: int, leader: int) -> bool:
-    return _is_sent(state, learner, leader, "Snap")
+    return _link_starts_with(state, learner, leader, "Snap")
 
 
-@model.goal(name="CommitBeforeOwnLog", over=voter, needs=ZAB | {"grain": "fine"})
+@model.goal(name="CommitBeforeOwnLog", over=voter, needs=NEEDS_ALL_PHASES | {"grain": "fine"})
 def commit_before_own_log(state: State, leader: int) -> bool:
     me = state.servers[leader]
     return me.role is Role.LEADING and any(
@@ -96,42 +98,42 @@ def commit_before_own_log(state: State, leader: int) -> bool:
     )
 
 
-@model.goal(name="ApplyBeforeOwnLog", over=voter, needs=ZAB | {"grain": "fine"})
+@model.goal(name="ApplyBeforeOwnLog", over=voter, needs=NEEDS_ALL_PHASES | {"grain": "fine"})
 def apply_before_own_log(state: State, follower: int) -> bool:
     me = state.servers[follower]
     return me.role is Role.FOLLOWING and any(txn in me.to_log.value for txn in me.tree.log.txns[-1:])
 
 
-@model.goal(name="OrphanDiscarded", over=voter, needs=ZAB, reached_with=LEADER_CHANGE)
+@model.goal(name="OrphanDiscarded", over=voter, needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
 def orphan_discarded(state: State, server: int) -> bool:
     me, ghosts = state.servers[server], state.ghosts
-    if not serves(me, Role.FOLLOWING) or me.current_epoch != ghosts.established_epoch:
+    if not is_serving_as(me, Role.FOLLOWING) or me.current_epoch != ghosts.established_epoch:
         return False
     known = ghosts.initial_history
     return any(txn.zxid.epoch < me.current_epoch and txn not in known for txn in ghosts.proposed.value)
 
 
-@model.goal(name="OldProposalCommitted", needs=ZAB, reached_with=LEADER_CHANGE)
+@model.goal(name="OldProposalCommitted", needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
 def old_proposal_committed(state: State) -> bool:
     ghosts = state.ghosts
     last = ghosts.initial_history.last
-    return last is not None and _is_new(last) and last.zxid.epoch < ghosts.established_epoch
+    return last is not None and _is_proposed_in_run(last) and last.zxid.epoch < ghosts.established_epoch
 
 
-@model.goal(name="JoinsDuringBroadcast", over=learner_and_leader, needs=ZAB)
+@model.goal(name="JoinsDuringBroadcast", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def joins_during_broadcast(state: State, learner: int, leader: int) -> bool:
     me = state.servers[leader]
     joining = me.handlers[learner].stage in (Stage.SYNCED, Stage.NEWLEADER)
     return joining and me.phase is Phase.BROADCAST and me.outstanding.first is not None
 
 
-@model.goal(name="DeposedLeaderStays", over=ordered_voters, needs=ZAB)
+@model.goal(name="DeposedLeaderStays", over=ordered_voters, needs=NEEDS_ALL_PHASES)
 def deposed_leader_stays(state: State, deposed: int, leader: int) -> bool:
     old, new = state.servers[deposed], state.servers[leader]
-    return serves(old, Role.LEADING) and serves(new, Role.LEADING) and old.epoch < new.epoch
+    return is_serving_as(old, Role.LEADING) and is_serving_as(new, Role.LEADING) and old.epoch < new.epoch
 
 
-@model.goal(name="ObserverServes", over=server, needs=ZAB | {"observers": 1})
+@model.goal(name="ObserverServes", over=server, needs=NEEDS_ALL_PHASES | {"observers": 1})
 def observer_serves(state: State, server: int) -> bool:
     me = state.servers[server]
-    return serves(me, Role.OBSERVING) and any(map(_is_new, me.tree.log))
+    return is_serving_as(me, Role.OBSERVING) and any(map(_is_proposed_in_run, me.tree.log))

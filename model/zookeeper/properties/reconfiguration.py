@@ -6,93 +6,95 @@ from itertools import combinations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
-from zabcheck.model.configuration import configuration_in
-from zabcheck.model.formatting import together
-from zabcheck.model.transaction import NONE
+from zabcheck.model.configuration import get_proposed_configuration
+from zabcheck.model.formatting import join_with_and
+from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.model.zookeeper.properties.liveness import is_stable
-from zabcheck.model.zookeeper.properties.reachability import ZAB
-from zabcheck.model.zookeeper.scope import model, server, subsets
+from zabcheck.model.zookeeper.properties.reachability import NEEDS_ALL_PHASES
+from zabcheck.model.zookeeper.scope import model, nonempty_subsets, server
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
     from zabcheck.model.broadcast_properties import Verdict
     from zabcheck.model.zookeeper.ensemble import State
 
-CHANGING = ZAB | {"reconfigurations": 1}
-RECONFIG = CHANGING | {"change_by": "reconfig"}
+NEEDS_MEMBERSHIP_CHANGE = NEEDS_ALL_PHASES | {"reconfigurations": 1}
+NEEDS_RECONFIG = NEEDS_MEMBERSHIP_CHANGE | {"change_by": "reconfig"}
 
 
-@model.invariant(name="QuorumsIntersect", needs=CHANGING)
+@model.invariant(name="QuorumsIntersect", needs=NEEDS_MEMBERSHIP_CHANGE)
 def quorums_intersect(state: State) -> Verdict:
     """A set of servers is a quorum in force if each of them takes it for one: then they can elect a leader."""
-    sets = map(frozenset, subsets(state.scope.sids))
+    sets = map(frozenset, nonempty_subsets(state.scope.sids))
     in_force = [sids for sids in sets if all(state.servers[sid].is_quorum(sids) for sid in sids)]
     for one, other in combinations(in_force, 2):
         if not one & other:
             return because(
-                f"{together(sorted(one))} can elect a leader, and so can {together(sorted(other))}"
+                f"{join_with_and(sorted(one))} can elect a leader, and so can {join_with_and(sorted(other))}"
             )
     return True
 
 
-@model.invariant(name="OnePendingChange", over=server, needs=RECONFIG)
+@model.invariant(name="OnePendingChange", over=server, needs=NEEDS_RECONFIG)
 def one_pending_change(state: State, server: int) -> Verdict:
     pending = [
-        each.txn.zxid for each in state.servers[server].outstanding.value if configuration_in(each.txn)
+        each.txn.zxid
+        for each in state.servers[server].outstanding.value
+        if get_proposed_configuration(each.txn)
     ]
     return len(pending) < 2 or because(
-        f"server {server} has proposed the changes {together(pending)} at once"
+        f"server {server} has proposed the changes {join_with_and(pending)} at once"
     )
 
 
-@model.invariant(name="ConfigurationCommitted", over=server, needs=RECONFIG)
+@model.invariant(name="ConfigurationCommitted", over=server, needs=NEEDS_RECONFIG)
 def configuration_committed(state: State, server: int) -> Verdict:
     own = state.servers[server].configuration
     return (
-        own.version == NONE
+        own.version == ZERO_ZXID
         or own in state.changed.activated
         or because(f"server {server} goes by {own} alone, and transaction {own.version} is not committed")
     )
 
 
-@model.invariant(name="CutChangeForgotten", over=server, needs=RECONFIG)
+@model.invariant(name="CutChangeForgotten", over=server, needs=NEEDS_RECONFIG)
 def cut_change_forgotten(state: State, server: int) -> Verdict:
     """Nothing is claimed between TRUNC and NEWLEADER, where the file is still there: its server cannot win then."""
     me = state.servers[server]
     seen = me.configurations[-1]
-    if seen.version == NONE or seen in state.changed.activated or me.phase is not Phase.BROADCAST:
+    if seen.version == ZERO_ZXID or seen in state.changed.activated or me.phase is not Phase.BROADCAST:
         return True
     return seen.version.epoch >= me.current_epoch or because(
         f"server {server} still counts on {seen}, and epoch {me.current_epoch} began without transaction {seen.version}"
     )
 
 
-@model.invariant(name="ConfigurationCurrent", over=server, needs=RECONFIG)
+@model.invariant(name="ConfigurationCurrent", over=server, needs=NEEDS_RECONFIG)
 def configuration_current(state: State, server: int) -> Verdict:
     me = state.servers[server]
     if me.phase is not Phase.BROADCAST:
         return True
     own = me.configuration
-    due = [state.scope.configuration, *filter(None, map(configuration_in, me.tree.log))][-1]
+    due = [state.scope.configuration, *filter(None, map(get_proposed_configuration, me.tree.log))][-1]
     return (
         own.version > due.version
-        or not own.differs(due)
+        or not own.differs_from(due)
         or because(f"server {server} has applied {due}, and goes by {own}")
     )
 
 
-def _is_settled(state: State, leader: int) -> bool:
+def _serves_without_pending_change(state: State, leader: int) -> bool:
     me = state.servers[leader]
-    return state.serves(leader) and not me.configurations[-1].differs(me.configuration)
+    return state.serves(leader) and not me.configurations[-1].differs_from(me.configuration)
 
 
-@model.recoverable(name="ChangeEnds", when=is_stable, needs=CHANGING)
+@model.recoverable(name="ChangeEnds", when=is_stable, needs=NEEDS_MEMBERSHIP_CHANGE)
 def change_ends(state: State) -> bool:
-    return any(_is_settled(state, sid) for sid in state.scope.sids)
+    return any(_serves_without_pending_change(state, sid) for sid in state.scope.sids)
 
 
-@model.goal(name="Reconfigured", over=server, needs=CHANGING)
+@model.goal(name="Reconfigured", over=server, needs=NEEDS_MEMBERSHIP_CHANGE)
 def reconfigured(state: State, leader: int) -> bool:
-    return _is_settled(state, leader) and state.servers[leader].configuration.differs(
+    return _serves_without_pending_change(state, leader) and state.servers[leader].configuration.differs_from(
         state.scope.configuration
     )

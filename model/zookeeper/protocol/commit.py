@@ -5,13 +5,13 @@ from __future__ import annotations
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
-from zabcheck.model.configuration import configuration_in
+from zabcheck.model.configuration import get_proposed_configuration
 from zabcheck.model.zookeeper.assertions import ack_consistent
 from zabcheck.model.zookeeper.catalog.switches import CommitOrder
-from zabcheck.model.zookeeper.protocol.reconfiguration import complete
+from zabcheck.model.zookeeper.protocol.reconfiguration import commit_configuration
 from zabcheck.model.zookeeper.state.events import TxnCommitted
 from zabcheck.model.zookeeper.state.messages import Commit, Inform
-from zabcheck.model.zookeeper.state.server import FORWARDED
+from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Zxid
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Outbox, Server
 
 
-def counts(me: Server, sid: int) -> bool:
+def counts_toward_quorum(me: Server, sid: int) -> bool:
     """True if an answer of this server counts towards a quorum: a voter's does."""
     return sid in me.voters or me.scope.switches.counts_observers
 
@@ -33,20 +33,24 @@ def process_ack(me: Server, sid: int, zxid: Zxid, out: Outbox) -> None:
     ack_consistent.check(
         proposal is not None, lambda: f"server {sid} acknowledges {zxid}, which is not outstanding"
     )
-    if proposal is None or not (counts(me, sid) or any(sid in each.voters for each in proposal.needs or ())):
+    if proposal is None or not (
+        counts_toward_quorum(me, sid) or any(sid in each.voters for each in proposal.needs or ())
+    ):
         return
     proposal = proposal.with_acks(proposal.acks | {sid})
     waits = zxid != first and me.scope.switches.commit_order is CommitOrder.IN_ORDER
-    if waits or not has_quorums(me, proposal):
+    if waits or not has_all_quorums(me, proposal):
         me.outstanding.replace(proposal)
         return
-    commit(me, proposal, out)
-    if configuration_in(proposal.txn):  # those behind it may have had their quorums earlier
-        for waiting in takewhile(lambda each: me.may_commit and has_quorums(me, each), me.outstanding.value):
-            commit(me, waiting, out)
+    commit_proposal(me, proposal, out)
+    if get_proposed_configuration(proposal.txn):  # those behind it may have had their quorums earlier
+        for waiting in takewhile(
+            lambda each: me.may_commit and has_all_quorums(me, each), me.outstanding.value
+        ):
+            commit_proposal(me, waiting, out)
 
 
-def has_quorums(me: Server, proposal: Outstanding) -> bool:
+def has_all_quorums(me: Server, proposal: Outstanding) -> bool:
     """True if enough servers have acknowledged a proposal (``hasAllQuorums``)."""
     return all(
         each.quorums.contains_quorum(proposal.acks)
@@ -60,14 +64,14 @@ def has_committed(me: Server, zxid: Zxid) -> bool:
     return me.outstanding.first is None or me.last_committed >= zxid
 
 
-def commit(me: Server, proposal: Outstanding, out: Outbox) -> None:
+def commit_proposal(me: Server, proposal: Outstanding, out: Outbox) -> None:
     """Tell everybody that a proposal is committed (``Leader.commit``, ``inform``, ``commitAndActivate``)."""
-    txn, new = proposal.txn, configuration_in(proposal.txn)
+    txn, new = proposal.txn, get_proposed_configuration(proposal.txn)
     me.outstanding.remove(txn.zxid)
     me.last_committed = txn.zxid
-    designated = complete(me, new, proposal.acks, out) if new else None
+    designated = commit_configuration(me, new, proposal.acks, out) if new else None
     to_followers, to_observers = Commit(txn.zxid, designated=designated), Inform(txn, designated=designated)
-    for learner in me.handled(*FORWARDED):
-        out.send(learner, to_followers if me.is_followed_by(learner) else to_observers)
+    for learner in me.list_learners(*FORWARDING_STAGES):
+        out.send(learner, to_followers if me.treats_as_follower(learner) else to_observers)
     me.to_apply.add(txn)
     out.observe(TxnCommitted(me.sid, me.epoch, txn))

@@ -10,13 +10,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import require, require_bound
-from zabcheck.model.configuration import configuration_in
-from zabcheck.model.transaction import NONE, Txn, Zxid
+from zabcheck.model.configuration import get_proposed_configuration
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.assertions import ack_consistent, state_consistent
 from zabcheck.model.zookeeper.protocol import reconfiguration
-from zabcheck.model.zookeeper.protocol.commit import counts, process_ack
-from zabcheck.model.zookeeper.protocol.synchronization import committed, plan
-from zabcheck.model.zookeeper.protocol.threads import follow, look, stop
+from zabcheck.model.zookeeper.protocol.commit import counts_toward_quorum, process_ack
+from zabcheck.model.zookeeper.protocol.synchronization import make_commit_packets, plan_sync
+from zabcheck.model.zookeeper.protocol.threads import become_learner, become_looking, shut_down
 from zabcheck.model.zookeeper.state.events import EpochEstablished, EpochLed, TxnProposed
 from zabcheck.model.zookeeper.state.messages import (
     Ack,
@@ -31,21 +31,21 @@ from zabcheck.model.zookeeper.state.messages import (
     Vote,
 )
 from zabcheck.model.zookeeper.state.proposals import Outstanding
-from zabcheck.model.zookeeper.state.server import FORWARDED, Phase, Stage
+from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES, Phase, Stage
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Outbox, Server
 
 
-def lead(me: Server, out: Outbox) -> None:
+def become_leader(me: Server, out: Outbox) -> None:
     """The election is over and this server leads: wait for learners (``Leader.lead``)."""
     me.role = Role.LEADING
     me.phase = Phase.DISCOVERY
     if me.scope.tells_files_apart and me.scope.switches.saves_before_leading:
         me.disk.take_snapshot(me.tree.value)
-    hear_epoch(me, me.sid, me.promised_epoch, out)
+    record_accepted_epoch(me, me.sid, me.promised_epoch, out)
     if me.scope.switches.leader_zxid_early:
-        me.tree.mark(Zxid(me.epoch, 0))
+        me.tree.set_zxid(Zxid(me.epoch, 0))
 
 
 def resign(me: Server, out: Outbox) -> None:
@@ -59,16 +59,16 @@ def resign(me: Server, out: Outbox) -> None:
 def take_role(me: Server, leader: int, out: Outbox) -> None:
     """Lead, or follow the server that does."""
     if leader == me.sid:
-        lead(me, out)
+        become_leader(me, out)
     else:
-        follow(me, leader)
+        become_learner(me, leader)
 
 
 def end_role(me: Server, out: Outbox) -> None:
     """Shut down and look for a leader, unless a change has designated one (``QuorumPeer.updateServerState``)."""
     successor, elected = (me.membership.successor, me.elected) if me.membership else (None, None)
-    stop(me)
-    look(me)
+    shut_down(me)
+    become_looking(me)
     if successor is not None:
         if elected and elected.vote.leader != successor:
             elected = Notification(Vote(successor, me.configuration.version, -1), -1, Role.LOOKING)
@@ -81,13 +81,13 @@ def keeps_quorum(me: Server, heard: frozenset[int]) -> bool:
     return me.is_quorum(heard | {me.sid})
 
 
-def drop(me: Server, learner: int, out: Outbox) -> None:
+def drop_learner(me: Server, learner: int, out: Outbox) -> None:
     """The connection with a learner is over; its earlier answers still count."""
     handler = me.handlers[learner]
     require(handler.stage is not Stage.ABSENT)
     out.close(learner)
     handler.stage = Stage.ABSENT
-    handler.reported = NONE
+    handler.reported = ZERO_ZXID
     if me.membership:
         me.membership.observing -= {learner}
 
@@ -100,40 +100,42 @@ def on_followerinfo(me: Server, learner: int, packet: FollowerInfo, out: Outbox)
     require(me.is_leading)
     me.handlers[learner].stage = Stage.INFO
     if packet.version is not None and packet.version > me.configuration.version:
-        drop(me, learner, out)  # "Follower is ahead of the leader (has a later activated configuration)"
+        drop_learner(
+            me, learner, out
+        )  # "Follower is ahead of the leader (has a later activated configuration)"
         return
     if me.membership and packet.observes:
         me.membership.observing |= {learner}
-    hear_epoch(me, learner, packet.epoch, out)
+    record_accepted_epoch(me, learner, packet.epoch, out)
 
 
-def hear_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
+def record_accepted_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
     """Note an accepted epoch, and tell waiting learners the new one once it is decided (``getEpochToPropose``)."""
-    if not epoch_decided(me):
+    if not is_epoch_decided(me):
         if me.scope.switches.epoch_files:
             me.epoch = max(me.epoch, accepted + 1)
         elif sid == me.sid:
             me.epoch = me.tree.zxid.epoch + 1
-        if counts(me, sid):
+        if counts_toward_quorum(me, sid):
             me.connecting |= {sid}
-        if not epoch_decided(me):
+        if not is_epoch_decided(me):
             return
         require_bound(me.epoch <= me.scope.epochs)
         if me.scope.switches.persists_accepted_epoch:
-            me.accept(me.epoch)
-        reconfiguration.number_first(me)
-        hear_acceptance(me, me.sid, me.current_epoch, me.tree.zxid, out)
-    for waiting in me.handled(Stage.INFO):
+            me.set_accepted_epoch(me.epoch)
+        reconfiguration.version_initial_configuration(me)
+        record_epoch_ack(me, me.sid, me.current_epoch, me.tree.zxid, out)
+    for waiting in me.list_learners(Stage.INFO):
         me.handlers[waiting].stage = Stage.EPOCH
         out.send(waiting, LeaderInfo(me.epoch))
 
 
-def epoch_decided(me: Server) -> bool:
+def is_epoch_decided(me: Server) -> bool:
     """True if a quorum, this server included, has told the epoch that it accepted (``waitingForNewEpoch``)."""
-    return me.phase is not Phase.DISCOVERY or discovers(me, me.connecting)
+    return me.phase is not Phase.DISCOVERY or is_discovery_quorum(me, me.connecting)
 
 
-def discovers(me: Server, sids: frozenset[int]) -> bool:
+def is_discovery_quorum(me: Server, sids: frozenset[int]) -> bool:
     """True if these servers suffice for a new epoch: this one, and a quorum of the committed configuration."""
     return me.sid in sids and me.configuration.quorums.contains_quorum(sids)
 
@@ -143,41 +145,41 @@ def on_ackepoch(me: Server, learner: int, packet: AckEpoch, out: Outbox) -> None
     require(me.handlers[learner].stage is Stage.EPOCH)
     me.handlers[learner].reported = packet.zxid
     me.handlers[learner].stage = Stage.ACKED
-    hear_acceptance(me, learner, packet.epoch, packet.zxid, out)
+    record_epoch_ack(me, learner, packet.epoch, packet.zxid, out)
 
 
-def hear_acceptance(me: Server, sid: int, epoch: int | None, zxid: Zxid, out: Outbox) -> None:
+def record_epoch_ack(me: Server, sid: int, epoch: int | None, zxid: Zxid, out: Outbox) -> None:
     """Note that a server accepted the epoch; do without one that knows more than this one (``waitForEpochAck``)."""
     if me.phase is Phase.DISCOVERY:
         if epoch is not None:
             mine = (me.current_epoch, me.tree.zxid)
             if (epoch, zxid) > mine and me.scope.switches.checks_recency and me.scope.switches.epoch_files:
-                drop(me, sid, out)
+                drop_learner(me, sid, out)
                 return
-            if counts(me, sid):
+            if counts_toward_quorum(me, sid):
                 me.electing |= {sid}
-        if not discovers(me, me.electing):
+        if not is_discovery_quorum(me, me.electing):
             return
         me.current_epoch = me.epoch
         me.phase = Phase.SYNCHRONIZATION
         me.supporting = frozenset({me.sid})
         out.observe(EpochLed(me.sid, me.epoch))
         if me.is_quorum(me.supporting) or not me.scope.switches.acknowledgement_establishes:
-            establish(me, out)
-    for waiting in me.handled(Stage.ACKED):
-        synchronize(me, waiting, out)
+            establish_epoch(me, out)
+    for waiting in me.list_learners(Stage.ACKED):
+        sync_learner(me, waiting, out)
 
 
 # Synchronization
 
 
-def synchronize(me: Server, learner: int, out: Outbox) -> None:
+def sync_learner(me: Server, learner: int, out: Outbox) -> None:
     """Send a learner the transactions that it lacks, and from now on every proposal (``startForwarding``)."""
     handler = me.handlers[learner]
     handler.stage = Stage.SYNCED
     if not me.scope.switches.queues_newleader:
         send_newleader(me, learner, out)
-    chosen = plan(me, handler.reported)
+    chosen = plan_sync(me, handler.reported)
     for packet in chosen.packets:
         out.send(learner, packet)
     if me.scope.switches.spares_committed:
@@ -186,13 +188,15 @@ def synchronize(me: Server, learner: int, out: Outbox) -> None:
             for each in me.outstanding.value
         )
     if me.last_proposed > chosen.last_seen:
-        for packet in committed(tuple(txn for txn in me.to_apply.value if txn.zxid > chosen.last_seen)):
+        for packet in make_commit_packets(
+            tuple(txn for txn in me.to_apply.value if txn.zxid > chosen.last_seen)
+        ):
             out.send(learner, packet)
-        if me.is_followed_by(learner) and me.scope.switches.forwards_outstanding:
+        if me.treats_as_follower(learner) and me.scope.switches.forwards_outstanding:
             for proposal in me.outstanding.value:
                 if proposal.txn.zxid > chosen.last_seen:
                     out.send(learner, Proposal(proposal.txn))
-    handler.reported = NONE
+    handler.reported = ZERO_ZXID
 
 
 def send_newleader(me: Server, learner: int, out: Outbox) -> None:
@@ -215,17 +219,21 @@ def on_ack(me: Server, learner: int, packet: Ack, out: Outbox) -> None:
         lambda: f"server {learner} acknowledges {packet.zxid} before NEWLEADER, which its leader waits for",
     )
     me.handlers[learner].stage = Stage.WAITING
-    if packet.zxid == Zxid(me.epoch, 0) and counts(me, learner) and me.phase is not Phase.BROADCAST:
+    if (
+        packet.zxid == Zxid(me.epoch, 0)
+        and counts_toward_quorum(me, learner)
+        and me.phase is not Phase.BROADCAST
+    ):
         me.supporting |= {learner}
         if me.is_quorum(me.supporting):
-            establish(me, out)
+            establish_epoch(me, out)
     if me.phase is Phase.BROADCAST and me.scope.switches.announces_establishment:
-        for waiting in me.handled(Stage.WAITING):
+        for waiting in me.list_learners(Stage.WAITING):
             me.handlers[waiting].stage = Stage.ACTIVE
             out.send(waiting, UpToDate())
 
 
-def establish(me: Server, out: Outbox) -> None:
+def establish_epoch(me: Server, out: Outbox) -> None:
     """The epoch is established: everything this server has is committed (``startZkServer``)."""
     state_consistent.check(
         me.phase is Phase.SYNCHRONIZATION,
@@ -234,11 +242,11 @@ def establish(me: Server, out: Outbox) -> None:
     begin = Zxid(me.epoch, 0)
     out.observe(EpochEstablished(me.sid, me.epoch, me.tree.log))
     if me.membership:
-        reconfiguration.complete(me, me.configurations[-1], me.supporting, out)
+        reconfiguration.commit_configuration(me, me.configurations[-1], me.supporting, out)
     me.phase = Phase.BROADCAST
-    me.renew_vote(me.epoch)
-    me.tree.mark(begin)
-    me.last_proposed = me.last_committed = begin if me.scope.switches.zxid_has_epoch else NONE
+    me.update_election_vote(me.epoch)
+    me.tree.set_zxid(begin)
+    me.last_proposed = me.last_committed = begin if me.scope.switches.zxid_has_epoch else ZERO_ZXID
     me.supporting = frozenset()
 
 
@@ -257,11 +265,11 @@ def propose(me: Server, value: Any, out: Outbox) -> None:
         zxid = Zxid(me.last_proposed.epoch, me.last_proposed.counter + 1)
     txn = Txn(zxid, value)
     me.last_proposed = txn.zxid
-    reconfiguration.see(me, configuration_in(txn))
+    reconfiguration.set_last_seen(me, get_proposed_configuration(txn))
     me.outstanding.add(Outstanding(txn, needs=me.configurations if me.membership else None))
     out.observe(TxnProposed(me.sid, txn))
     proposal = Proposal(txn)
-    for learner in me.handled(*FORWARDED):
-        if me.is_followed_by(learner):
+    for learner in me.list_learners(*FORWARDING_STAGES):
+        if me.treats_as_follower(learner):
             out.send(learner, proposal)
     me.to_log.add(txn)

@@ -11,19 +11,19 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import require
-from zabcheck.model.configuration import configuration_in
-from zabcheck.model.formatting import together
-from zabcheck.model.transaction import Txn, Zxid, follows
+from zabcheck.model.configuration import get_proposed_configuration
+from zabcheck.model.formatting import join_with_and
+from zabcheck.model.transaction import Txn, Zxid, is_next_zxid
 from zabcheck.model.zookeeper.assertions import (
     ack_durability,
     commit_consistent,
     proposal_consistent,
     state_consistent,
 )
-from zabcheck.model.zookeeper.catalog.switches import LOGGING, UPTODATE, Sync
+from zabcheck.model.zookeeper.catalog.switches import FOLLOWER_ONLY_STEPS, UPTODATE_STEPS, Sync
 from zabcheck.model.zookeeper.protocol.leader import end_role
-from zabcheck.model.zookeeper.protocol.reconfiguration import activate, see
-from zabcheck.model.zookeeper.protocol.threads import apply, crash, enqueue, learned_from
+from zabcheck.model.zookeeper.protocol.reconfiguration import activate_configuration, set_last_seen
+from zabcheck.model.zookeeper.protocol.threads import apply_txn, crash, get_leader, log_request
 from zabcheck.model.zookeeper.state.log import Stored
 from zabcheck.model.zookeeper.state.messages import (
     Ack,
@@ -48,23 +48,23 @@ if TYPE_CHECKING:
 
 def connect(me: Server, out: Outbox) -> None:
     """Connect to the leader and say which epoch was accepted last (``registerWithLeader``)."""
-    require(me.is_learning and not me.connected)
+    require(me.is_learner and not me.connected)
     me.connected = True
-    leader = learned_from(me)
+    leader = get_leader(me)
     out.open(leader)
     version, observes = (me.configuration.version, not me.is_participant) if me.membership else (None, None)
     out.send(leader, FollowerInfo(me.promised_epoch, version=version, observes=observes))
 
 
-def leave(me: Server, out: Outbox) -> None:
+def leave_leader(me: Server, out: Outbox) -> None:
     """Give the leader up and look for another (``Learner.shutdown``)."""
-    require(me.is_learning)
+    require(me.is_learner)
     if me.connected:
-        out.close(learned_from(me))
+        out.close(get_leader(me))
     end_role(me, out)
 
 
-def expect(me: Server, packet: Packet, phase: Phase) -> None:
+def check_phase(me: Server, packet: Packet, phase: Phase) -> None:
     """Check that a packet comes in the phase for it."""
     state_consistent.check(
         me.phase is phase,
@@ -74,36 +74,36 @@ def expect(me: Server, packet: Packet, phase: Phase) -> None:
 
 def on_leaderinfo(me: Server, leader: int, packet: LeaderInfo, out: Outbox) -> None:
     """Accept a new epoch; go away if a later one was accepted already."""
-    expect(me, packet, Phase.DISCOVERY)
+    check_phase(me, packet, Phase.DISCOVERY)
     switches = me.scope.switches
     if switches.epoch_files and switches.refuses_earlier_epochs and packet.epoch < me.promised_epoch:
-        leave(me, out)
+        leave_leader(me, out)
         return
     answer = me.current_epoch if packet.epoch > me.promised_epoch else None
     if switches.persists_accepted_epoch and packet.epoch != me.promised_epoch:
-        me.accept(packet.epoch)
+        me.set_accepted_epoch(packet.epoch)
     out.send(leader, AckEpoch(answer, me.tree.zxid))
     me.phase = Phase.SYNCHRONIZATION
 
 
-def fail_to_accept(me: Server, packet: LeaderInfo, out: Outbox) -> None:
+def on_epoch_write_failure(me: Server, packet: LeaderInfo, out: Outbox) -> None:
     """Leave a leader because its epoch cannot be written; a retry of that leader may find it accepted all the same."""
     if not me.scope.switches.writes_epoch_first:
         me.unwritten_epoch = packet.epoch
-    leave(me, out)
+    leave_leader(me, out)
 
 
 def on_diff(me: Server, leader: int, packet: Diff, out: Outbox) -> None:
     """Keep the log; the transactions that it lacks follow."""
-    expect(me, packet, Phase.SYNCHRONIZATION)
+    check_phase(me, packet, Phase.SYNCHRONIZATION)
     me.sync_mode = SyncMode.DIFF
     if me.scope.switches.diff_sets_zxid:
-        me.tree.mark(packet.zxid)
+        me.tree.set_zxid(packet.zxid)
 
 
 def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
     """Cut the log, and load the tree from the rest of it."""
-    expect(me, packet, Phase.SYNCHRONIZATION)
+    check_phase(me, packet, Phase.SYNCHRONIZATION)
     proposal_consistent.check(
         packet.zxid.counter == 0 or me.disk.has(packet.zxid),
         lambda: f"server {me.sid} is told to cut its log after {packet.zxid}, which it does not have",
@@ -117,7 +117,7 @@ def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
 
 def on_snap(me: Server, leader: int, packet: Snap, out: Outbox) -> None:
     """Replace the tree by the leader's, in memory; the disk follows with NEWLEADER."""
-    expect(me, packet, Phase.SYNCHRONIZATION)
+    check_phase(me, packet, Phase.SYNCHRONIZATION)
     me.sync_mode = SyncMode.SNAP
     me.tree.value = packet.tree
     me.committed_log.value = ()
@@ -135,20 +135,20 @@ def on_proposal(me: Server, leader: int, packet: Proposal, out: Outbox) -> None:
     """Log a proposal; while synchronizing, keep it."""
     txn = packet.txn
     proposal_consistent.check(
-        follows(last_received(me), txn.zxid),
-        lambda: f"server {me.sid} gets proposal {txn.zxid} after {last_received(me)}",
+        is_next_zxid(get_last_received_zxid(me), txn.zxid),
+        lambda: f"server {me.sid} gets proposal {txn.zxid} after {get_last_received_zxid(me)}",
     )
-    if new := configuration_in(txn):
-        see(me, new)
+    if new := get_proposed_configuration(txn):
+        set_last_seen(me, new)
     elif not me.scope.switches.logs_what_was_proposed:
         txn = Txn(txn.zxid, -txn.value)
     if me.phase is Phase.BROADCAST:
-        enqueue(me, txn)
+        log_request(me, txn)
     else:
         me.not_logged.add(txn)
 
 
-def last_received(me: Server) -> Zxid:
+def get_last_received_zxid(me: Server) -> Zxid:
     """The last zxid that a learner has been sent, wherever that is by now."""
     latest = (me.not_logged.last, me.pending.last, me.to_log.last, me.to_apply.last)
     return max(me.tree.zxid, me.disk.zxid, *(txn.zxid for txn in latest if txn))
@@ -157,32 +157,36 @@ def last_received(me: Server) -> Zxid:
 def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:
     """Commit the next proposal; while synchronizing, note it."""
     if me.phase is Phase.BROADCAST:
-        is_over = packet.designated is not None and activates(me, me.pending.value[:1], packet)
-        commit(me, packet.zxid, out)
+        is_over = packet.designated is not None and activate_committed_change(
+            me, me.pending.value[:1], packet
+        )
+        commit_pending(me, packet.zxid, out)
         if is_over:
-            leave(me, out)
+            leave_leader(me, out)
         return
     commit_consistent.check(
         not me.not_logged.is_empty,
         lambda: f"server {me.sid} gets COMMIT of {packet.zxid} and has no proposal to commit",
     )
     if me.not_logged.is_empty:
-        leave(me, out)  # a null pointer ends the thread (ZOOKEEPER-4394)
-    elif packet.designated is not None and activates(me, _looked_through(me), packet):
-        leave(me, out)
+        leave_leader(me, out)  # a null pointer ends the thread (ZOOKEEPER-4394)
+    elif packet.designated is not None and activate_committed_change(
+        me, _list_activation_candidates(me), packet
+    ):
+        leave_leader(me, out)
     elif writes_log(me):
         me.packets_committed.add(packet.zxid)
-    elif is_next(me, packet.zxid):
+    elif is_next_unlogged(me, packet.zxid):
         apply_while_syncing(me, me.not_logged.remove_first())
 
 
-def activates(me: Server, proposals: tuple[Txn, ...], packet: Commit) -> bool:
+def activate_committed_change(me: Server, proposals: tuple[Txn, ...], packet: Commit) -> bool:
     """Activate the change that is committed, if it is among these proposals; true if that ends the role."""
-    new = next((configuration_in(txn) for txn in proposals if txn.zxid == packet.zxid), None)
-    return activate(me, new, packet.designated)
+    new = next((get_proposed_configuration(txn) for txn in proposals if txn.zxid == packet.zxid), None)
+    return activate_configuration(me, new, packet.designated)
 
 
-def _looked_through(me: Server) -> tuple[Txn, ...]:
+def _list_activation_candidates(me: Server) -> tuple[Txn, ...]:
     """The proposals among which a learner that does not serve yet looks for the one of COMMITANDACTIVATE."""
     switches = me.scope.switches
     if me.sync_mode is SyncMode.NONE and not switches.activates_after_newleader:
@@ -190,7 +194,7 @@ def _looked_through(me: Server) -> tuple[Txn, ...]:
     return me.not_logged.value if switches.activates_behind_others else me.not_logged.value[:1]
 
 
-def is_next(me: Server, zxid: Zxid) -> bool:
+def is_next_unlogged(me: Server, zxid: Zxid) -> bool:
     """True if the first transaction that is not logged is this one."""
     first = me.not_logged.head
     return first is not None and first.zxid == zxid
@@ -199,12 +203,12 @@ def is_next(me: Server, zxid: Zxid) -> bool:
 def apply_while_syncing(me: Server, txn: Txn) -> None:
     """Apply a committed transaction before this learner serves (``ZooKeeperServer.processTxn``)."""
     if me.scope.switches.sync_feeds_committed_log:
-        apply(me, txn)
+        apply_txn(me, txn)
     else:
         me.tree.append(txn)
 
 
-def commit(me: Server, zxid: Zxid, out: Outbox) -> None:
+def commit_pending(me: Server, zxid: Zxid, out: Outbox) -> None:
     """Hand the next pending transaction to the commit thread (``FollowerZooKeeperServer.commit``).
 
     A commit of another one than the next ends the process.
@@ -217,7 +221,7 @@ def commit(me: Server, zxid: Zxid, out: Outbox) -> None:
         lambda: f"server {me.sid} gets COMMIT of {zxid}, and its next proposal is {first.zxid}",
     )
     if first.zxid != zxid:
-        out.close(learned_from(me))
+        out.close(get_leader(me))
         crash(me)
         return
     me.to_apply.add(me.pending.remove_first())
@@ -225,17 +229,19 @@ def commit(me: Server, zxid: Zxid, out: Outbox) -> None:
 
 def on_inform(me: Server, leader: int, packet: Inform, out: Outbox) -> None:
     """An observer logs and applies a committed transaction."""
-    is_over = packet.designated is not None and activate(me, configuration_in(packet.txn), packet.designated)
+    is_over = packet.designated is not None and activate_configuration(
+        me, get_proposed_configuration(packet.txn), packet.designated
+    )
     if me.phase is Phase.BROADCAST:
         me.to_log.add(packet.txn)
         me.to_apply.add(packet.txn)
     elif not is_over:
-        _keep_informed(me, packet)
+        _handle_inform_while_syncing(me, packet)
     if is_over:
-        leave(me, out)
+        leave_leader(me, out)
 
 
-def _keep_informed(me: Server, packet: Inform) -> None:
+def _handle_inform_while_syncing(me: Server, packet: Inform) -> None:
     if writes_log(me) and (me.sync_mode is not SyncMode.NONE or me.scope.switches.logs_informs):
         me.not_logged.add(packet.txn)
         me.packets_committed.add(packet.txn.zxid)
@@ -248,25 +254,27 @@ def on_newleader(me: Server, leader: int, packet: NewLeader, out: Outbox) -> Non
 
     An observer leaves what a DIFF brought until UPTODATE, in every release: nobody counts on its disk.
     """
-    expect(me, packet, Phase.SYNCHRONIZATION)
+    check_phase(me, packet, Phase.SYNCHRONIZATION)
     if me.membership:
-        see(me, packet.configuration)
+        set_last_seen(me, packet.configuration)
         me.membership.announced = packet.configuration
-    me.steps = tuple(step for step in me.scope.switches.newleader if me.is_participant or step not in LOGGING)
-    skip_idle(me)
+    me.steps = tuple(
+        step for step in me.scope.switches.newleader if me.is_participant or step not in FOLLOWER_ONLY_STEPS
+    )
+    skip_noop_steps(me)
 
 
 def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:
     """The epoch is established: serve clients."""
-    expect(me, packet, Phase.SYNCHRONIZATION)
+    check_phase(me, packet, Phase.SYNCHRONIZATION)
     if me.membership and (announced := me.membership.announced):
         me.membership.announced = None
         waits = me.scope.switches.activates_committed_only and is_uncommitted(me, announced.version)
-        if not waits and activate(me, announced, None):
-            leave(me, out)
+        if not waits and activate_configuration(me, announced, None):
+            leave_leader(me, out)
             return
-    me.steps = UPTODATE
-    skip_idle(me)
+    me.steps = UPTODATE_STEPS
+    skip_noop_steps(me)
 
 
 def is_uncommitted(me: Server, zxid: Zxid) -> bool:
@@ -280,17 +288,17 @@ def continue_sync(me: Server, out: Outbox) -> None:
     require(me.steps)
     step, *rest = me.steps
     me.steps = tuple(rest)
-    STEPS[step](me, out)
-    skip_idle(me)
+    SYNC_STEP_HANDLERS[step](me, out)
+    skip_noop_steps(me)
 
 
-def skip_idle(me: Server) -> None:
+def skip_noop_steps(me: Server) -> None:
     """Go past steps that would change nothing: a crash before or after one is the same crash."""
-    while me.scope.reduced and me.steps and is_idle(me, me.steps[0]):
+    while me.scope.reduced and me.steps and is_noop_step(me, me.steps[0]):
         me.steps = me.steps[1:]
 
 
-def is_idle(me: Server, step: Sync) -> bool:
+def is_noop_step(me: Server, step: Sync) -> bool:
     """True if a step has nothing to do."""
     match step:
         case Sync.SNAPSHOT:
@@ -305,18 +313,18 @@ def is_idle(me: Server, step: Sync) -> bool:
             return False
 
 
-def _snapshot(me: Server, out: Outbox) -> None:
+def _take_snapshot(me: Server, out: Outbox) -> None:
     if not writes_log(me):
         me.disk.take_snapshot(me.tree.value)
 
 
-def _epoch(me: Server, out: Outbox) -> None:
+def _write_current_epoch(me: Server, out: Outbox) -> None:
     me.current_epoch = me.promised_epoch
 
 
 def _queue_all(me: Server, out: Outbox) -> None:
     for txn in me.not_logged.value:
-        enqueue(me, txn)
+        log_request(me, txn)
     me.not_logged.clear()
 
 
@@ -331,7 +339,7 @@ def _log_all(me: Server, out: Outbox) -> None:
 
 def _log_committed(me: Server, out: Outbox) -> None:
     for zxid in me.packets_committed.value:
-        if is_next(me, zxid):
+        if is_next_unlogged(me, zxid):
             txn = me.not_logged.remove_first()
             me.disk.append(txn)
             apply_while_syncing(me, txn)
@@ -342,25 +350,25 @@ def _ack_newleader(me: Server, out: Outbox) -> None:
     ack_durability.check(
         not me.is_participant or all(me.disk.has(zxid) for zxid in me.packets_committed.value),
         lambda: (
-            f"server {me.sid} acknowledges NEWLEADER without {together(me.packets_committed.value)} on disk"
+            f"server {me.sid} acknowledges NEWLEADER without {join_with_and(me.packets_committed.value)} on disk"
         ),
     )
     me.sync_mode = SyncMode.NONE
-    out.send(learned_from(me), Ack(Zxid(me.promised_epoch, 0)))
+    out.send(get_leader(me), Ack(Zxid(me.promised_epoch, 0)))
 
 
 def _ack_uptodate(me: Server, out: Outbox) -> None:
-    out.send(learned_from(me), Ack(Zxid(me.promised_epoch, 0)))
+    out.send(get_leader(me), Ack(Zxid(me.promised_epoch, 0)))
 
 
-def _start(me: Server, out: Outbox) -> None:
+def _start_serving(me: Server, out: Outbox) -> None:
     me.phase = Phase.BROADCAST
-    me.renew_vote(me.promised_epoch)
+    me.update_election_vote(me.promised_epoch)
 
 
 def _log_rest(me: Server, out: Outbox) -> None:
     for zxid in me.to_acknowledge:
-        out.send(learned_from(me), Ack(zxid))
+        out.send(get_leader(me), Ack(zxid))
     me.to_acknowledge = ()
     if me.is_participant:
         _queue_all(me, out)
@@ -369,7 +377,7 @@ def _log_rest(me: Server, out: Outbox) -> None:
 def _commit_rest(me: Server, out: Outbox) -> None:
     if me.is_participant:
         for zxid in me.packets_committed.value:
-            commit(me, zxid, out)
+            commit_pending(me, zxid, out)
     else:
         committed = me.packets_committed.value
         for txn in me.not_logged.value:
@@ -380,15 +388,15 @@ def _commit_rest(me: Server, out: Outbox) -> None:
     me.packets_committed.clear()
 
 
-STEPS = {
-    Sync.SNAPSHOT: _snapshot,
-    Sync.EPOCH: _epoch,
+SYNC_STEP_HANDLERS = {
+    Sync.SNAPSHOT: _take_snapshot,
+    Sync.EPOCH: _write_current_epoch,
     Sync.QUEUE_ALL: _queue_all,
     Sync.LOG_ALL: _log_all,
     Sync.LOG_COMMITTED: _log_committed,
     Sync.ACK_NEWLEADER: _ack_newleader,
     Sync.ACK_UPTODATE: _ack_uptodate,
-    Sync.START: _start,
+    Sync.START: _start_serving,
     Sync.LOG_REST: _log_rest,
     Sync.COMMIT_REST: _commit_rest,
 }

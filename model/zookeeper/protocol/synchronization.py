@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import choose
-from zabcheck.model.transaction import NONE, Zxid
+from zabcheck.model.transaction import ZERO_ZXID, Zxid
 from zabcheck.model.zookeeper.state.messages import Commit, Diff, Proposal, Snap, Trunc
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ class Plan:
     last_seen: Zxid
 
 
-def plan(me: Server, peer: Zxid) -> Plan:
+def plan_sync(me: Server, peer: Zxid) -> Plan:
     """Decide how a learner whose last zxid is ``peer`` is synchronized; the first case that fits.
 
     A zxid with counter 0 marks the beginning of an epoch and has no place in any log, so it cannot be cut to.
@@ -38,13 +38,13 @@ def plan(me: Server, peer: Zxid) -> Plan:
     tree = me.tree.value
     least = window[0].zxid if window else tree.zxid
     if peer < least:
-        by_log = from_log(switches, me.disk, tree, window, peer)
+        by_log = plan_from_txn_log(switches, me.disk, tree, window, peer)
         if by_log is not None and choose((True, False)):
             return by_log
-    return decide(switches, tree, window, peer)
+    return plan_from_memory(switches, tree, window, peer)
 
 
-def decide(switches: Switches, tree: Stored, window: tuple[Txn, ...], peer: Zxid) -> Plan:
+def plan_from_memory(switches: Switches, tree: Stored, window: tuple[Txn, ...], peer: Zxid) -> Plan:
     """The decision by its inputs: the leader's tree, the proposals it keeps, the learner's last zxid."""
     least, most = (window[0].zxid, window[-1].zxid) if window else (tree.zxid, tree.zxid)
     at_epoch = peer.counter == 0 and switches.respects_epochs
@@ -56,11 +56,11 @@ def decide(switches: Switches, tree: Stored, window: tuple[Txn, ...], peer: Zxid
     if peer > most and not at_epoch:
         return Plan((Trunc(most),), most) if switches.truncs else Plan((Diff(most),), most)
     if least <= peer <= most:
-        return walk(switches, window, peer) or snap
+        return plan_from_proposals(switches, window, peer) or snap
     return snap
 
 
-def from_log(
+def plan_from_txn_log(
     switches: Switches, disk: History, tree: Stored, window: tuple[Txn, ...], peer: Zxid
 ) -> Plan | None:
     """Send the records of the log on disk from ``peer`` on, then the proposals that are kept (ZOOKEEPER-1413).
@@ -82,10 +82,10 @@ def from_log(
     begins_in_log = older[-1].zxid >= peer or peer.counter == 0
     newer = tuple(txn for txn in window if txn.zxid > reached)
     proposals = (*older, *newer) if begins_in_log else newer
-    return walk(switches, proposals, peer) if proposals else None
+    return plan_from_proposals(switches, proposals, peer) if proposals else None
 
 
-def walk(switches: Switches, window: tuple[Txn, ...], peer: Zxid) -> Plan | None:
+def plan_from_proposals(switches: Switches, window: tuple[Txn, ...], peer: Zxid) -> Plan | None:
     """Send the kept proposals after ``peer``; before that, cut transactions that only the learner has.
 
     ``None`` where that would cut across the beginning of an epoch (``queueCommittedProposals``).
@@ -99,10 +99,10 @@ def walk(switches: Switches, window: tuple[Txn, ...], peer: Zxid) -> Plan | None
         if switches.respects_epochs and newer[0].zxid.epoch != peer.epoch:
             return None
         kept = older if switches.truncs_exactly else older[:-1]
-        first = Trunc(kept[-1].zxid if kept else NONE)
-    return Plan((first, *committed(newer)), newer[-1].zxid if newer else peer)
+        first = Trunc(kept[-1].zxid if kept else ZERO_ZXID)
+    return Plan((first, *make_commit_packets(newer)), newer[-1].zxid if newer else peer)
 
 
-def committed(txns: tuple[Txn, ...]) -> tuple[Packet, ...]:
+def make_commit_packets(txns: tuple[Txn, ...]) -> tuple[Packet, ...]:
     """Transactions as they are sent to a learner: each proposed and committed."""
     return tuple(packet for txn in txns for packet in (Proposal(txn), Commit(txn.zxid)))

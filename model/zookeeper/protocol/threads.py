@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import require
-from zabcheck.model.transaction import NONE
+from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.model.zookeeper.catalog.switches import LogThread
 from zabcheck.model.zookeeper.protocol.commit import process_ack
 from zabcheck.model.zookeeper.state.log import Stored
@@ -29,7 +29,7 @@ def write_next(me: Server, out: Outbox) -> None:
     acknowledge(me, txn, out)
 
 
-def fail_to_write(me: Server) -> None:
+def on_log_write_failure(me: Server) -> None:
     """The log thread ends with a record that it cannot write, and all that is queued behind it is lost, too.
 
     The server leaves its role, since it is no longer running (``ZooKeeperServer.isRunning``). But what it has applied
@@ -44,12 +44,12 @@ def fail_to_write(me: Server) -> None:
 def acknowledge(me: Server, txn: Txn, out: Outbox) -> None:
     """Say that ``txn`` is on disk, to the leader or as the leader (``SendAck``-, ``AckRequestProcessor``)."""
     if me.role is Role.FOLLOWING:
-        out.send(learned_from(me), Ack(txn.zxid))
+        out.send(get_leader(me), Ack(txn.zxid))
     elif me.role is Role.LEADING:
         process_ack(me, me.sid, txn.zxid, out)
 
 
-def learned_from(me: Server) -> int:
+def get_leader(me: Server) -> int:
     """The leader that a learner follows."""
     assert me.leader is not None  # noqa: S101 - a learner has one
     return me.leader
@@ -65,36 +65,36 @@ def write_orphan(me: Server) -> None:
 
 def apply_next(me: Server, out: Outbox) -> None:  # noqa: ARG001 - a thread's task
     """The commit thread applies the next committed transaction (``FinalRequestProcessor``)."""
-    apply(me, me.to_apply.remove_first())
+    apply_txn(me, me.to_apply.remove_first())
 
 
-def apply(me: Server, txn: Txn) -> None:
+def apply_txn(me: Server, txn: Txn) -> None:
     """Apply ``txn`` to the tree, and keep it for learners that lag behind."""
     me.tree.append(txn)
     me.committed_log.add(txn, me.scope.window)
 
 
-def enqueue(me: Server, txn: Txn) -> None:
+def log_request(me: Server, txn: Txn) -> None:
     """Hand ``txn`` to the log thread; it waits for its commit (``FollowerZooKeeperServer.logRequest``)."""
     me.pending.add(txn)
     me.to_log.add(txn)
 
 
-def look(me: Server) -> None:
+def become_looking(me: Server) -> None:
     """Go back to looking for a leader, and forget all that belongs to a role."""
     me.role = Role.LOOKING
     me.phase = Phase.ELECTION
-    forget_role(me)
+    clear_role_state(me)
 
 
-def follow(me: Server, leader: int) -> None:
+def become_learner(me: Server, leader: int) -> None:
     """The election is over and somebody else leads."""
     me.role = Role.FOLLOWING if me.is_participant else Role.OBSERVING
     me.phase = Phase.DISCOVERY
     me.leader = leader
 
 
-def forget_role(me: Server) -> None:
+def clear_role_state(me: Server) -> None:
     """Forget everything that a server knows as candidate, learner or leader."""
     for sid in me.recvset:
         me.recvset[sid] = me.outofelection[sid] = None
@@ -109,17 +109,17 @@ def forget_role(me: Server) -> None:
     me.steps = ()
     me.epoch = 0
     me.connecting = me.electing = me.supporting = frozenset()
-    me.last_proposed = me.last_committed = NONE
+    me.last_proposed = me.last_committed = ZERO_ZXID
     me.outstanding.clear()
     for handler in me.handlers.values():
         handler.stage = Stage.ABSENT
-        handler.reported = NONE
+        handler.reported = ZERO_ZXID
     if own := me.membership:
         own.announced = own.successor = None
         own.observing, own.may_commit = frozenset(), True
 
 
-def stop(me: Server) -> None:
+def shut_down(me: Server) -> None:
     """Shut the server down before the next election; the process goes on (``ZooKeeperServer.shutdown``).
 
     A server that does not serve yet has no threads to stop, and its tree stays as it is; only a tree that a
@@ -131,43 +131,43 @@ def stop(me: Server) -> None:
     me.to_log.clear()
     if me.phase is not Phase.BROADCAST:
         me.orphans = (*me.orphans, *queued)
-        give_up_partial(me)
+        discard_partial_sync(me)
     elif survives:
         me.orphans = (*me.orphans, *queued)
         fast_forward(me)
     elif switches.log_thread is LogThread.STOPPED_FIRST or me.role is Role.LEADING:
-        drain(me, queued)
+        flush_to_disk(me, queued)
         fast_forward(me)
     else:
         fast_forward(me)
-        drain(me, queued)
+        flush_to_disk(me, queued)
     if not switches.retains_database:
-        load(me)
+        load_database(me)
 
 
-def drain(me: Server, queued: tuple[Txn, ...]) -> None:
+def flush_to_disk(me: Server, queued: tuple[Txn, ...]) -> None:
     """Write the transactions that were queued for the log thread."""
     for txn in queued:
         me.disk.append(txn)
 
 
-def give_up_partial(me: Server) -> None:
+def discard_partial_sync(me: Server) -> None:
     """Give up a tree that an unfinished synchronization has changed and the disk does not know of."""
     switches = me.scope.switches
     if (me.sync_mode is SyncMode.SNAP and switches.clears_partial_snap) or (
         me.sync_mode is SyncMode.TRUNC and switches.clears_partial_trunc
     ):
-        load(me)
+        load_database(me)
 
 
 def fast_forward(me: Server) -> None:
     """Apply the transactions on disk that are later than the tree (``ZKDatabase.fastForwardDataBase``)."""
     if me.scope.switches.fast_forwards:
         for txn in me.disk.log.after(me.tree.zxid):
-            apply(me, txn)
+            apply_txn(me, txn)
 
 
-def load(me: Server) -> None:
+def load_database(me: Server) -> None:
     """Make the tree from the disk: snapshot, then every record, committed or not (``restore``)."""
     stored = me.disk.value
     me.tree.value = Stored(stored.log, stored.zxid)
@@ -178,7 +178,7 @@ def crash(me: Server) -> None:
     """Lose everything but what is on disk."""
     me.role = Role.DOWN
     me.phase = Phase.ELECTION
-    forget_role(me)
+    clear_role_state(me)
     me.to_log.clear()
     me.orphans = ()
     me.unwritten_epoch = None
@@ -187,7 +187,9 @@ def crash(me: Server) -> None:
     me.tree.value = Stored()
     me.committed_log.value = ()
     own = me.membership
-    is_lost = own and (own.is_unsaved or own.committed.version == NONE)  # not read beside a list in zoo.cfg
+    is_lost = own and (
+        own.is_unsaved or own.committed.version == ZERO_ZXID
+    )  # not read beside a list in zoo.cfg
     if own and is_lost and not (me.scope.switches.keeps_next_file and me.scope.reconfig_enabled):
         own.last_seen, own.is_unsaved = own.committed, False
 
@@ -197,7 +199,7 @@ def start(me: Server) -> None:
     require(me.role is Role.DOWN)
     require(can_start(me))
     require(me.sid in me.configuration.sids)  # "My id not in the peer list"
-    load(me)
+    load_database(me)
     me.role = Role.LOOKING
     me.current_epoch = max(me.current_epoch, me.disk.zxid.epoch)
     if me.membership and not me.scope.switches.keeps_next_file:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from zabcheck.checker import Cell, Channel
-from zabcheck.model.transaction import NONE, Txn, Zxid
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -55,7 +55,7 @@ class Log:
     @property
     def zxid(self) -> Zxid:
         """The identifier of the last transaction, `NONE` when there is none."""
-        return self.last.zxid if self.last else NONE
+        return self.last.zxid if self.last else ZERO_ZXID
 
     @property
     def txns(self) -> tuple[Txn, ...]:
@@ -69,7 +69,7 @@ class Log:
     def __contains__(self, txn: object) -> bool:
         return any(txn == own for own in self)
 
-    def begins(self, other: Log) -> bool:
+    def is_prefix_of(self, other: Log) -> bool:
         """True if ``other`` begins with this log."""
         while other.length > self.length and other.before is not None:
             other = other.before
@@ -104,12 +104,12 @@ class Log:
         return f"⟨{', '.join(map(str, self))}⟩"
 
 
-EMPTY = Log()
+EMPTY_LOG = Log()
 
 
-def log_of(*txns: Txn) -> Log:
+def make_log(*txns: Txn) -> Log:
     """The log of ``txns``."""
-    return EMPTY.extend(txns)
+    return EMPTY_LOG.extend(txns)
 
 
 @dataclass(frozen=True)
@@ -121,8 +121,8 @@ class Stored:
     no log.
     """
 
-    log: Log = EMPTY
-    zxid: Zxid = NONE
+    log: Log = EMPTY_LOG
+    zxid: Zxid = ZERO_ZXID
     base: int = 0
     files: Files | None = None
     """the files that it was restored from, where snapshot and log are told apart"""
@@ -218,7 +218,7 @@ class History(Cell[Stored]):
         """Put a snapshot of ``tree`` on disk; only records later than it are still of interest."""
         self.apply(_take_snapshot, tree)
 
-    def mark(self, zxid: Zxid) -> None:
+    def set_zxid(self, zxid: Zxid) -> None:
         """Declare the transactions complete up to ``zxid``."""
         self.apply(_mark, zxid)
 

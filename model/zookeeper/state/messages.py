@@ -168,7 +168,7 @@ Packet = (
     | Ack
     | UpToDate
 )
-ENDED: tuple[Packet | End, ...] = (End(),)
+CLOSED_LINK: tuple[Packet | End, ...] = (End(),)
 
 
 def _is_open(queue: tuple[Packet | End, ...]) -> bool:
@@ -200,7 +200,7 @@ class Link(Channel[Packet | End]):
 
     def cut(self) -> None:
         """End it and lose the packets in transit."""
-        self.value = ENDED
+        self.value = CLOSED_LINK
 
     @property
     def is_open(self) -> bool:

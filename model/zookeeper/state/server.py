@@ -12,7 +12,7 @@ from enum import Enum
 from typing import TYPE_CHECKING, Protocol
 
 from zabcheck.checker import constant, durable, optional
-from zabcheck.model.transaction import NONE, Txn, Zxid
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.catalog.switches import VoteEquality
 from zabcheck.model.zookeeper.state.log import CommittedLog, History, Queue
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
@@ -48,7 +48,7 @@ class Stage(Enum):
     ACTIVE = "UPTODATE was sent"
 
 
-FORWARDED = frozenset({Stage.SYNCED, Stage.NEWLEADER, Stage.WAITING, Stage.ACTIVE})
+FORWARDING_STAGES = frozenset({Stage.SYNCED, Stage.NEWLEADER, Stage.WAITING, Stage.ACTIVE})
 """the stages in which a learner is sent what the leader proposes and commits"""
 
 
@@ -66,7 +66,7 @@ class Handler:
     """A leader's handler for one learner (``LearnerHandler``)."""
 
     stage: Stage = Stage.ABSENT
-    reported: Zxid = NONE
+    reported: Zxid = ZERO_ZXID
     """the learner's last zxid, as ACKEPOCH told"""
 
 
@@ -160,8 +160,8 @@ class Server:
     """voters that accepted the epoch (``electingFollowers``)"""
     supporting: frozenset[int] = frozenset()
     """voters that acknowledged NEWLEADER (``newLeaderProposal``)"""
-    last_proposed: Zxid = NONE
-    last_committed: Zxid = NONE
+    last_proposed: Zxid = ZERO_ZXID
+    last_committed: Zxid = ZERO_ZXID
     outstanding: Proposals = field(default_factory=Proposals)
 
     membership: Membership | None = optional()
@@ -201,7 +201,7 @@ class Server:
         return self.role is Role.LEADING
 
     @property
-    def is_learning(self) -> bool:
+    def is_learner(self) -> bool:
         """True if it has a leader, as follower or observer."""
         return self.role in (Role.FOLLOWING, Role.OBSERVING)
 
@@ -216,12 +216,12 @@ class Server:
         """The accepted epoch that it goes by (``QuorumPeer.acceptedEpoch``)."""
         return self.accepted_epoch if self.unwritten_epoch is None else self.unwritten_epoch
 
-    def accept(self, epoch: int) -> None:
+    def set_accepted_epoch(self, epoch: int) -> None:
         """Write an accepted epoch to its file, and go by it (``QuorumPeer.setAcceptedEpoch``)."""
         self.accepted_epoch = epoch
         self.unwritten_epoch = None
 
-    def renew_vote(self, epoch: int) -> None:
+    def update_election_vote(self, epoch: int) -> None:
         """Answer servers that look for a leader with the epoch that is established now (``updateElectionVote``).
 
         Servers of one ensemble may have elected their leader in different epochs; without this, who joins later
@@ -237,12 +237,12 @@ class Server:
         """True if these servers contain a quorum of each of its `configurations`."""
         return all(each.quorums.contains_quorum(sids) for each in self.configurations)
 
-    def is_followed_by(self, learner: int) -> bool:
+    def treats_as_follower(self, learner: int) -> bool:
         """True if a learner of this leader gets proposals, rather than INFORM (``LearnerHandler.learnerType``)."""
         observers = self.membership.observing if self.membership else self.scope.configuration.observers
         return learner not in observers or self.scope.switches.counts_observers
 
-    def handled(self, *stages: Stage) -> tuple[int, ...]:
+    def list_learners(self, *stages: Stage) -> tuple[int, ...]:
         """The learners whose handler is in one of these stages, in the order of their numbers."""
         return tuple(sid for sid, handler in self.handlers.items() if handler.stage in stages)
 

@@ -10,8 +10,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.model.transaction import NONE
-from zabcheck.model.zookeeper.state.log import EMPTY, Log, Stored
+from zabcheck.model.transaction import ZERO_ZXID
+from zabcheck.model.zookeeper.state.log import EMPTY_LOG, Log, Stored
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn, Zxid
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 class Files:
     """All records of the log (``FileTxnLog``), and the newest snapshot with its zxid (``FileSnap``)."""
 
-    records: Log = EMPTY
-    snapshot: Log = EMPTY
-    snapshot_zxid: Zxid = NONE
+    records: Log = EMPTY_LOG
+    snapshot: Log = EMPTY_LOG
+    snapshot_zxid: Zxid = ZERO_ZXID
 
     def append(self, txn: Txn) -> Files:
         """With one more record."""

@@ -23,7 +23,7 @@ def process_notification(state: State, receiver: int, sender: int) -> None:
     require(me.role is not Role.DOWN and not me.deaf)
     require(not state.are_apart(receiver, sender))
     state.act(receiver, lambda me, out: election.on_notification(me, sender, notification, out))
-    narrate(lambda: narration.notified(state.servers[receiver], sender, notification))
+    narrate(lambda: narration.describe_notification(state.servers[receiver], sender, notification))
 
 
 @model.transition(over=server)
@@ -32,14 +32,18 @@ def finalize_election(state: State, server: int) -> None:
     require(state.scope.election == "fine")
     me = state.servers[server]
     require(me.role is Role.LOOKING and me.finalizing)
-    if state.ghosts.late[server] and election.candidate(me).leader == server:
+    if state.ghosts.late[server] and election.get_proposed_vote(me).leader == server:
         served = any(state.serves(sid) for sid in voter(state.scope))
         no_false_election.check(
             not served or election.has_quorum(me, me.recvset),
             lambda: f"server {server} elects itself while a quorum follows another leader",
         )
     state.act(server, election.finalize)
-    narrate(lambda: f"server {server} ends its election {narration.stands(state.servers[server])}")
+    narrate(
+        lambda: (
+            f"server {server} ends its election {narration.describe_election_state(state.servers[server])}"
+        )
+    )
 
 
 @model.transition(over=server)
@@ -53,4 +57,4 @@ def resend_notifications(state: State, server: int) -> None:
     reached = (sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf))
     require(all(state.mail[sid][server].is_empty for sid in reached))
     narrate(lambda: f"server {server} sends its vote again")
-    state.act(server, election.tell_all)
+    state.act(server, election.send_notifications)

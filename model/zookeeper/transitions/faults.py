@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 @model.runs
-def runs(state: State, server: int) -> bool:
+def is_running(state: State, server: int) -> bool:
     """True if a server runs."""
     return state.servers[server].role is not Role.DOWN
 
@@ -55,7 +55,9 @@ def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None
         if txn in state.ghosts.committed:
             if not any(_knows_commit(other, txn) for other in others):
                 record.unannounced.add(txn)
-        elif txn in me.disk.log and all(learning.last_received(other) < txn.zxid for other in others):
+        elif txn in me.disk.log and all(
+            learning.get_last_received_zxid(other) < txn.zxid for other in others
+        ):
             record.leader_only.add(txn)
 
 
@@ -69,11 +71,11 @@ def halt(state: State, server: int) -> None:
         if peer != server:
             state.links[peer][server].cut()
             state.links[server][peer].cut()
-            lose_votes(state, server, peer)
+            drop_notifications(state, server, peer)
     threads.crash(state.servers[server])
 
 
-def lose_votes(state: State, server: int, peer: int) -> None:
+def drop_notifications(state: State, server: int, peer: int) -> None:
     """Lose what a server that crashes has not sent yet, and what was under way to it from one that has crashed, too."""
     if state.scope.resets:
         state.last_votes[peer][server] = None
@@ -126,7 +128,7 @@ def election_connection_reset(state: State, receiver: int, sender: int) -> None:
     require(state.last_votes[receiver][sender] is not None)
     narrate(lambda: f"the connection for votes between servers {receiver} and {sender} breaks")
     state.spent.resets += 1
-    election.on_cut_notification(state.servers[receiver])
+    election.on_truncated_notification(state.servers[receiver])
     for to, other in ((receiver, sender), (sender, receiver)):
         last = state.last_votes[to][other]
         if last is not None and state.mail[to][other].is_empty:
@@ -139,11 +141,11 @@ def log_write_fail(state: State, server: int) -> None:
     """A record cannot be written to the log, and the server looks for a leader; where it stops, it has crashed."""
     require(state.spent.write_failures < state.scope.write_failures)
     state.spent.write_failures += 1
-    narrate(lambda: narration.failing_to_write(state.servers[server]))
+    narrate(lambda: narration.describe_log_write_failure(state.servers[server]))
 
     def fail(me: Server, out: Outbox) -> None:
-        threads.fail_to_write(me)
-        (leading.resign if me.is_leading else learning.leave)(me, out)
+        threads.on_log_write_failure(me)
+        (leading.resign if me.is_leading else learning.leave_leader)(me, out)
 
     state.act(server, fail)
 
@@ -156,7 +158,7 @@ def epoch_write_fail(state: State, learner: int, leader: int) -> None:
     require(packet.epoch > state.servers[learner].promised_epoch)
     narrate(lambda: f"server {learner} cannot write acceptedEpoch {packet.epoch} and leaves server {leader}")
     state.spent.write_failures += 1
-    state.act(learner, lambda me, out: learning.fail_to_accept(me, packet, out))
+    state.act(learner, lambda me, out: learning.on_epoch_write_failure(me, packet, out))
 
 
 @model.transition(over=learner_and_leader, fault=True)
@@ -167,7 +169,7 @@ def learner_time_out(state: State, learner: int, leader: int) -> None:
     require(state.spent.timeouts < state.scope.timeouts)
     narrate(lambda: f"server {learner} leaves its slow leader, server {leader}")
     state.spent.timeouts += 1
-    state.act(learner, learning.leave)
+    state.act(learner, learning.leave_leader)
 
 
 @model.transition(over=leader_and_learner, fault=True)
@@ -177,4 +179,4 @@ def leader_time_out(state: State, leader: int, learner: int) -> None:
     require(state.spent.timeouts < state.scope.timeouts)
     narrate(lambda: f"server {leader} drops the slow server {learner}")
     state.spent.timeouts += 1
-    state.act(leader, lambda me, out: leading.drop(me, learner, out))
+    state.act(leader, lambda me, out: leading.drop_learner(me, learner, out))

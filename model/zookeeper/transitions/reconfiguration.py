@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
 from zabcheck.model.configuration import Change, Reconfig
-from zabcheck.model.transaction import successor
+from zabcheck.model.transaction import next_zxid
 from zabcheck.model.zookeeper.protocol import leader as leading
 from zabcheck.model.zookeeper.protocol import reconfiguration
 from zabcheck.model.zookeeper.scope import Scope, model, ordered_pair
@@ -20,11 +20,11 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
 
 
-def _spend(state: State, change: Change, old: Configuration) -> Configuration:
+def _apply_change_within_budget(state: State, change: Change, old: Configuration) -> Configuration:
     """The configuration after one more change; not enabled where that makes no sense, or none is left."""
     require(state.changed.count < state.scope.reconfigurations)
     state.changed.count += 1
-    new = change.of(old)
+    new = change.apply_to(old)
     require(new)
     return new or old
 
@@ -38,8 +38,11 @@ def leader_process_reconfig(state: State, leader: int, change: Change) -> None:
     """A leader proposes the change that a client asks for."""
     me = state.servers[leader]
     require(me.is_leading and me.phase is Phase.BROADCAST)
-    new = replace(_spend(state, change, me.configurations[-1]), version=successor(me.last_proposed, me.epoch))
-    require(reconfiguration.refusal(me, new) is None)
+    new = replace(
+        _apply_change_within_budget(state, change, me.configurations[-1]),
+        version=next_zxid(me.last_proposed, me.epoch),
+    )
+    require(reconfiguration.check_reconfig(me, new) is None)
     narrate(lambda: f"server {leader} proposes {new.version}, a reconfig: {change}")
     state.act(leader, lambda me, out: leading.propose(me, Reconfig(new), out))
 
@@ -53,7 +56,7 @@ def adopt_configuration(state: State, receiver: int, sender: int) -> None:
     require(other.configuration.version > me.configuration.version)
     require(sender in me.voters or (other.role is Role.LOOKING and receiver in other.voters))
     require(not state.are_apart(receiver, sender))
-    reconfiguration.adopt(me, other.configuration)
+    reconfiguration.adopt_configuration(me, other.configuration)
     narrate(lambda: f"server {receiver} takes {me.configuration} from a vote of server {sender}")
 
 
@@ -62,7 +65,7 @@ def edit_server_list(state: State, change: Change) -> None:
     """An operator decides on another list of servers, once all have the last one."""
     latest = state.changed.latest
     require(all(state.servers[sid].configuration == latest for sid in latest.sids))
-    state.changed.latest = _spend(state, change, latest)
+    state.changed.latest = _apply_change_within_budget(state, change, latest)
     narrate(lambda: f"the list of servers is edited: {change}")
 
 

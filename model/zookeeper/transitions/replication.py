@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.server import Outbox, Server
 
-HANDLERS: dict[type[Packet], Callable[[Server, int, Any, Outbox], None]] = {
+PACKET_HANDLERS: dict[type[Packet], Callable[[Server, int, Any, Outbox], None]] = {
     FollowerInfo: leading.on_followerinfo,
     AckEpoch: leading.on_ackepoch,
     Ack: leading.on_ack,
@@ -61,23 +61,23 @@ HANDLERS: dict[type[Packet], Callable[[Server, int, Any, Outbox], None]] = {
 """The function of a server for each packet: the one table from the wire to them."""
 
 
-def receive(me: Server, sender: int, packet: Packet, out: Outbox) -> None:
+def handle_packet(me: Server, sender: int, packet: Packet, out: Outbox) -> None:
     """Let a server handle a packet; a learner first finishes the steps that the last one made it take."""
     require(not me.steps)
-    HANDLERS[type(packet)](me, sender, packet, out)
+    PACKET_HANDLERS[type(packet)](me, sender, packet, out)
 
 
-def hand_over(state: State, receiver: int, sender: int, kind: type[Packet]) -> Packet:
+def deliver_silently(state: State, receiver: int, sender: int, kind: type[Packet]) -> Packet:
     """The next packet on a link, which arrives if it is of class ``kind``."""
     packet = state.links[receiver][sender].take(kind)
-    state.act(receiver, lambda me, out: receive(me, sender, packet, out))
+    state.act(receiver, lambda me, out: handle_packet(me, sender, packet, out))
     return packet
 
 
 def deliver(state: State, receiver: int, sender: int, kind: type[Packet]) -> None:
     """Let the next packet on a link arrive, if it is of class ``kind``, and tell of it."""
-    packet = hand_over(state, receiver, sender, kind)
-    narrate(lambda: narration.handled(state, receiver, sender, packet))
+    packet = deliver_silently(state, receiver, sender, kind)
+    narrate(lambda: narration.describe_packet(state, receiver, sender, packet))
 
 
 # Election
@@ -92,16 +92,22 @@ def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
     best = state.servers[leader]
     require(leader in best.configuration.voters and set(supporters) <= set(best.voters))
     require(all(_would_follow(me, best, frozenset(supporters)) for me in servers))
-    require(election.prefers(best, best.vote, election.NOBODY))
-    require(all(election.prefers(me, best.vote, election.own_vote(me)) for me in servers if me is not best))
+    require(election.prefers_vote(best, best.vote, election.NULL_VOTE))
+    require(
+        all(
+            election.prefers_vote(me, best.vote, election.make_initial_vote(me))
+            for me in servers
+            if me is not best
+        )
+    )
     require(not any(state.are_apart(a, b) for a in supporters for b in supporters if a < b))
     require_bound(all(me.promised_epoch < state.scope.epochs for me in servers))
     for sid in supporters:
         if sid != leader:
-            state.act(sid, lambda me, _: threads.follow(me, leader))
-    state.act(leader, leading.lead)
-    introduce(state, leader, tuple(sid for sid in supporters if sid != leader))
-    narrate(lambda: narration.elected(best, supporters))
+            state.act(sid, lambda me, _: threads.become_learner(me, leader))
+    state.act(leader, leading.become_leader)
+    run_coarse_discovery(state, leader, tuple(sid for sid in supporters if sid != leader))
+    narrate(lambda: narration.describe_election(best, supporters))
 
 
 def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
@@ -126,12 +132,12 @@ def join(state: State, learner: int, leader: int) -> None:
     }
     require(_would_follow(state.servers[learner], state.servers[leader], frozenset(followers | {leader})))
     narrate(lambda: f"server {learner} finds that server {leader} leads")
-    state.act(learner, lambda me, _: threads.follow(me, leader))
+    state.act(learner, lambda me, _: threads.become_learner(me, leader))
     if state.servers[leader].handlers[learner].stage is Stage.ABSENT:
-        introduce(state, leader, (learner,))
+        run_coarse_discovery(state, leader, (learner,))
 
 
-def introduce(state: State, leader: int, learners: tuple[int, ...]) -> None:
+def run_coarse_discovery(state: State, leader: int, learners: tuple[int, ...]) -> None:
     """Let learners connect and go through discovery, if that is not to be seen step by step."""
     if state.scope.discovery == "fine" or state.scope.phases == "election":
         return
@@ -146,7 +152,7 @@ def introduce(state: State, leader: int, learners: tuple[int, ...]) -> None:
         for learner in learners:
             receiver, sender = (leader, learner) if to_leader else (learner, leader)
             if state.links[receiver][sender].next_is(kind):
-                hand_over(state, receiver, sender, kind)
+                deliver_silently(state, receiver, sender, kind)
 
 
 # Discovery
@@ -165,7 +171,7 @@ def connect(state: State, learner: int, leader: int) -> None:
     if (
         state.scope.discovery == "coarse" and state.changes
     ):  # a designated leader has no election to be a part of
-        introduce(state, leader, (learner,))
+        run_coarse_discovery(state, leader, (learner,))
     else:
         state.act(learner, learning.connect)
 
@@ -231,7 +237,7 @@ def learner_process_uptodate(state: State, learner: int, leader: int) -> None:
 @model.transition(over=server)
 def learner_continue_sync(state: State, learner: int) -> None:
     """A learner takes the next step of its answer to NEWLEADER or UPTODATE."""
-    narrate(lambda: narration.synchronizing(state.servers[learner]))
+    narrate(lambda: narration.describe_sync_step(state.servers[learner]))
     state.act(learner, learning.continue_sync)
 
 
@@ -246,7 +252,7 @@ def leader_process_request(state: State, leader: int) -> None:
     state.spent.transactions += 1
     value = state.requested(state.spent.transactions)
     state.act(leader, lambda me, out: leading.propose(me, value, out))
-    narrate(lambda: narration.requested(state.servers[leader]))
+    narrate(lambda: narration.describe_request(state.servers[leader]))
 
 
 @model.transition(over=learner_and_leader)
@@ -273,33 +279,33 @@ def leader_process_ack(state: State, leader: int, learner: int) -> None:
     me, ghosts = state.servers[leader], state.ghosts
     active = me.handlers[learner].stage is Stage.ACTIVE and state.servers[learner].is_participant
     packet = state.links[leader][learner].take(Ack)
-    narrate(lambda: narration.acknowledged(me, learner, packet.zxid))
+    narrate(lambda: narration.describe_ack(me, learner, packet.zxid))
     if active and packet.zxid == Zxid(me.epoch, 0) and ghosts.established_epoch == me.epoch:
         state_consistent.check(
-            ghosts.initial_history.begins(state.servers[learner].tree.log),
+            ghosts.initial_history.is_prefix_of(state.servers[learner].tree.log),
             lambda: f"server {learner} acknowledges UPTODATE without the initial history of epoch {me.epoch}",
         )
-    state.act(leader, lambda me, out: receive(me, learner, packet, out))
+    state.act(leader, lambda me, out: handle_packet(me, learner, packet, out))
 
 
 @model.transition(over=server)
 def log_thread_write(state: State, server: int) -> None:
     """The log thread of a server writes the next record, flushes, and acknowledges."""
-    narrate(lambda: narration.writing(state.servers[server]))
+    narrate(lambda: narration.describe_log_write(state.servers[server]))
     state.act(server, threads.write_next)
 
 
 @model.transition(over=server)
 def orphaned_log_thread_write(state: State, server: int) -> None:
     """A log thread that outlived its server writes its next record."""
-    narrate(lambda: narration.writing_orphan(state.servers[server]))
+    narrate(lambda: narration.describe_orphan_write(state.servers[server]))
     state.act(server, lambda me, _: threads.write_orphan(me))
 
 
 @model.transition(over=server)
 def commit_thread_apply(state: State, server: int) -> None:
     """The commit thread of a server applies the next committed transaction."""
-    narrate(lambda: narration.applying(state.servers[server]))
+    narrate(lambda: narration.describe_apply(state.servers[server]))
     state.act(server, threads.apply_next)
 
 
@@ -319,7 +325,7 @@ def learner_notice_end(state: State, learner: int, leader: int) -> None:
     require(not me.steps)
     require(state.links[learner][leader].next_is(End))
     narrate(lambda: f"server {learner} looks for a new leader")
-    state.act(learner, learning.leave)
+    state.act(learner, learning.leave_leader)
 
 
 @model.transition(over=leader_and_learner)
@@ -328,7 +334,7 @@ def leader_notice_end(state: State, leader: int, learner: int) -> None:
     require(state.servers[leader].handlers[learner].stage is not Stage.ABSENT)
     require(state.links[leader][learner].next_is(End))
     narrate(lambda: f"server {leader} notices that server {learner} is gone")
-    state.act(leader, lambda me, out: leading.drop(me, learner, out))
+    state.act(leader, lambda me, out: leading.drop_learner(me, learner, out))
 
 
 @model.transition(over=learner_and_leader)
@@ -339,7 +345,7 @@ def learner_find_no_leader(state: State, learner: int, leader: int) -> None:
     require(not me.connected)
     require(not state.servers[leader].is_leading or state.are_apart(learner, leader))
     narrate(lambda: f"server {learner} cannot join server {leader} and looks for another leader")
-    state.act(learner, learning.leave)
+    state.act(learner, learning.leave_leader)
 
 
 @model.transition(over=voter)

@@ -8,14 +8,14 @@ from importlib import import_module
 
 from zabcheck import __version__
 from zabcheck.checker.errors import CheckerError, UsageError
-from zabcheck.cli.exit_status import EndNow, Status, complain
-from zabcheck.cli.output import forgive_encoding, printing
+from zabcheck.cli.exit_status import CommandExit, ExitStatus, print_error
+from zabcheck.cli.output import enable_ascii_fallback, open_stdout
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from zabcheck.cli.report_cleanup import Expected
+    from zabcheck.cli.report_cleanup import RequestedReports
 
 COMMANDS = {
     "check": "explore a model exhaustively and decide its properties",
@@ -41,7 +41,7 @@ COMMANDS = {
     "completion": "print what bash, zsh or fish needs to complete all this",
 }
 
-ELSEWHERE = {
+ENTRY_POINTS = {
     **{
         name: (f"zabcheck.cli.checking.{name}", "run")
         for name in (
@@ -59,8 +59,8 @@ ELSEWHERE = {
     **{name: (f"zabcheck.cli.validation.{name}", "run") for name in ("validate", "trace")},
     **{name: (f"zabcheck.cli.ensemble.{name}", "run") for name in ("server", "run")},
     "gate": ("zabcheck.gate.command", "run"),
-    **{name: ("zabcheck.cli.listings", name) for name in ("models", "properties", "variants")},
-    **{name: ("zabcheck.cli.releases", name) for name in ("bugs", "releases")},
+    **{name: ("zabcheck.cli.listings", f"run_{name}") for name in ("models", "properties", "variants")},
+    **{name: ("zabcheck.cli.releases", f"run_{name}") for name in ("bugs", "releases")},
 }
 """The module and function of a command that is not ``run`` in a module of its name."""
 
@@ -87,7 +87,7 @@ exit status: 0 everything asked holds, 1 a property is violated,
              4 an outage (validate)
 """
 
-INTRODUCTION = {"--version": f"zabcheck {__version__}\n", "-h": HELP, "--help": HELP, "help": HELP}
+STATIC_OUTPUTS = {"--version": f"zabcheck {__version__}\n", "-h": HELP, "--help": HELP, "help": HELP}
 """Answers that need no command, and so load none."""
 
 
@@ -95,56 +95,56 @@ def run(arguments: Sequence[str]) -> int:
     """Run the command that ``arguments`` name; mistakes end in one line and status 2."""
     for stream in (sys.stdout, sys.stderr):
         if stream is not None:
-            forgive_encoding(stream)
-    if arguments and arguments[0] in INTRODUCTION:
-        return _introduce(INTRODUCTION[arguments[0]])
+            enable_ascii_fallback(stream)
+    if arguments and arguments[0] in STATIC_OUTPUTS:
+        return _print_static_output(STATIC_OUTPUTS[arguments[0]])
     if any(name.endswith("_RANK") for name in os.environ):  # only then is the checker imported for this
         from zabcheck.checker.native_engine import mpi
 
         try:
-            if mpi.launched() is not None and list(arguments[:1]) == ["check"]:
-                return mpi.together(lambda: _run(arguments))
+            if mpi.detect_rank() is not None and list(arguments[:1]) == ["check"]:
+                return mpi.run_distributed(lambda: _run_reporting_errors(arguments))
         except UsageError as error:
-            complain(str(error))
-            return Status.BAD_INPUT
-    return _run(arguments)
+            print_error(str(error))
+            return ExitStatus.BAD_INPUT
+    return _run_reporting_errors(arguments)
 
 
-def _run(arguments: Sequence[str]) -> int:
-    from zabcheck.cli.report_cleanup import Expected
+def _run_reporting_errors(arguments: Sequence[str]) -> int:
+    from zabcheck.cli.report_cleanup import RequestedReports
 
-    expected = Expected(arguments, switches(*arguments[:1]))
+    expected = RequestedReports(arguments, list_flags(*arguments[:1]))
     try:
         _prepare_outputs(expected)
         return _dispatch(arguments)
-    except EndNow as end:
+    except CommandExit as end:
         return end.status
     except CheckerError as error:
-        status, message = Status.BAD_INPUT, str(error)
+        status, message = ExitStatus.BAD_INPUT, str(error)
     except SystemExit as error:
         status, message = (
-            Status.BAD_INPUT,
+            ExitStatus.BAD_INPUT,
             f"the model tried to end the process: SystemExit({error.code!r})",
         )
     except MemoryError:
-        status, message = Status.UNDECIDED, "out of memory: set --max-memory, or a smaller scope"
+        status, message = ExitStatus.UNDECIDED, "out of memory: set --max-memory, or a smaller scope"
     except (
         Exception
     ) as error:  # a defect of zabcheck: one line, and no status that could be taken for a verdict
         if os.environ.get("ZABCHECK_DEBUG"):
             raise
-        status = Status.BAD_INPUT
+        status = ExitStatus.BAD_INPUT
         message = f"internal error: {type(error).__name__}: {error} (ZABCHECK_DEBUG=1 shows where)"
     if "--redact" in arguments:
-        from zabcheck.traces.ingest.redaction import redacted_message
+        from zabcheck.traces.ingest.redaction import redact_error_message
 
-        message = redacted_message(message, arguments[1:])
-    complain(message)
-    expected.explain(status, message)
+        message = redact_error_message(message, arguments[1:])
+    print_error(message)
+    expected.write_error(status, message)
     return status
 
 
-def _prepare_outputs(expected: Expected) -> None:
+def _prepare_outputs(expected: RequestedReports) -> None:
     """Remove the earlier reports if every output is safe to write; otherwise touch no file."""
     from zabcheck.cli.overwrite import require_safe_outputs
 
@@ -159,41 +159,43 @@ def _prepare_outputs(expected: Expected) -> None:
     except BaseException:
         expected.cancel()
         raise
-    expected.remove_earlier()
+    expected.remove_stale()
 
 
-def _introduce(text: str) -> int:
+def _print_static_output(text: str) -> int:
     try:
-        with printing() as stream:
+        with open_stdout() as stream:
             stream.write(text)
     except UsageError as error:
-        complain(str(error))
-        return Status.BAD_INPUT
-    return Status.HOLDS
+        print_error(str(error))
+        return ExitStatus.BAD_INPUT
+    return ExitStatus.HOLDS
 
 
 def _dispatch(arguments: Sequence[str]) -> int:
     if not arguments:
-        _introduce(HELP)
-        return Status.BAD_INPUT
+        _print_static_output(HELP)
+        return ExitStatus.BAD_INPUT
     name, *rest = arguments
     if name not in COMMANDS:
-        from zabcheck.checker.suggestions import closest
+        from zabcheck.checker.suggestions import suggest_name
 
         what = "option" if name.startswith("-") else "command"
-        raise UsageError(f"unknown {what} {name}{closest(name, COMMANDS)}; zabcheck --help lists them")
-    module, function = place(name)
+        raise UsageError(f"unknown {what} {name}{suggest_name(name, COMMANDS)}; zabcheck --help lists them")
+    module, function = get_entry_point(name)
     status: int = getattr(import_module(module), function)(rest)
     return status
 
 
-def place(name: str) -> tuple[str, str]:
+def get_entry_point(name: str) -> tuple[str, str]:
     """The module and the function of a command."""
-    return ELSEWHERE.get(name, (f"zabcheck.cli.{name}", "run"))
+    return ENTRY_POINTS.get(name, (f"zabcheck.cli.{name}", "run"))
 
 
-def switches(name: str = "") -> frozenset[str]:
+def list_flags(name: str = "") -> frozenset[str]:
     """The options of a command that have no value."""
-    parser = getattr(import_module(place(name)[0]), "parser", None) if name in COMMANDS else None
-    declared = parser().declared if parser else ()
+    parser = (
+        getattr(import_module(get_entry_point(name)[0]), "build_parser", None) if name in COMMANDS else None
+    )
+    declared = parser().option_actions if parser else ()
     return frozenset(option for action in declared if action.nargs == 0 for option in action.option_strings)

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Any
 
 import shtab
 
-from zabcheck.checker.dsl.model import Kind
-from zabcheck.checker.dsl.scope import flag, options
-from zabcheck.cli.arguments import Parser, add
-from zabcheck.cli.commands import COMMANDS, place
-from zabcheck.cli.exit_status import Status
-from zabcheck.cli.output import printing
-from zabcheck.cli.report_writer import add_json
-from zabcheck.model import NAMES, RECIPES, models
+from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.scope import format_flag, list_options
+from zabcheck.cli.arguments import CommandParser, add_option
+from zabcheck.cli.commands import COMMANDS, get_entry_point
+from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.output import open_stdout
+from zabcheck.cli.report_writer import add_json_option
+from zabcheck.model import MODEL_NAMES, RECIPES, models
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -33,75 +33,81 @@ bugs, variants and properties. Print it into a file that your shell loads:
   zabcheck completion zsh > ~/.zfunc/_zabcheck    (with fpath+=~/.zfunc before compinit)
   zabcheck completion fish > ~/.config/fish/completions/zabcheck.fish"""
 
-MODEL = {
+MODEL_COMPLETER = {
     "bash": "_zabcheck_model",
     "zsh": "_zabcheck_model",
     "fish": "(_zabcheck_model)",
     "preamble": {
         "bash": f"""_zabcheck_model() {{
-  compgen -W "{" ".join(NAMES)}" -- "$1"
+  compgen -W "{" ".join(MODEL_NAMES)}" -- "$1"
   compgen -f -X '!*.py' -- "$1"
   compgen -d -S / -- "$1"
 }}""",
-        "zsh": f"_zabcheck_model() {{ compadd {' '.join(NAMES)}; _files -g '*.py' }}",
+        "zsh": f"_zabcheck_model() {{ compadd {' '.join(MODEL_NAMES)}; _files -g '*.py' }}",
         "fish": f"""function _zabcheck_model
-  printf '%s\\n' {" ".join(NAMES)}
+  printf '%s\\n' {" ".join(MODEL_NAMES)}
   __fish_complete_suffix .py
 end""",
     },
 }
 """The name of a model, or the path of a ``.py`` file."""
-PATHS = {"FILE": shtab.FILE, "PATH": shtab.FILE, "DIR": shtab.DIRECTORY, "MODEL": MODEL}
+PATH_COMPLETERS = {"FILE": shtab.FILE, "PATH": shtab.FILE, "DIR": shtab.DIRECTORY, "MODEL": MODEL_COMPLETER}
 """The words that complete a value, by the name that the help gives it."""
 
 
-LISTS = {"models": "MODEL", "properties": "MODEL", "variants": "MODEL", "bugs": "BUG", "releases": "RELEASE"}
+LISTING_ARGUMENTS = {
+    "models": "MODEL",
+    "properties": "MODEL",
+    "variants": "MODEL",
+    "bugs": "BUG",
+    "releases": "RELEASE",
+}
 """The argument of the commands that list, whose options need no words here."""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The argument of the command."""
-    made = Parser("completion", DESCRIPTION)
-    add(made, "SHELL", ", ".join(SHELLS), choices=SHELLS)
+    made = CommandParser("completion", DESCRIPTION)
+    add_option(made, "SHELL", ", ".join(SHELLS), choices=SHELLS)
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    shell = parser().read(arguments).shell
-    script = shtab.complete(_everything(), shell)
-    with printing() as stream:
+    shell = build_parser().parse(arguments).shell
+    script = shtab.complete(_build_root_parser(), shell)
+    with open_stdout() as stream:
         stream.write(f"{script}\n")
-    return Status.HOLDS
+    return ExitStatus.HOLDS
 
 
-def _everything() -> argparse.ArgumentParser:
+def _build_root_parser() -> argparse.ArgumentParser:
     """The command line as one parser, in which each argument knows its words."""
     whole = argparse.ArgumentParser("zabcheck")
     whole.add_argument("--version", action="store_true")
     commands = whole.add_subparsers()
-    names = _names()
+    names = _collect_choices()
     for name, sentence in COMMANDS.items():
-        made = _parser(name, sentence)
+        made = _build_command_parser(name, sentence)
         for action in made._actions:  # noqa: SLF001 - as shtab reads them
-            _teach(action, names.get(name, {}) | names[""])
+            _set_completions(action, names.get(name, {}) | names[""])
         commands.add_parser(name, help=sentence, parents=[made], add_help=False)
     return whole
 
 
-def _parser(name: str, sentence: str) -> Parser:
+def _build_command_parser(name: str, sentence: str) -> CommandParser:
     """The parser of a command, with the bounds of all models where it takes those of one."""
-    if name in LISTS:
-        made = Parser(name, sentence)
-        add(made, LISTS[name], "", nargs="?")
-        add_json(made)
+    if name in LISTING_ARGUMENTS:
+        made = CommandParser(name, sentence)
+        add_option(made, LISTING_ARGUMENTS[name], "", nargs="?")
+        add_json_option(made)
         return made
-    maker: Callable[[], Parser] = import_module(place(name)[0]).parser
+    maker: Callable[[], CommandParser] = import_module(get_entry_point(name)[0]).build_parser
     made = maker()
     if made.takes_scope:
-        bounds = {flag(f.name): f for model in models().values() for f in options(model.scope)}
+        bounds = {format_flag(f.name): f for model in models().values() for f in list_options(model.scope)}
         for option, f in bounds.items():
-            add(
+            add_option(
                 made,
                 f"{option} N",
                 f.metadata["help"].replace("%", "%%"),
@@ -110,27 +116,29 @@ def _parser(name: str, sentence: str) -> Parser:
     return made
 
 
-def _teach(action: argparse.Action, names: Mapping[str, Iterable[str]]) -> None:
+def _set_completions(action: argparse.Action, names: Mapping[str, Iterable[str]]) -> None:
     """Tell an argument what can be typed in its place."""
     word = str(action.metavar)
     known = [names[name] for name in (*action.option_strings, word) if name in names]
     if known:
         action.choices = sorted(known[0])
-    elif word in PATHS:
-        action.complete = PATHS[word]  # type: ignore[attr-defined]  # shtab looks for it
+    elif word in PATH_COMPLETERS:
+        action.complete = PATH_COMPLETERS[word]  # type: ignore[attr-defined]  # shtab looks for it
 
 
-def _names() -> dict[str, dict[str, Iterable[str]]]:
+def _collect_choices() -> dict[str, dict[str, Iterable[str]]]:
     """The names that can be typed for an option or argument, of one command or (``""``) of all."""
     from zabcheck.cli import demo
     from zabcheck.model.abstract import MUTANTS
     from zabcheck.model.zookeeper.catalog.bugs import BUGS
-    from zabcheck.model.zookeeper.catalog.releases import RELEASES
-    from zabcheck.model.zookeeper.scenarios import EXAMPLES
+    from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
+    from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
     known: dict[str, Any] = models()
     properties = {name for model in known.values() for name in model.properties}
-    goals = {p.name for model in known.values() for p in model.properties.values() if p.kind is Kind.GOAL}
+    goals = {
+        p.name for model in known.values() for p in model.properties.values() if p.kind is PropertyKind.GOAL
+    }
     variants = {name for model in known.values() for name in model.variants}
     return {
         "": {
@@ -138,11 +146,11 @@ def _names() -> dict[str, dict[str, Iterable[str]]]:
             "--witness": goals,
             "--variant": variants,
             "--bug": variants,
-            "--release": RELEASES,
-            "RELEASE": RELEASES,
+            "--release": RELEASE_SWITCHES,
+            "RELEASE": RELEASE_SWITCHES,
             "BUG": [bug.name for bug in BUGS],
             "--mutant": MUTANTS,
             "--recipe": RECIPES,
         },
-        "demo": {"NAME": {*demo.RECORDINGS, *demo.BUGS, *EXAMPLES}},
+        "demo": {"NAME": {*demo.RECORDING_DEMOS, *demo.BUG_DEMOS, *SCENARIOS}},
     }

@@ -13,13 +13,13 @@ from rich.text import Text
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import require_known
-from zabcheck.cli.arguments import Parser, add
-from zabcheck.cli.exit_status import Status
-from zabcheck.cli.listings import names_of, show_table
-from zabcheck.cli.output import printing
-from zabcheck.cli.report_writer import Delivery, add_detail, add_json, add_pictures
-from zabcheck.reports.tty.console import console_for, say
-from zabcheck.reports.tty.summary import Brief, show_next
+from zabcheck.cli.arguments import CommandParser, add_option
+from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.listings import list_names, show_table
+from zabcheck.cli.output import open_stdout
+from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_json_option, add_verbose_option
+from zabcheck.reports.tty.console import create_console, print_wrapped
+from zabcheck.reports.tty.summary import Summary, print_next_commands
 
 if TYPE_CHECKING:
     import argparse
@@ -39,147 +39,151 @@ exit status: 0 all is as the list says, 1 something is not, 2 wrong usage, 3 not
 
 
 @dataclass(frozen=True)
-class Shown:
+class CommandDemo:
     """Something to see that another command shows."""
 
     sentence: str
     command: str
-    own: tuple[str, str]
+    next_step: tuple[str, str]
     """a thing that the reader may have, and the command for that"""
-    status: Status = Status.VIOLATED
+    expected_status: ExitStatus = ExitStatus.VIOLATED
     """the status that ``command`` ends with if all is as the sentence says"""
 
 
 ARCHIVES = resources.files("zabcheck") / "recordings"
-ENSEMBLE = ("the logs of your own servers", "zabcheck validate FOLDER")
-RELEASE = ("your own release", "zabcheck releases 3.8.3")
-CODE = ("your own code for kazoo", "zabcheck check my_lock.py")
-STEPS = ("take the steps yourself", "zabcheck explore zookeeper")
+NEXT_VALIDATE = ("the logs of your own servers", "zabcheck validate FOLDER")
+NEXT_RELEASES = ("your own release", "zabcheck releases 3.8.3")
+NEXT_CHECK = ("your own code for kazoo", "zabcheck check my_lock.py")
+NEXT_EXPLORE = ("take the steps yourself", "zabcheck explore zookeeper")
 
-RECORDINGS = {
-    "lost-write": Shown(
+RECORDING_DEMOS = {
+    "lost-write": CommandDemo(
         "ZooKeeper 3.9.4 tells a client that its write succeeded. One crash later, the write is gone.",
         "validate lost-write",
-        ENSEMBLE,
+        NEXT_VALIDATE,
     ),
-    "returned-write": Shown(
+    "returned-write": CommandDemo(
         "Two servers of ZooKeeper 3.9.4 have discarded a write, and clients of the third still read it.",
         "validate returned-write",
-        ENSEMBLE,
+        NEXT_VALIDATE,
     ),
-    "discarded-write": Shown(
+    "discarded-write": CommandDemo(
         "As it should be: a write that only a crashed leader had is discarded when it returns.",
         "validate discarded-write",
-        ENSEMBLE,
-        Status.HOLDS,
+        NEXT_VALIDATE,
+        ExitStatus.HOLDS,
     ),
 }
 """The archives in ``zabcheck/recordings``."""
-BUGS = {
-    "trunc-of-committed": Shown(
+BUG_DEMOS = {
+    "trunc-of-committed": CommandDemo(
         "The bug behind lost-write: a server is told to cut what was just committed. Open since 3.4.0.",
         "check zookeeper --bug trunc-of-committed",
-        RELEASE,
+        NEXT_RELEASES,
     ),
-    "ZOOKEEPER-1549": Shown(
+    "ZOOKEEPER-1549": CommandDemo(
         "The bug behind returned-write: the log is cut, the snapshot is not. Open since 3.5.0.",
         "check zookeeper --bug ZOOKEEPER-1549",
-        RELEASE,
+        NEXT_RELEASES,
     ),
-    "ZOOKEEPER-4643": Shown(
+    "ZOOKEEPER-4643": CommandDemo(
         "A server crashes between two writes to its disk, leads next, and lacks what was committed.",
         "check zookeeper --bug ZOOKEEPER-4643",
-        RELEASE,
+        NEXT_RELEASES,
     ),
-    "ZOOKEEPER-4646": Shown(
+    "ZOOKEEPER-4646": CommandDemo(
         "A server acknowledges what is not on its disk yet, and crashes: what a client read is gone.",
         "check zookeeper --bug ZOOKEEPER-4646",
-        RELEASE,
+        NEXT_RELEASES,
     ),
-    "lock-held-twice": Shown(
+    "lock-held-twice": CommandDemo(
         "Two clients hold one lock, as Apache Curator once allowed (CURATOR-498).",
         "check lock --variant adopts-old-node --property MutualExclusion",
-        CODE,
+        NEXT_CHECK,
     ),
-    "lock-held-by-nobody": Shown(
+    "lock-held-by-nobody": CommandDemo(
         "A client waits for its own lock for ever, as with kazoo 2.11 after a lost connection.",
         "check lock --variant finds-without-sync",
-        CODE,
+        NEXT_CHECK,
     ),
 }
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command."""
-    made = Parser("demo", DESCRIPTION, EPILOG)
-    add(made, "NAME", "what to show", nargs="?")
-    add_json(made)
-    add_pictures(made.add_argument_group("to look at"), "what is shown")
-    add_detail(made)
+    made = CommandParser("demo", DESCRIPTION, EPILOG)
+    add_option(made, "NAME", "what to show", nargs="?")
+    add_json_option(made)
+    add_diagram_options(made.add_argument_group("to look at"), "what is shown")
+    add_verbose_option(made)
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    from zabcheck.model.zookeeper.scenarios import EXAMPLES
+    from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
-    parsed = parser().read(arguments)
-    by_command = RECORDINGS | BUGS
+    parsed = build_parser().parse(arguments)
+    by_command = RECORDING_DEMOS | BUG_DEMOS
     if parsed.name is None:
-        return _list(Delivery(parsed))
-    require_known(parsed.name, [*by_command, *EXAMPLES], "example", "zabcheck demo")
-    return _show(by_command[parsed.name], parsed) if parsed.name in by_command else _play(parsed)
+        return _list_demos(ReportWriter(parsed))
+    require_known(parsed.name, [*by_command, *SCENARIOS], "example", "zabcheck demo")
+    return (
+        _run_command_demo(by_command[parsed.name], parsed)
+        if parsed.name in by_command
+        else _run_scenario(parsed)
+    )
 
 
-def _list(delivery: Delivery) -> Status:
+def _list_demos(delivery: ReportWriter) -> ExitStatus:
     """List everything, in groups."""
-    from zabcheck.model.zookeeper.scenarios import EXAMPLES
+    from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
-    if delivery.is_drawn:
+    if delivery.needs_diagram:
         raise UsageError("which example? zabcheck demo lists them")
     groups = {
         title: {name: each.sentence for name, each in group.items()}
         for title, group in (
-            ("Real ensembles of Apache ZooKeeper, recorded", RECORDINGS),
-            ("Famous bugs, a shortest run of each", BUGS),
-            ("Elections and recoveries, explained step by step", EXAMPLES),
+            ("Real ensembles of Apache ZooKeeper, recorded", RECORDING_DEMOS),
+            ("Famous bugs, a shortest run of each", BUG_DEMOS),
+            ("Elections and recoveries, explained step by step", SCENARIOS),
         )
     }
 
     def show(console: Console) -> None:
-        say(console, Text("zabcheck demo NAME shows one of these:"), indent=0)
+        print_wrapped(console, Text("zabcheck demo NAME shows one of these:"), indent=0)
         for title, sentences in groups.items():
             show_table(console, title, sentences)
 
     everything = [{"name": name, "sentence": s} for group in groups.values() for name, s in group.items()]
-    delivery.deliver(everything, show, names=names_of(everything))
-    return Status.HOLDS
+    delivery.write_and_show(everything, show, names=list_names(everything))
+    return ExitStatus.HOLDS
 
 
-def _show(shown: Shown, parsed: argparse.Namespace) -> int:
+def _run_command_demo(shown: CommandDemo, parsed: argparse.Namespace) -> int:
     """Run the command that shows it, between what one sees and what to type next."""
     from zabcheck.cli.checking import check
     from zabcheck.cli.validation import validate
 
     name, *words = shown.command.split()
     tells = not parsed.quiet and parsed.json not in ("-", "/dev/stdout")
-    if parsed.name in RECORDINGS:
-        _unpack(parsed.name)
+    if parsed.name in RECORDING_DEMOS:
+        _unpack_recording(parsed.name)
     if tells:
-        with printing() as stream:
+        with open_stdout() as stream:
             for line in (shown.sentence, f"$ zabcheck {shown.command}"):
-                say(console_for(stream), Text(line), indent=0)
-    status = {"check": check, "validate": validate}[name].run([*words, *_repeated(parsed)])
+                print_wrapped(create_console(stream), Text(line), indent=0)
+    status = {"check": check, "validate": validate}[name].run([*words, *_forward_output_options(parsed)])
     if tells:
-        with printing() as stream:
+        with open_stdout() as stream:
             stream.write("\n")
-            show_next(console_for(stream), (shown.own,))
-    return Status.HOLDS if status == shown.status else status or Status.VIOLATED
+            print_next_commands(create_console(stream), (shown.next_step,))
+    return ExitStatus.HOLDS if status == shown.expected_status else status or ExitStatus.VIOLATED
 
 
 def check_paths(paths: CommandPaths) -> None:
     """Raise a `UsageError` if unpacking a recording would change an existing file."""
-    for name in RECORDINGS.keys() & paths.positionals:
+    for name in RECORDING_DEMOS.keys() & paths.positionals:
         with (ARCHIVES / f"{name}.zip").open("rb") as stream, ZipFile(stream) as archive:
             for path in map(Path, archive.namelist()):
                 try:
@@ -192,7 +196,7 @@ def check_paths(paths: CommandPaths) -> None:
                     )
 
 
-def _unpack(name: str) -> None:
+def _unpack_recording(name: str) -> None:
     """Unpack a recording into a folder of its name."""
     archive = ARCHIVES / f"{name}.zip"
     try:
@@ -202,34 +206,34 @@ def _unpack(name: str) -> None:
         raise UsageError(f"cannot unpack the recording into {name}: {error.strerror}") from error
 
 
-def _repeated(parsed: argparse.Namespace) -> list[str]:
+def _forward_output_options(parsed: argparse.Namespace) -> list[str]:
     """The options that were given, for another command that has them too."""
     files = [("json", parsed.json), ("html", parsed.html), *(("export", name) for name in parsed.export)]
     switches = [f"--{name}" for name in ("diagram", "quiet", "verbose") if getattr(parsed, name)]
     return [f"--{option}={file}" for option, file in files if file is not None] + switches
 
 
-def _play(parsed: argparse.Namespace) -> Status:
+def _run_scenario(parsed: argparse.Namespace) -> ExitStatus:
     """Play a worked example."""
     from zabcheck.checker import play
     from zabcheck.model.zookeeper import model
-    from zabcheck.model.zookeeper.scenarios import EXAMPLES
-    from zabcheck.reports.html import page_of_performance
-    from zabcheck.reports.json import performance_document
-    from zabcheck.reports.tty.trace import show_performance
+    from zabcheck.model.zookeeper.scenarios import SCENARIOS
+    from zabcheck.reports.html import build_scenario_page
+    from zabcheck.reports.json import serialize_scenario
+    from zabcheck.reports.tty.trace import print_scenario
 
-    delivery = Delivery(parsed)
-    performance = play(model, EXAMPLES[parsed.name])
+    delivery = ReportWriter(parsed)
+    performance = play(model, SCENARIOS[parsed.name])
 
     def show(console: Console) -> None:
-        show_performance(console, performance)
+        print_scenario(console, performance)
         console.print()
-        show_next(console, (STEPS,))
+        print_next_commands(console, (NEXT_EXPLORE,))
 
-    delivery.deliver(
-        performance_document(performance),
+    delivery.write_and_show(
+        serialize_scenario(performance),
         show,
-        page=lambda: page_of_performance(performance),
-        names=(Brief("holds" if performance.holds else "violated", performance.sentence).line,),
+        page=lambda: build_scenario_page(performance),
+        names=(Summary("holds" if performance.holds else "violated", performance.sentence).verdict_line,),
     )
-    return Status.HOLDS if performance.holds else Status.VIOLATED
+    return ExitStatus.HOLDS if performance.holds else ExitStatus.VIOLATED

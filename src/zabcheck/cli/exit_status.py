@@ -7,7 +7,7 @@ from contextlib import suppress
 from enum import IntEnum
 
 
-class Status(IntEnum):
+class ExitStatus(IntEnum):
     """The meaning of an exit status. A crash must never look like a verdict."""
 
     HOLDS = 0
@@ -22,16 +22,16 @@ class Status(IntEnum):
     """no violation, but an ensemble has no leader, or one of its servers cannot start or join"""
 
 
-STATUSES = {
-    **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), Status.HOLDS),
-    **dict.fromkeys(("violated", "violates", "refuted", "failed"), Status.VIOLATED),
-    **dict.fromkeys(("incomplete", "inconclusive", "unknown", "undecided"), Status.UNDECIDED),
-    "mistaken": Status.BAD_INPUT,
+STATUS_BY_VERDICT = {
+    **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed"), ExitStatus.HOLDS),
+    **dict.fromkeys(("violated", "violates", "refuted", "failed"), ExitStatus.VIOLATED),
+    **dict.fromkeys(("incomplete", "inconclusive", "unknown", "undecided"), ExitStatus.UNDECIDED),
+    "mistaken": ExitStatus.BAD_INPUT,
 }
 """The exit status of each verdict."""
 
 
-class EndNow(BaseException):
+class CommandExit(BaseException):
     """The end of the command, through everything but clean-up: its help was shown, or a second signal came."""
 
     def __init__(self, status: int) -> None:
@@ -39,13 +39,13 @@ class EndNow(BaseException):
         self.status = status
 
 
-def complain(message: str) -> None:
+def print_error(message: str) -> None:
     """Print what went wrong, in one line on standard error."""
     line = " ".join("".join(c if c.isprintable() else " " for c in message).split())
-    tell(f"zabcheck: {line}")
+    print_stderr(f"zabcheck: {line}")
 
 
-def redraw(line: str) -> None:
+def redraw_status_line(line: str) -> None:
     """Write over the last line of a terminal on standard error, for what changes fast; nothing in a log."""
     if sys.stderr is not None and sys.stderr.isatty():
         with suppress(OSError, ValueError):
@@ -53,7 +53,7 @@ def redraw(line: str) -> None:
             sys.stderr.flush()
 
 
-def tell(line: str) -> None:
+def print_stderr(line: str) -> None:
     """Print a line on standard error, if there is still anybody to read it."""
     with suppress(OSError, ValueError):
         print(line, file=sys.stderr, flush=True)  # noqa: T201 - this is where the command line speaks

@@ -16,23 +16,23 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command of ``zabcheck`` and return its exit status."""
     try:
         if arguments is None and not all(word.startswith("-") for word in sys.argv[1:2]):
-            _fix_set_order()
+            _reexec_with_fixed_hash_seed()
         from zabcheck.cli.commands import run
 
         status = run(sys.argv[1:] if arguments is None else list(arguments))
         if arguments is None:
-            _end_quietly()
+            _restore_default_sigint()
         return status
     except KeyboardInterrupt:
-        from zabcheck.cli.exit_status import Status, complain
+        from zabcheck.cli.exit_status import ExitStatus, print_error
 
-        complain("interrupted")
+        print_error("interrupted")
         if arguments is None:
-            _end_at_once(Status.UNDECIDED)
-        return Status.UNDECIDED
+            _exit_immediately(ExitStatus.UNDECIDED)
+        return ExitStatus.UNDECIDED
 
 
-def _fix_set_order() -> None:
+def _reexec_with_fixed_hash_seed() -> None:
     """Start the process again with a fixed hash seed, unless it has one.
 
     Python goes through a set of strings in another order in every process. A model may let that decide what it
@@ -45,7 +45,7 @@ def _fix_set_order() -> None:
         os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606 - ourselves, no shell
 
 
-def _end_at_once(status: int) -> None:
+def _exit_immediately(status: int) -> None:
     """End the process with this status and no other.
 
     Python forgets an interruption that was handled, unless it came while code was being executed that is made as a
@@ -60,7 +60,7 @@ def _end_at_once(status: int) -> None:
     os._exit(status)
 
 
-def _end_quietly() -> None:
+def _restore_default_sigint() -> None:
     """Let a Ctrl-C while the interpreter shuts down end the process without a word."""
     import signal
 

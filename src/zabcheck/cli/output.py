@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     from pathlib import Path
     from typing import BinaryIO, TextIO
 
-    from zabcheck.reports.files.atomic_directory import Folder
-    from zabcheck.reports.files.atomic_file import Destination
+    from zabcheck.reports.files.atomic_directory import OutputDirectory
+    from zabcheck.reports.files.atomic_file import OutputFile
 
 
-_PLAIN = str.maketrans(
+_ASCII_FALLBACKS = str.maketrans(
     {
         "⟨": "<",
         "⟩": ">",
@@ -35,22 +35,22 @@ _PLAIN = str.maketrans(
 )
 
 
-def _plain(error: UnicodeError) -> tuple[str, int]:
+def _replace_with_ascii(error: UnicodeError) -> tuple[str, int]:
     if not isinstance(error, UnicodeEncodeError):
         raise error
-    text = error.object[error.start : error.end].translate(_PLAIN)
+    text = error.object[error.start : error.end].translate(_ASCII_FALLBACKS)
     return text.encode("ascii", "replace").decode(), error.end
 
 
-def forgive_encoding(stream: TextIO) -> None:
+def enable_ascii_fallback(stream: TextIO) -> None:
     """Let ``stream`` substitute characters it cannot encode instead of raising."""
-    codecs.register_error("zabcheck-plain", _plain)
+    codecs.register_error("zabcheck-plain", _replace_with_ascii)
     if isinstance(stream, io.TextIOWrapper):
         stream.reconfigure(errors="zabcheck-plain")
 
 
 @contextmanager
-def printing() -> Iterator[TextIO]:
+def open_stdout() -> Iterator[TextIO]:
     """Standard output, flushed at the end. A reader that went away (``| head``) is not an error."""
     if sys.stdout is None:
         raise UsageError("cannot write the result: standard output is closed")
@@ -58,13 +58,13 @@ def printing() -> Iterator[TextIO]:
         yield sys.stdout
         sys.stdout.flush()
     except BrokenPipeError:
-        _discard_the_rest()
+        _redirect_stdout_to_devnull()
     except OSError as error:
-        _discard_the_rest()
+        _redirect_stdout_to_devnull()
         raise UsageError(f"cannot write to standard output: {error.strerror or error}") from error
 
 
-def _discard_the_rest() -> None:
+def _redirect_stdout_to_devnull() -> None:
     """Point standard output at nothing, so that the interpreter does not fail again when it ends."""
     try:
         if sys.stdout.fileno() == 1:
@@ -73,26 +73,26 @@ def _discard_the_rest() -> None:
         pass
 
 
-def destination(name: str | None, option: str) -> Destination | None:
+def check_destination(name: str | None, option: str) -> OutputFile | None:
     """The file that ``option`` names, after making sure that it can be written."""
     if name is None:
         return None
-    from zabcheck.reports.files.atomic_file import Destination
+    from zabcheck.reports.files.atomic_file import OutputFile
 
-    where = Destination(name)
+    where = OutputFile(name)
     try:
-        where.check()
+        where.check_writable()
     except (OSError, ValueError) as error:
-        raise UsageError(f"{option}: cannot write {name}: {_reason(error)}") from error
+        raise UsageError(f"{option}: cannot write {name}: {_describe_error(error)}") from error
     return where
 
 
-def require_folder(where: Folder, option: str) -> None:
+def require_writable_folder(where: OutputDirectory, option: str) -> None:
     """Make sure that the folder for evidence that ``option`` names can be written."""
     try:
-        where.check()
+        where.check_writable()
     except (OSError, ValueError) as error:
-        raise UsageError(f"{option}: cannot write {where.name}: {_reason(error)}") from error
+        raise UsageError(f"{option}: cannot write {where.name}: {_describe_error(error)}") from error
 
 
 def require_empty(folder: Path, option: str) -> None:
@@ -102,7 +102,7 @@ def require_empty(folder: Path, option: str) -> None:
 
 
 @contextmanager
-def empty_folder(name: str, option: str) -> Iterator[Path]:
+def open_empty_folder(name: str, option: str) -> Iterator[Path]:
     """The folder that ``option`` names, to write to: a new one, or one with nothing in it."""
     from pathlib import Path
 
@@ -112,40 +112,40 @@ def empty_folder(name: str, option: str) -> Iterator[Path]:
         require_empty(folder, option)
         yield folder
     except OSError as error:
-        raise UsageError(f"{option}: cannot write {name}: {_reason(error)}") from error
+        raise UsageError(f"{option}: cannot write {name}: {_describe_error(error)}") from error
 
 
-def write(where: Destination, data: bytes) -> None:
+def write_file(where: OutputFile, data: bytes) -> None:
     """Write a report."""
     if where.is_standard_output:
-        with printing():
+        with open_stdout():
             where.write(data)
         return
     try:
         where.write(data)
     except OSError as error:
-        raise UsageError(f"cannot write {where.name}: {_reason(error)}") from error
+        raise UsageError(f"cannot write {where.name}: {_describe_error(error)}") from error
 
 
-def write_folder(where: Folder, files: Mapping[str, bytes]) -> None:
+def write_folder(where: OutputDirectory, files: Mapping[str, bytes]) -> None:
     """Write a folder of files."""
     try:
         where.write(files)
     except OSError as error:
-        raise UsageError(f"cannot write {where.name}: {_reason(error)}") from error
+        raise UsageError(f"cannot write {where.name}: {_describe_error(error)}") from error
 
 
 @contextmanager
-def streaming(where: Destination) -> Iterator[BinaryIO]:
+def open_stream(where: OutputFile) -> Iterator[BinaryIO]:
     """A stream to ``where``, for what is too long to be made first."""
     try:
-        with where.writing() as stream:
+        with where.open() as stream:
             yield stream
     except BrokenPipeError:
-        _discard_the_rest()
+        _redirect_stdout_to_devnull()
     except OSError as error:
-        raise UsageError(f"cannot write {where.name}: {_reason(error)}") from error
+        raise UsageError(f"cannot write {where.name}: {_describe_error(error)}") from error
 
 
-def _reason(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     return (isinstance(error, OSError) and error.strerror) or str(error)

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.output import require_empty
 from zabcheck.cli.paths import FILE_OUTPUTS
-from zabcheck.reports.file_kind import FileKind, classify
-from zabcheck.reports.files.atomic_directory import Folder
-from zabcheck.reports.files.atomic_file import STANDARD_STREAMS, Destination
+from zabcheck.reports.file_kind import FileKind, classify_file
+from zabcheck.reports.files.atomic_directory import OutputDirectory
+from zabcheck.reports.files.atomic_file import STANDARD_STREAMS, OutputFile
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -49,8 +49,8 @@ def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
     for (option, name), (other, other_name) in combinations(outputs, 2):
         if option == other:
             continue
-        both_print = Destination(name).is_standard_output and Destination(other_name).is_standard_output
-        if both_print or (not _is_stream(name) and _is_same(name, other_name)):
+        both_print = OutputFile(name).is_standard_output and OutputFile(other_name).is_standard_output
+        if both_print or (not _is_stream(name) and _is_same_file(name, other_name)):
             raise UsageError(f"{option} and {other} name the same file, {other_name}")
     evidence = [name for option, name in outputs if option == "--evidence"]
     for option, name in outputs:
@@ -61,43 +61,51 @@ def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
 
 
 def _check_file(option: str, name: str, inputs: Sequence[str]) -> None:
-    path = _locate(name)
+    path = _resolve_target(name)
     if _is_stream(name) or path.is_dir():
         return
-    if any(_is_same(name, each) for each in inputs):
-        raise _refuse(option, name, "it is an input of this command")
+    if any(_is_same_file(name, each) for each in inputs):
+        raise _make_overwrite_error(option, name, "it is an input of this command")
     if not path.exists() or (option == "--markdown" and name == os.environ.get("GITHUB_STEP_SUMMARY")):
         return
-    kind = classify(path)
+    kind = classify_file(path)
     if kind is not FileKind.EMPTY and kind not in FILE_OUTPUTS[option]:
         expected = {"--checkpoint": FileKind.CHECKPOINT, "--write-test": FileKind.TEST}.get(option)
-        raise _refuse(option, name, f"it is not {expected.value}" if expected else f"it is {kind.value}")
+        raise _make_overwrite_error(
+            option, name, f"it is not {expected.value}" if expected else f"it is {kind.value}"
+        )
     # Commands skip the reports in an input folder, but read its traces.
     if kind in (FileKind.RECORDING, FileKind.EXPORTED_TRACE):
         for folder in inputs:
-            if any(_is_same(name, entry) for entry in _walk(folder)):
-                raise _refuse(option, name, f"it is part of the input {folder}")
+            if any(_is_same_file(name, entry) for entry in _walk_files(folder)):
+                raise _make_overwrite_error(option, name, f"it is part of the input {folder}")
 
 
 def _check_evidence(name: str, inputs: Sequence[str]) -> None:
     for each in inputs:
         if _is_inside(each, name):
-            raise _refuse("--evidence", name, f"it contains the input {each}")
-    folder = _locate(name)
+            raise _make_overwrite_error("--evidence", name, f"it contains the input {each}")
+    folder = _resolve_target(name)
     if not folder.exists():
         return
-    Folder(name).check()
-    for entry in _walk(folder):
-        if entry.is_file() and entry.name not in _EVIDENCE_EXTRAS and classify(entry) is not FileKind.REPORT:
-            raise _refuse("--evidence", name, f"it contains {entry}, which is {FileKind.OTHER.value}")
+    OutputDirectory(name).check_writable()
+    for entry in _walk_files(folder):
+        if (
+            entry.is_file()
+            and entry.name not in _EVIDENCE_EXTRAS
+            and classify_file(entry) is not FileKind.REPORT
+        ):
+            raise _make_overwrite_error(
+                "--evidence", name, f"it contains {entry}, which is {FileKind.OTHER.value}"
+            )
 
 
-def _locate(name: str) -> Path:
+def _resolve_target(name: str) -> Path:
     """Return the path that would be written: writers resolve ``missing/../file`` to ``file``."""
     return Path(name if Path(name).exists() else os.path.realpath(name))
 
 
-def _refuse(option: str, name: str, reason: str) -> UsageError:
+def _make_overwrite_error(option: str, name: str, reason: str) -> UsageError:
     return UsageError(
         f"{option}: refusing to overwrite {name}: {reason}; give {option} another path to write to"
     )
@@ -110,7 +118,7 @@ def _is_stream(name: str) -> bool:
     return False
 
 
-def _is_same(one: str | Path, other: str | Path) -> bool:
+def _is_same_file(one: str | Path, other: str | Path) -> bool:
     """Compare two paths, which need not exist, through symbolic and hard links."""
     try:
         return Path(one).samefile(other)
@@ -122,7 +130,7 @@ def _is_inside(name: str, folder: str) -> bool:
     return Path(os.path.realpath(name)).is_relative_to(os.path.realpath(folder))
 
 
-def _walk(folder: str | Path) -> Iterator[Path]:
+def _walk_files(folder: str | Path) -> Iterator[Path]:
     """Yield the files below ``folder``, following symbolic links to each directory once."""
     seen = set()
     for parent, folders, files in os.walk(folder, followlinks=True):

@@ -9,8 +9,8 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from zabcheck.model import NAMES
-from zabcheck.model_loader import file_of
+from zabcheck.model import MODEL_NAMES
+from zabcheck.model_loader import strip_function_name
 from zabcheck.reports.file_kind import FileKind
 
 if TYPE_CHECKING:
@@ -27,8 +27,8 @@ FILE_OUTPUTS: dict[str, tuple[FileKind, ...]] = {
 FOLDER_OUTPUTS = ("--evidence", "--data", "--smtlib")
 INPUT_OPTIONS = ("--config", "--quorum", "--model", "--of", "--resume", "--jars")
 
-_TAKE_PATHS = ("validate", "trace", "replay", "quorum", "gate", "server")
-_TAKE_NAMES = ("demo", "bugs", "releases")
+_COMMANDS_TAKING_PATHS = ("validate", "trace", "replay", "quorum", "gate", "server")
+_COMMANDS_TAKING_NAMES = ("demo", "bugs", "releases")
 _OPTION = re.compile(r"(?P<name>--[^= ]*(?==|$)|-o|-(?![\d.]+$)[^= ]+$)(?:=|(?=.)|(?P<bare>$))", re.DOTALL)
 """Like argparse, treats negative numbers and words with spaces as values, and accepts ``-oFILE``."""
 
@@ -73,8 +73,8 @@ class CommandPaths:
     @property
     def inputs(self) -> list[tuple[str, str]]:
         """The paths that are read, each after its option, or after an empty string if it is positional."""
-        names = [] if self.command in _TAKE_NAMES else self.positionals
-        if self.command not in _TAKE_PATHS:
-            names = [str(file_of(name)) for name in names if name not in NAMES]
+        names = [] if self.command in _COMMANDS_TAKING_NAMES else self.positionals
+        if self.command not in _COMMANDS_TAKING_PATHS:
+            names = [str(strip_function_name(name)) for name in names if name not in MODEL_NAMES]
         named = [(option, name) for option, name in self.options if option in INPUT_OPTIONS]
         return [*(("", "/dev/stdin" if name == "-" else name) for name in names), *named]

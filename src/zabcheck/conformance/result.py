@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class OnDisk:
+class DiskComparison:
     """The disk of one server: as the model has it, and as it was read from the files."""
 
     server: int
@@ -22,29 +22,29 @@ class OnDisk:
 
 
 @dataclass(frozen=True)
-class Reenactment:
+class ServerReplayResult:
     """The steps of a run that servers took, and the first difference from the model."""
 
     steps: int
     """steps without any difference from the model"""
     difference: str
     """the first difference; empty if there was none"""
-    failed: frozenset[str] = frozenset()
+    failed_assertions: frozenset[str] = frozenset()
     """assertions that failed in the servers' own functions"""
-    rows: tuple[OnDisk, ...] = ()
+    disk_comparisons: tuple[DiskComparison, ...] = ()
     clients: tuple[str, ...] = ()
     """the fate of each client of a recipe, or of each write"""
-    by: str = "servers with real files"
+    executed_by: str = "servers with real files"
     """those who took the steps"""
 
     @property
     def agrees(self) -> bool:
         """True if nothing was different, from the first state to the files at the end."""
-        return not self.difference and all(row.model == row.files for row in self.rows)
+        return not self.difference and all(row.model == row.files for row in self.disk_comparisons)
 
 
 @dataclass(frozen=True)
-class Difference:
+class ShrunkDivergence:
     """A run of the model that real servers take another way, with no step that this does not need."""
 
     said: str
@@ -58,7 +58,7 @@ class Difference:
 
 
 @dataclass(frozen=True)
-class Conformance:
+class ConformanceResult:
     """Runs of the model that real servers took, and where they did something else."""
 
     by: str
@@ -72,7 +72,7 @@ class Conformance:
     """the number of times that each transition was taken; all that they can be asked for are in it"""
     untried: tuple[str, ...]
     """transitions that real servers cannot be asked for yet"""
-    differences: tuple[Difference, ...] = ()
+    differences: tuple[ShrunkDivergence, ...] = ()
     """one of each kind"""
     unsteady: tuple[str, ...] = ()
     """differences that did not come again when the same steps were taken once more"""

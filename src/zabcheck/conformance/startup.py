@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.evaluation.evaluator import Taken
+from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.model.zookeeper.ensemble import boot
 from zabcheck.model.zookeeper.starts import list_starts
 
@@ -21,7 +21,7 @@ class BootedRun:
     """A run from the boot; its first ``startup_steps`` steps lead to the trace's initial state."""
 
     disks: Mapping[int, Disk]
-    path: tuple[Taken, ...]
+    path: tuple[PathStep, ...]
     states: tuple[State, ...]
     startup_steps: int
 
@@ -35,12 +35,12 @@ class BootedRun:
         return max(0, taken - self.startup_steps)
 
 
-def prepend_startup(evaluator: Evaluator, path: Sequence[Taken], states: Sequence[State]) -> BootedRun:
+def prepend_startup(evaluator: Evaluator, path: Sequence[PathStep], states: Sequence[State]) -> BootedRun:
     """Return the run that boots the servers, reaches ``states[0]`` and then takes ``path``."""
     start = list_starts(evaluator.scope)[evaluator.initial.index(states[0])]
-    prefix, reached = [], [evaluator.shape.flatten(boot(evaluator.scope, start.disks))]
+    prefix, reached = [], [evaluator.schema.flatten(boot(evaluator.scope, start.disks))]
     for instance in start.steps:
         choices, after = next(evaluator.successors(reached[-1], instance))
-        prefix.append(Taken(instance, choices))
+        prefix.append(PathStep(instance, choices))
         reached.append(after)
     return BootedRun(start.disks, (*prefix, *path), (*reached[:-1], *states), len(prefix))

@@ -6,26 +6,26 @@ import dataclasses
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.stepping.stepper import DEMANDS
-from zabcheck.explorer.endpoints import Answers, number
-from zabcheck.reports.diagram.from_trace import of_trace
-from zabcheck.reports.diagram.svg import drawn, heads
-from zabcheck.reports.text.sanitize import bounded
+from zabcheck.checker.stepping.stepper import SAFETY_KINDS
+from zabcheck.explorer.endpoints import Endpoints, require_int
+from zabcheck.reports.diagram.from_trace import build_trace_diagram
+from zabcheck.reports.diagram.svg import render_lane_header_svg, render_sequence_svg
+from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.checker.result import Change
+    from zabcheck.checker.result import FieldChange
     from zabcheck.checker.stepping.explorer import Explorer
-    from zabcheck.checker.stepping.stepper import Judgement
+    from zabcheck.checker.stepping.stepper import PropertyStatus
 
-_MOST_STEPS = 1_000
+_MAX_RANDOM_STEPS = 1_000
 """Random steps that are taken for one question."""
-_LONGEST_PATH = 100_000
-_MOST_DRAWN = 1_000
+_MAX_PATH_LENGTH = 100_000
+_MAX_DIAGRAM_STEPS = 1_000
 
 
-class Questions(Answers):
+class ModelEndpoints(Endpoints):
     """Answers to the questions about one model."""
 
     page = "model"
@@ -40,86 +40,100 @@ class Questions(Answers):
         story: dict[str, Any] | None = None,
     ) -> None:
         super().__init__(
-            about=self._about,
-            place=self._place,
-            diagram=self._diagram,
-            wander=self._wander,
-            seek=self._seek,
+            about=self._describe_model,
+            place=self._describe_state,
+            diagram=self._render_diagram,
+            wander=self._walk_randomly,
+            seek=self._search_for_property,
         )
         self._explorer = explorer
         self._title = title
         self._start = {"root": root, "position": 0, "path": list(start)}
-        self._seconds = seconds
-        self._story = story
+        self._search_seconds = seconds
+        self._summary = story
 
-    def _about(self, _: dict[str, Any]) -> dict[str, Any]:
-        model, walk = self._explorer.model, self._explorer.walk
+    def _describe_model(self, _: dict[str, Any]) -> dict[str, Any]:
+        model, walk = self._explorer.model, self._explorer.stepper
         return {
             "model": model.name,
             "title": self._title,
             "sentence": model.sentence,
             "roots": len(walk.initial),
             "start": self._start,
-            "story": self._story,
+            "story": self._summary,
             "transitions": {t.name: t.sentence for t in model.transitions.values()},
             "properties": {
-                p.name: {"kind": p.kind.value, "sentence": p.sentence, "demand": p.kind in DEMANDS}
+                p.name: {"kind": p.kind.value, "sentence": p.sentence, "demand": p.kind in SAFETY_KINDS}
                 for p in walk.evaluator.selection.checked
             },
         }
 
-    def _place(self, given: dict[str, Any]) -> dict[str, Any]:
-        place = self._explorer.place(*_path(given))
+    def _describe_state(self, given: dict[str, Any]) -> dict[str, Any]:
+        place = self._explorer.describe_state(*_parse_path(given))
         return {
             "taken": list(place.taken),
             "stopped": place.stopped,
-            "fields": [[bounded(field), bounded(value)] for field, value in place.fields],
-            "changed": _legible(place.changed),
+            "fields": [[sanitize_line(field), sanitize_line(value)] for field, value in place.fields],
+            "changed": _serialize_changes(place.changed),
             "enabled": [
-                {"name": step.name, "transition": step.transition, "changes": _legible(step.changes)}
+                {
+                    "name": step.name,
+                    "transition": step.transition,
+                    "changes": _serialize_changes(step.changes),
+                }
                 for step in place.enabled
             ],
-            "properties": [_judged(judgement) for judgement in place.judgements],
+            "properties": [_serialize_evaluation(judgement) for judgement in place.statuses],
         }
 
-    def _diagram(self, given: dict[str, Any]) -> dict[str, Any]:
+    def _render_diagram(self, given: dict[str, Any]) -> dict[str, Any]:
         """The picture of the run to a place, and the titles of its lanes, as SVG."""
-        root, path = _path(given)
-        if len(path) > _MOST_DRAWN:
-            raise UsageError(f"a run of more than {_MOST_DRAWN:,} steps is not drawn")
-        diagram = of_trace(self._explorer.run(root, path), what="a run")
-        return {"picture": drawn(diagram, names=False, style=False), "heads": heads(diagram)}
+        root, path = _parse_path(given)
+        if len(path) > _MAX_DIAGRAM_STEPS:
+            raise UsageError(f"a run of more than {_MAX_DIAGRAM_STEPS:,} steps is not drawn")
+        diagram = build_trace_diagram(self._explorer.build_trace(root, path), conclusion="a run")
+        return {
+            "picture": render_sequence_svg(diagram, standalone=False, style=False),
+            "heads": render_lane_header_svg(diagram),
+        }
 
-    def _wander(self, given: dict[str, Any]) -> dict[str, Any]:
-        steps, seed = number(given, "steps", _MOST_STEPS), number(given, "seed", 2**63)
-        return {"steps": list(self._explorer.wander(*_path(given), steps, seed))}
+    def _walk_randomly(self, given: dict[str, Any]) -> dict[str, Any]:
+        steps, seed = require_int(given, "steps", _MAX_RANDOM_STEPS), require_int(given, "seed", 2**63)
+        return {"steps": list(self._explorer.walk_randomly(*_parse_path(given), steps, seed))}
 
-    def _seek(self, given: dict[str, Any]) -> dict[str, Any]:
+    def _search_for_property(self, given: dict[str, Any]) -> dict[str, Any]:
         name = given.get("property")
         if not isinstance(name, str):
             raise UsageError("property must be the name of one")
-        sought = self._explorer.seek(*_path(given), name, self._seconds, self.closing.is_set)
+        sought = self._explorer.find_shortest_path(
+            *_parse_path(given), name, self._search_seconds, self.closing.is_set
+        )
         return {"steps": None if sought.steps is None else list(sought.steps), "reason": sought.reason}
 
 
-def _path(given: dict[str, Any]) -> tuple[int, list[str]]:
+def _parse_path(given: dict[str, Any]) -> tuple[int, list[str]]:
     """The place that a question is about."""
     path = given.get("path")
-    if not isinstance(path, list) or len(path) > _LONGEST_PATH or not all(isinstance(s, str) for s in path):
+    if (
+        not isinstance(path, list)
+        or len(path) > _MAX_PATH_LENGTH
+        or not all(isinstance(s, str) for s in path)
+    ):
         raise UsageError("path must be a list of the names of steps")
-    return number(given, "root", 2**31), path
+    return require_int(given, "root", 2**31), path
 
 
-def _legible(changes: Iterable[Change]) -> list[dict[str, str]]:
+def _serialize_changes(changes: Iterable[FieldChange]) -> list[dict[str, str]]:
     return [
-        {name: bounded(value) for name, value in dataclasses.asdict(change).items()} for change in changes
+        {name: sanitize_line(value) for name, value in dataclasses.asdict(change).items()}
+        for change in changes
     ]
 
 
-def _judged(judgement: Judgement) -> dict[str, Any]:
+def _serialize_evaluation(judgement: PropertyStatus) -> dict[str, Any]:
     return {
         "name": judgement.prop.name,
         "holds": judgement.holds,
         "violated": judgement.violated,
-        "said": bounded(str(judgement)) if judgement.violated or judgement.clause else "",
+        "said": sanitize_line(str(judgement)) if judgement.violated or judgement.clause else "",
     }

@@ -7,35 +7,42 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.explorer.endpoints import Answers, number
-from zabcheck.reports.commands.validate import finding_document
-from zabcheck.reports.explorer.summary import story_document
-from zabcheck.reports.text.events import clock, day, finding_facts, plain, sentence, track_title
-from zabcheck.reports.text.incident import answer
-from zabcheck.reports.text.sanitize import bounded, legible
-from zabcheck.reports.text.value_diff import shorten
-from zabcheck.reports.tty.timeline import label, told
+from zabcheck.explorer.endpoints import Endpoints, require_int
+from zabcheck.reports.commands.validate import build_finding_document
+from zabcheck.reports.explorer.summary import serialize_violation_summary
+from zabcheck.reports.text.events import (
+    describe_event,
+    format_date,
+    format_time_of_day,
+    format_track_title,
+    list_finding_facts,
+    serialize_event,
+)
+from zabcheck.reports.text.incident import describe_incident
+from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
+from zabcheck.reports.text.value_diff import abbreviate
+from zabcheck.reports.tty.timeline import format_event_details, format_event_source
 from zabcheck.traces.diagnosis.timeline import Timeline
-from zabcheck.traces.results.finding import gathered, view_of
-from zabcheck.traces.track import log_of
-from zabcheck.traces.validate import judge_part
+from zabcheck.traces.results.finding import find_view_index, merge_duplicate_findings
+from zabcheck.traces.track import parse_log_track
+from zabcheck.traces.validate import validate_partial
 
 if TYPE_CHECKING:
-    from zabcheck.checker.counterexample.lifecycle import Followed
-    from zabcheck.traces.ingest.recording import Whole
+    from zabcheck.checker.counterexample.lifecycle import Lifecycle
+    from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome
 
-MOST_EVENTS = 1_000_000
+MAX_EVENTS = 1_000_000
 """Events that are kept, of the beginning of a recording."""
-NO_BREAK = "\N{NO-BREAK SPACE}"
-_TOLD = 48
+NO_BREAK_SPACE = "\N{NO-BREAK SPACE}"
+_MAX_LINK_LENGTH = 48
 """Characters that are said of an event in a link to it."""
-_WINDOW = 500
+_WINDOW_SIZE = 500
 """Events that are told at once."""
 
 
-class RecordedQuestions(Answers):
+class RecordingEndpoints(Endpoints):
     """Answers to the questions about one recording.
 
     It has all logs of every server; a list shows one of each, those in which the current event is.
@@ -43,25 +50,32 @@ class RecordedQuestions(Answers):
 
     page = "recording"
 
-    def __init__(self, title: str, whole: Whole, outcome: Outcome) -> None:
-        super().__init__(about=self._about, events=self._window, event=self._event, judge=self._judge)
+    def __init__(self, title: str, whole: OpenRecording, outcome: Outcome) -> None:
+        super().__init__(
+            about=self._describe_recording,
+            events=self._list_events,
+            event=self._describe_event,
+            judge=self._validate_prefix,
+        )
         self._title = title
-        self._whole = whole
+        self._recording = whole
         self._outcome = outcome
-        self._view = view_of(outcome.first) if outcome.first else 0
-        timeline = replace(Timeline.of(whole), all_logs=True)
-        self._zone = timeline.causes.zone
-        entries = list(islice(timeline, MOST_EVENTS))
+        self._default_view = find_view_index(outcome.first) if outcome.first else 0
+        timeline = replace(Timeline.from_recording(whole), all_logs=True)
+        self._zone = timeline.happens_before.utc_offset
+        entries = list(islice(timeline, MAX_EVENTS))
         self._events = [entry.event for entry in entries]
         self._times = [entry.time for entry in entries]
-        self._places = {(event.track, event.seq): i for i, event in enumerate(self._events)}
+        self._index_by_id = {(event.track, event.seq): i for i, event in enumerate(self._events)}
 
-    def _about(self, _: dict[str, Any]) -> dict[str, Any]:
-        tracks = {event.track: track_title(event) for event in reversed(self._events)}
-        outcome, limits = self._outcome, [*answer(self._outcome)[1:]]
-        if len(self._events) == MOST_EVENTS:
-            limits.append(f"only the first {MOST_EVENTS:,} events are shown")
-        findings = [self._finding(finding) for finding in gathered(outcome.findings)]
+    def _describe_recording(self, _: dict[str, Any]) -> dict[str, Any]:
+        tracks = {event.track: format_track_title(event) for event in reversed(self._events)}
+        outcome, limits = self._outcome, [*describe_incident(self._outcome)[1:]]
+        if len(self._events) == MAX_EVENTS:
+            limits.append(f"only the first {MAX_EVENTS:,} events are shown")
+        findings = [
+            self._serialize_finding(finding) for finding in merge_duplicate_findings(outcome.findings)
+        ]
         return {
             "title": self._title,
             "verdict": outcome.verdict,
@@ -69,32 +83,32 @@ class RecordedQuestions(Answers):
             "count": len(self._events),
             "limit": " ".join(limits),
             "tracks": dict(sorted(tracks.items(), key=lambda track: track[1])),
-            "judges": self._whole.steps_of is None,
+            "judges": self._recording.model_name is None,
             "findings": findings,
-            "story": self._story(outcome),
-            "start": self._start(outcome, findings),
+            "story": self._summarize_violation(outcome),
+            "start": self._choose_initial_event(outcome, findings),
             "properties": {j.property.name: j.property.sentence for j in outcome.properties},
         }
 
-    def _story(self, outcome: Outcome) -> dict[str, Any] | None:
+    def _summarize_violation(self, outcome: Outcome) -> dict[str, Any] | None:
         """The story of the fault, with the place of each moment among all events."""
         if outcome.first is None or outcome.followed is None:
             return None
-        told_first = next(iter(answer(outcome)), f"{outcome.first.property} is violated")
-        return story_document(told_first, self._placed(outcome.followed))
+        told_first = next(iter(describe_incident(outcome)), f"{outcome.first.property} is violated")
+        return serialize_violation_summary(told_first, self._renumber_lifecycle(outcome.followed))
 
-    def _placed(self, followed: Followed) -> Followed:
-        places = {moment.number: self._place(moment.number) for moment in followed.moments}
+    def _renumber_lifecycle(self, followed: Lifecycle) -> Lifecycle:
+        places = {moment.number: self._find_timeline_index(moment.number) for moment in followed.moments}
         return replace(
             followed,
             moments=tuple(replace(moment, number=places[moment.number]) for moment in followed.moments),
             turning_point=places[followed.turning_point or 0],
         )
 
-    def _place(self, shown: int) -> int:
+    def _find_timeline_index(self, shown: int) -> int:
         """The place of an event that the outcome shows; of the end of a process, that of what the server did last."""
         event = self._outcome.shown[max(shown - 1, 0)].event
-        place = self._places.get((event.track, event.seq))
+        place = self._index_by_id.get((event.track, event.seq))
         if place is None:
             before = (
                 i
@@ -104,83 +118,90 @@ class RecordedQuestions(Answers):
             place = next(before, 0)
         return place
 
-    def _start(self, outcome: Outcome, findings: list[dict[str, Any]]) -> int:
+    def _choose_initial_event(self, outcome: Outcome, findings: list[dict[str, Any]]) -> int:
         """The event that is shown first: the cause of what is wrong."""
         if outcome.followed is not None:
-            return self._place(outcome.followed.turning_point or 0)
+            return self._find_timeline_index(outcome.followed.turning_point or 0)
         return next((place["index"] for finding in findings for place in finding["places"][-1:]), 0)
 
-    def _finding(self, finding: Finding) -> dict[str, Any]:
+    def _serialize_finding(self, finding: Finding) -> dict[str, Any]:
         """A finding with the places of exactly those events that show it."""
         places = [
-            {"index": place, "label": f"{self._label(place)} {shorten(legible(told(event)), _TOLD)}"}
+            {
+                "index": place,
+                "label": f"{self._format_label(place)} {abbreviate(replace_controls(format_event_details(event)), _MAX_LINK_LENGTH)}",
+            }
             for event in finding.events
-            if (place := self._places.get((event.track, event.seq))) is not None
+            if (place := self._index_by_id.get((event.track, event.seq))) is not None
         ]
-        return finding_document(finding) | {"places": places, "facts": finding_facts(finding)}
+        return build_finding_document(finding) | {"places": places, "facts": list_finding_facts(finding)}
 
-    def _label(self, place: int) -> str:
+    def _format_label(self, place: int) -> str:
         """The time of an event, and whose it is."""
-        return legible(
-            f"{clock(self._times[place])} {label(self._events[place]).replace(' ', NO_BREAK)}".lstrip()
+        return replace_controls(
+            f"{format_time_of_day(self._times[place])} {format_event_source(self._events[place]).replace(' ', NO_BREAK_SPACE)}".lstrip()
         )
 
-    def _window(self, given: dict[str, Any]) -> dict[str, Any]:
+    def _list_events(self, given: dict[str, Any]) -> dict[str, Any]:
         """The events around a place, of one track or of all, that have some text in them."""
         track, text = given.get("track", ""), given.get("text", "")
         if not isinstance(track, str) or not isinstance(text, str):
             raise UsageError("track and text must be words")
-        at, wanted = number(given, "at", MOST_EVENTS), text.casefold()
-        view = self._view_at(min(at, len(self._events) - 1))
+        at, wanted = require_int(given, "at", MAX_EVENTS), text.casefold()
+        view = self._find_view(min(at, len(self._events) - 1))
 
         def shown(i: int) -> dict[str, Any] | None:
             event = self._events[i]
-            if event.track != track if track else not self._whole.is_in(view, event.track):
+            if event.track != track if track else not self._recording.is_track_in_view(view, event.track):
                 return None
-            if wanted not in f"{sentence(event)} {event.at}".casefold():
+            if wanted not in f"{describe_event(event)} {event.at}".casefold():
                 return None
             return {
                 "index": i,
                 "track": event.track,
                 "server": event.server,
-                "label": self._label(i),
-                "text": legible(told(event)),
+                "label": self._format_label(i),
+                "text": replace_controls(format_event_details(event)),
             }
 
-        later = islice(filter(None, map(shown, range(at, len(self._events)))), _WINDOW // 2)
+        later = islice(filter(None, map(shown, range(at, len(self._events)))), _WINDOW_SIZE // 2)
         earlier = islice(
-            filter(None, map(shown, range(min(at, len(self._events)) - 1, -1, -1))), _WINDOW // 2
+            filter(None, map(shown, range(min(at, len(self._events)) - 1, -1, -1))), _WINDOW_SIZE // 2
         )
         return {"events": [*reversed(list(earlier)), *later]}
 
-    def _view_at(self, place: int) -> int:
+    def _find_view(self, place: int) -> int:
         """The view that has an event; that of the first violation where all have it."""
-        log = log_of(self._events[place].track) if self._events else None
-        return self._view if log is None or log[0] not in self._whole.several else log[1] - 1
+        log = parse_log_track(self._events[place].track) if self._events else None
+        return self._default_view if log is None or log[0] not in self._recording.log_counts else log[1] - 1
 
-    def _event(self, given: dict[str, Any]) -> dict[str, Any]:
-        place = self._index(given)
+    def _describe_event(self, given: dict[str, Any]) -> dict[str, Any]:
+        place = self._parse_index(given)
         event, time = self._events[place], self._times[place]
-        fields = plain(event) | {"track": track_title(event)}
+        fields = serialize_event(event) | {"track": format_track_title(event)}
         if event.wall is not None:
             zone = " UTC" if self._zone == 0 else ""
-            fields["time"] = f"{day(time)} {clock(time)}{zone}".lstrip()
-        return {"fields": {name: bounded(str(value)) for name, value in fields.items()}}
+            fields["time"] = f"{format_date(time)} {format_time_of_day(time)}{zone}".lstrip()
+        return {"fields": {name: sanitize_line(str(value)) for name, value in fields.items()}}
 
-    def _judge(self, given: dict[str, Any]) -> dict[str, Any]:
+    def _validate_prefix(self, given: dict[str, Any]) -> dict[str, Any]:
         """The verdicts on all properties after the events up to this one."""
-        last = self._index(given)
-        if self._whole.steps_of is not None:
+        last = self._parse_index(given)
+        if self._recording.model_name is not None:
             raise UsageError("a recording of a model's own steps is judged as a whole only")
-        view = self._view_at(last)
-        events = [(i, event) for i, event in enumerate(self._events) if self._whole.is_in(view, event.track)]
+        view = self._find_view(last)
+        events = [
+            (i, event)
+            for i, event in enumerate(self._events)
+            if self._recording.is_track_in_view(view, event.track)
+        ]
         ends = {event.track: -1 for _, event in events}
         for i, event in events:
             if i <= last:
                 ends[event.track] = max(ends[event.track], event.seq)
         part = [event for _, event in events if event.seq <= ends[event.track]]
         part.sort(key=lambda event: (event.track, event.seq))
-        outcome = judge_part(self._whole, part, f"up to event {last}")
+        outcome = validate_partial(self._recording, part, f"up to event {last}")
         return {
             "properties": [
                 {"name": j.property.name, "verdict": j.verdict, "checked": j.checked}
@@ -188,5 +209,5 @@ class RecordedQuestions(Answers):
             ],
         }
 
-    def _index(self, given: dict[str, Any]) -> int:
-        return number(given, "at", len(self._events) - 1)
+    def _parse_index(self, given: dict[str, Any]) -> int:
+        return require_int(given, "at", len(self._events) - 1)

@@ -11,17 +11,17 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import CheckerError
-from zabcheck.reports.explorer import page_files
+from zabcheck.reports.explorer import load_page_files
 
 if TYPE_CHECKING:
-    from zabcheck.explorer.endpoints import Answers
+    from zabcheck.explorer.endpoints import Endpoints
 
 LOOPBACK = "127.0.0.1"
-_LONGEST = 8 * 2**20
+_MAX_BODY_BYTES = 8 * 2**20
 """Bytes of a question."""
-_SILENCE = 30.0
+_IDLE_TIMEOUT_SECONDS = 30.0
 """Seconds after which a connection that says nothing is closed."""
-_HEADERS = {
+_SECURITY_HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
     "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
     "Cross-Origin-Resource-Policy": "same-origin",
@@ -42,9 +42,9 @@ class PageServer(ThreadingHTTPServer):
     daemon_threads = True
     block_on_close = False
 
-    def __init__(self, questions: Answers, port: int) -> None:
-        self.questions = questions
-        self.files = page_files(questions.page)
+    def __init__(self, questions: Endpoints, port: int) -> None:
+        self.endpoints = questions
+        self.files = load_page_files(questions.page)
         super().__init__((LOOPBACK, port), PageHandler)
         self.hosts = {f"{name}:{self.server_port}" for name in (LOOPBACK, "localhost")}
 
@@ -64,58 +64,58 @@ class PageHandler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     server_version = "zabcheck"
     sys_version = ""
-    timeout = _SILENCE
+    timeout = _IDLE_TIMEOUT_SECONDS
     disable_nagle_algorithm = True  # else a browser waits 40 ms for what follows the headers
 
     def do_GET(self) -> None:
         """Send a file of the page."""
-        if not self._is_ours():
+        if not self._accept_origin():
             return
         media, content = self.server.files.get(self.path, ("text/plain", b"not found\n"))
         self._send(200 if self.path in self.server.files else 404, media, content)
 
     def do_POST(self) -> None:
         """Answer a question."""
-        if not self._is_ours():
+        if not self._accept_origin():
             return
         length = self.headers.get("Content-Length", "")
-        if not (length.isascii() and length.isdigit() and int(length) <= _LONGEST):
-            self._refuse(413, "a question has a length, of at most 8 MiB")
+        if not (length.isascii() and length.isdigit() and int(length) <= _MAX_BODY_BYTES):
+            self._send_error_json(413, "a question has a length, of at most 8 MiB")
             return
         body = self.rfile.read(int(length))
         if self.headers.get_content_type() != "application/json":
-            self._refuse(415, "a question is JSON")
+            self._send_error_json(415, "a question is JSON")
             return
         try:
             given = json.loads(body)
         except (ValueError, RecursionError):
             given = None
         if not isinstance(given, dict):
-            self._refuse(400, "a question is a JSON object")
+            self._send_error_json(400, "a question is a JSON object")
             return
         try:
-            answer = self.server.questions.answer(self.path.removeprefix("/api/"), given)
+            answer = self.server.endpoints.dispatch(self.path.removeprefix("/api/"), given)
         except CheckerError as error:
-            self._refuse(400, str(error))
+            self._send_error_json(400, str(error))
             return
         except Exception as error:  # noqa: BLE001 - a defect of ours: the page says so, and goes on
-            self._refuse(500, f"internal error: {type(error).__name__}: {error}")
+            self._send_error_json(500, f"internal error: {type(error).__name__}: {error}")
             return
         if answer is None:
-            self._refuse(404, "there is no such question")
+            self._send_error_json(404, "there is no such question")
         else:
             self._send_json(200, answer)
 
-    def _is_ours(self) -> bool:
+    def _accept_origin(self) -> bool:
         """True if the page itself asks; anything else is refused."""
         origin = self.headers.get("Origin")
         hosts = self.server.hosts
         if self.headers.get("Host") in hosts and (origin is None or origin.removeprefix("http://") in hosts):
             return True
-        self._refuse(403, "this is for its own page only")
+        self._send_error_json(403, "this is for its own page only")
         return False
 
-    def _refuse(self, status: int, why: str) -> None:
+    def _send_error_json(self, status: int, why: str) -> None:
         self.close_connection = True  # what else was sent is not read
         self._send_json(status, {"error": why})
 
@@ -125,7 +125,9 @@ class PageHandler(BaseHTTPRequestHandler):
 
     def _send(self, status: int, media: str, content: bytes) -> None:
         self.send_response(status)
-        for name, value in (_HEADERS | {"Content-Type": media, "Content-Length": str(len(content))}).items():
+        for name, value in (
+            _SECURITY_HEADERS | {"Content-Type": media, "Content-Length": str(len(content))}
+        ).items():
             self.send_header(name, value)
         if self.close_connection:
             self.send_header("Connection", "close")

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from zabcheck.gate.inputs import Input
-    from zabcheck.gate.matrix import Check
+    from zabcheck.gate.matrix import GateCheck
 
 STORED_KEYS = (
     "vacuous",
@@ -30,7 +30,7 @@ STORED_KEYS = (
 """The parts of a result that expectations and reports use."""
 
 
-def make_result_key(check: Check, folder: Path) -> str | None:
+def make_result_key(check: GateCheck, folder: Path) -> str | None:
     """Return the key of a check that runs in ``folder``, or ``None`` if its result must not be cached."""
     if runs_user_code(check.command) or "--no-cache" in check.command:
         return None

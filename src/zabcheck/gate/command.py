@@ -8,30 +8,36 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.argument_types import memory, whole
+from zabcheck.argument_types import IntegerParser, parse_memory
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.exploration.problem import MOST_WORKERS, processors
-from zabcheck.cli.arguments import Parser, add, again
-from zabcheck.cli.exit_status import STATUSES, Status, tell
-from zabcheck.cli.output import printing, require_folder, write, write_folder
-from zabcheck.cli.report_writer import Delivery, add_ci, add_detail, add_json
-from zabcheck.cli.signals import Interruption
-from zabcheck.gate.config import EXAMPLE, read
-from zabcheck.gate.matrix import checks
-from zabcheck.gate.report import INDEX, Report
-from zabcheck.gate.resources import Pool, usual_memory
-from zabcheck.gate.runner import Runner
-from zabcheck.gate.schema import schema
-from zabcheck.reports.commands.gate import Board, brief_of_gate, document, show_gate, verdict
-from zabcheck.reports.files.atomic_directory import Folder
-from zabcheck.reports.files.atomic_file import Destination
+from zabcheck.checker.exploration.problem import MAX_WORKERS, count_usable_cpus
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
+from zabcheck.cli.output import open_stdout, require_writable_folder, write_file, write_folder
+from zabcheck.cli.report_writer import ReportWriter, add_ci_options, add_json_option, add_verbose_option
+from zabcheck.cli.signals import InterruptHandler
+from zabcheck.gate.config import EXAMPLE, read_gate_file
+from zabcheck.gate.matrix import expand_tables
+from zabcheck.gate.report import INDEX_NAME, GateReport
+from zabcheck.gate.resources import ResourcePool, compute_default_memory
+from zabcheck.gate.runner import GateRunner
+from zabcheck.gate.schema import build_gate_schema
+from zabcheck.reports.commands.gate import (
+    ProgressBoard,
+    decide_gate_verdict,
+    print_gate,
+    serialize_gate,
+    summarize_gate,
+)
+from zabcheck.reports.files.atomic_directory import OutputDirectory
+from zabcheck.reports.files.atomic_file import OutputFile
 from zabcheck.reports.json import encode_verbatim
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-FILE = "zabcheck.toml"
-EVIDENCE = "zabcheck-evidence"
+DEFAULT_GATE_FILE = "zabcheck.toml"
+DEFAULT_EVIDENCE_DIRECTORY = "zabcheck-evidence"
 
 DESCRIPTION = """\
 Ask everything that a file lists: checks of models and validations of recordings, each with what is
@@ -44,73 +50,77 @@ exit status: 0 every check is as expected, 1 one is not, 2 a check or the file m
              3 none failed, but one is not decided"""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command."""
-    made = Parser("gate", DESCRIPTION, EPILOG)
-    add(made, "FILE", f"the checks (default {FILE})", nargs="?", default=FILE)
-    add(made, "--init", "write an example to FILE, if there is none")
-    add(made, "--list", "print the checks as command lines, and ask nothing")
-    add(made, "--schema", "print the JSON Schema of such files")
+    made = CommandParser("gate", DESCRIPTION, EPILOG)
+    add_option(
+        made, "FILE", f"the checks (default {DEFAULT_GATE_FILE})", nargs="?", default=DEFAULT_GATE_FILE
+    )
+    add_option(made, "--init", "write an example to FILE, if there is none")
+    add_option(made, "--list", "print the checks as command lines, and ask nothing")
+    add_option(made, "--schema", "print the JSON Schema of such files")
     text = "workers of all checks that are asked at a time (default: one per processor)"
-    add(made, "--jobs N", text, type=whole(1, MOST_WORKERS), default=processors())
+    add_option(made, "--jobs N", text, type=IntegerParser(1, MAX_WORKERS), default=count_usable_cpus())
     text = "memory of all of them together (default: three quarters of what there is)"
-    add(made, "--max-memory SIZE", text, type=memory)
-    add(made, "--no-cache", "neither read nor write any cache")
-    add_json(made)
-    add_ci(made)
-    add_detail(made)
+    add_option(made, "--max-memory SIZE", text, type=parse_memory)
+    add_option(made, "--no-cache", "neither read nor write any cache")
+    add_json_option(made)
+    add_ci_options(made)
+    add_verbose_option(made)
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    parsed = parser().read(arguments)
+    parsed = build_parser().parse(arguments)
     if parsed.schema:
-        write(Destination("-"), encode_verbatim(schema()))
-        return Status.HOLDS
+        write_file(OutputFile("-"), encode_verbatim(build_gate_schema()))
+        return ExitStatus.HOLDS
     path = Path(parsed.file)
     if parsed.init:
-        return _begin(path)
-    delivery = Delivery(parsed)
-    evidence = Folder(parsed.evidence or str(path.parent / EVIDENCE))
-    pool = Pool(parsed.jobs, parsed.max_memory or usual_memory())
+        return _write_example(path)
+    delivery = ReportWriter(parsed)
+    evidence = OutputDirectory(parsed.evidence or str(path.parent / DEFAULT_EVIDENCE_DIRECTORY))
+    pool = ResourcePool(parsed.jobs, parsed.max_memory or compute_default_memory())
     try:
-        content = read(path)
+        content = read_gate_file(path)
         if content.evidence and not parsed.evidence:
-            evidence = Folder(str(path.parent / content.evidence))
-        asked = checks(content.tables, pool.memory)
+            evidence = OutputDirectory(str(path.parent / content.evidence))
+        asked = expand_tables(content.tables, pool.memory)
     except UsageError:
         evidence.remove()  # as all reports of an earlier run
         raise
     if parsed.list:
-        with printing() as stream:
+        with open_stdout() as stream:
             stream.writelines(f"zabcheck {check.title}  # {check.expected}\n" for check in asked)
-        return Status.HOLDS
-    require_folder(evidence, "--evidence")
+        return ExitStatus.HOLDS
+    require_writable_folder(evidence, "--evidence")
     evidence.remove()
     lines = [(check.title, str(check.expected)) for check in asked]
-    with Interruption(quiet=parsed.quiet), Board(lines, sys.stderr, quiet=parsed.quiet) as board:
-        answers = Runner(path.parent, pool, uses_cache=not parsed.no_cache).run(asked, board.tell)
+    with InterruptHandler(quiet=parsed.quiet), ProgressBoard(lines, sys.stderr, quiet=parsed.quiet) as board:
+        answers = GateRunner(path.parent, pool, uses_cache=not parsed.no_cache).run(asked, board.update)
     found: Counter[str] = Counter(answer.status for answer in answers)
-    report = Report(path, Path(evidence.name), list(zip(asked, answers, strict=True)))
-    suite, files = report.suite, report.evidence
-    brief = brief_of_gate(found, suite.cases, f"{evidence.name}/{INDEX}" if files else "")
+    report = GateReport(path, Path(evidence.name), list(zip(asked, answers, strict=True)))
+    suite, files = report.suite, report.evidence_files
+    brief = summarize_gate(found, suite.cases, f"{evidence.name}/{INDEX_NAME}" if files else "")
     if found["failed"] > 1:
-        brief = replace(brief, next=(*brief.next, ("every story", again(parsed, "--verbose"))))
+        brief = replace(
+            brief, next_commands=(*brief.next_commands, ("every story", format_command(parsed, "--verbose")))
+        )
     try:
         if files:
             write_folder(evidence, files)
     finally:
-        delivery.deliver(
-            document(report.checks, found),
-            lambda console: show_gate(console, brief, suite.cases),
+        delivery.write_and_show(
+            serialize_gate(report.serialized_checks, found),
+            lambda console: print_gate(console, brief, suite.cases),
             [suite],
             brief=brief,
         )
-    return STATUSES[verdict(found)]
+    return STATUS_BY_VERDICT[decide_gate_verdict(found)]
 
 
-def _begin(path: Path) -> int:
+def _write_example(path: Path) -> int:
     try:
         with path.open("x", encoding="utf-8") as file:
             file.write(EXAMPLE)
@@ -118,5 +128,5 @@ def _begin(path: Path) -> int:
         raise UsageError(f"{path} is there already, and is left as it is") from None
     except OSError as error:
         raise UsageError(f"cannot write {path}: {error.strerror}") from None
-    tell(f"zabcheck: wrote {path}; zabcheck gate {path} asks what is in it")
-    return Status.HOLDS
+    print_stderr(f"zabcheck: wrote {path}; zabcheck gate {path} asks what is in it")
+    return ExitStatus.HOLDS

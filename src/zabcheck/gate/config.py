@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck import __version__
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import closest
+from zabcheck.checker.suggestions import suggest_name
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY, FormatVersionError
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 COMMANDS = ("check", "validate")
-EVIDENCE = "evidence"
+EVIDENCE_KEY = "evidence"
 """The key before all tables that names the folder for evidence."""
-HEADER = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
-KEY = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
+TABLE_HEADER_PATTERN = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
+KEY_PATTERN = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
 
 EXAMPLE = f"""\
 # Each table is a question and what is expected of it; `zabcheck gate` asks all of them.
@@ -59,7 +59,7 @@ expect = "violated by LeaderLogCompleteness"
 
 
 @dataclass(frozen=True)
-class Table:
+class GateTable:
     """One ``[[check]]`` or ``[[validate]]``."""
 
     path: Path
@@ -67,12 +67,12 @@ class Table:
     command: str
     values: dict[str, Any]
     line: int = 1
-    keys: dict[str, int] = field(default_factory=dict)
+    key_lines: dict[str, int] = field(default_factory=dict)
     """the line of each key"""
 
-    def mistake(self, key: str | None, why: str) -> UsageError:
+    def make_error(self, key: str | None, why: str) -> UsageError:
         """A complaint that names line and key."""
-        line = self.keys.get(key, self.line) if key else self.line
+        line = self.key_lines.get(key, self.line) if key else self.line
         return UsageError(f"{self.path}:{line}: {f'{key}: ' if key else ''}{why}")
 
 
@@ -80,13 +80,13 @@ class Table:
 class GateFile:
     """The content of a gate file."""
 
-    tables: list[Table]
+    tables: list[GateTable]
     """in their order"""
     evidence: str | None
     """the folder for evidence of what fails, if it names one"""
 
 
-def read(path: Path) -> GateFile:
+def read_gate_file(path: Path) -> GateFile:
     """The content of the file at ``path``; whatever is wrong with it is a `UsageError` that names the line."""
     try:
         text = path.read_text(encoding="utf-8-sig")
@@ -103,29 +103,33 @@ def read(path: Path) -> GateFile:
     try:
         GATE_FILE.require_supported(content.pop(FORMAT_KEY, None))
     except FormatVersionError as error:
-        raise UsageError(f"{path}:{_line_of(FORMAT_KEY, text)}: {error}") from None
+        raise UsageError(f"{path}:{_find_line(FORMAT_KEY, text)}: {error}") from None
     if not isinstance(content.pop(TOOL_KEY, ""), str):
         raise UsageError(
-            f'{path}:{_line_of(TOOL_KEY, text)}: {TOOL_KEY} must be a string, such as "{__version__}"'
+            f'{path}:{_find_line(TOOL_KEY, text)}: {TOOL_KEY} must be a string, such as "{__version__}"'
         )
-    places = _places(text)
-    evidence = content.pop(EVIDENCE, None)
+    places = _locate_tables(text)
+    evidence = content.pop(EVIDENCE_KEY, None)
     if evidence is not None and not (isinstance(evidence, str) and evidence):
-        raise UsageError(f"{path}:{_line_of(EVIDENCE, text)}: {EVIDENCE}: the name of a folder is expected")
+        raise UsageError(
+            f"{path}:{_find_line(EVIDENCE_KEY, text)}: {EVIDENCE_KEY}: the name of a folder is expected"
+        )
     found = []
     for name, tables in content.items():
         if name not in COMMANDS:
             what = "table" if isinstance(tables, (dict, list)) else "key"
-            suggestion = closest(name, (*COMMANDS, EVIDENCE, *GATE_FILE.fields))
+            suggestion = suggest_name(name, (*COMMANDS, EVIDENCE_KEY, *GATE_FILE.fields))
             raise UsageError(
-                f"{path}:{_line_of(name, text)}: unknown {what} {name}{suggestion}; "
-                f"there are [[check]] and [[validate]], and before them {EVIDENCE}"
+                f"{path}:{_find_line(name, text)}: unknown {what} {name}{suggestion}; "
+                f"there are [[check]] and [[validate]], and before them {EVIDENCE_KEY}"
             )
         if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
             raise UsageError(
-                f"{path}:{_line_of(name, text)}: write [[{name}]], with two brackets, for each question"
+                f"{path}:{_find_line(name, text)}: write [[{name}]], with two brackets, for each question"
             )
-        found += [Table(path, name, values, *places.get((name, n), ())) for n, values in enumerate(tables)]
+        found += [
+            GateTable(path, name, values, *places.get((name, n), ())) for n, values in enumerate(tables)
+        ]
     if not found:
         raise UsageError(
             f"{path}:1: no [[check]] and no [[validate]]; zabcheck gate --init writes an example"
@@ -133,20 +137,20 @@ def read(path: Path) -> GateFile:
     return GateFile(sorted(found, key=lambda table: table.line), evidence)
 
 
-def _line_of(name: str, text: str) -> int:
+def _find_line(name: str, text: str) -> int:
     """The first line that begins with a name, as a key or a table."""
     named = re.compile(rf"\s*\[*\s*[\"']?{re.escape(name)}\b")
     return next((number for number, line in enumerate(text.splitlines(), 1) if named.match(line)), 1)
 
 
-def _places(text: str) -> dict[tuple[str, int], tuple[int, dict[str, int]]]:
+def _locate_tables(text: str) -> dict[tuple[str, int], tuple[int, dict[str, int]]]:
     """By name and number of each table its line, and those of its keys; `tomllib` does not tell."""
     found: dict[tuple[str, int], tuple[int, dict[str, int]]] = {}
     keys: dict[str, int] = {}
     for number, line in enumerate(text.splitlines(), 1):
-        if header := HEADER.match(line):
+        if header := TABLE_HEADER_PATTERN.match(line):
             keys = {}
             found[header[1], sum(name == header[1] for name, _ in found)] = number, keys
-        elif key := KEY.match(line):
+        elif key := KEY_PATTERN.match(line):
             keys.setdefault(key[1], number)
     return found

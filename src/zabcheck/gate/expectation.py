@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.model.properties import OF_MODELS
+from zabcheck.model.properties import MODEL_GLOSSARY
 
 if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Status
 
-FORMS = {
+EXPECTATION_PATTERNS = {
     "check": {
         "holds": "holds",
         "violated by PROPERTY": r"violated by (\S+)",
@@ -42,15 +42,15 @@ class Expectation:
             return ("--property", self.name, "--witness", self.name)
         return ()
 
-    def judge(self, result: dict[str, Any]) -> tuple[Status, str]:
+    def evaluate(self, result: dict[str, Any]) -> tuple[Status, str]:
         """Compare with ``result``, the JSON of the command: passed or not, and the result in a few words."""
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}
         properties = {name: found for name, found in result["properties"].items() if name not in aliases}
         incident, (first, *_) = result.get("incident") or {}, result.get("answer") or ("",)
         if verdict == self.form == "conforms" and (incident.get("loss") or incident.get("out")):
             return "failed" if incident["loss"] else "passed", f"{verdict}: {first}"
-        of_name = properties.get(OF_MODELS.present(aliases.get(self.name, self.name), properties))
-        if verdict == self.form or (of_name in ("violated", "unreached") and self._wants_violation):
+        of_name = properties.get(MODEL_GLOSSARY.present(aliases.get(self.name, self.name), properties))
+        if verdict == self.form or (of_name in ("violated", "unreached") and self._expects_violation):
             return "passed", str(verdict) if verdict == self.form else f"{self.name} is {of_name}"
         if self.form == "reaches GOAL" and of_name == "reached":
             return "passed", f"{self.name} is reached"
@@ -67,14 +67,14 @@ class Expectation:
         return "failed", str(verdict)
 
     @property
-    def _wants_violation(self) -> bool:
+    def _expects_violation(self) -> bool:
         return self.form in ("violated by PROPERTY", "violates PROPERTY")
 
 
-def expectation(command: str, text: object) -> Expectation:
+def parse_expectation(command: str, text: object) -> Expectation:
     """The expectation that ``text`` states for a ``command``."""
-    for form, pattern in FORMS[command].items():
+    for form, pattern in EXPECTATION_PATTERNS[command].items():
         if isinstance(text, str) and (found := re.fullmatch(pattern, text)):
             return Expectation(form, *found.groups())
-    forms = ", ".join(f'"{form}"' for form in FORMS[command])
+    forms = ", ".join(f'"{form}"' for form in EXPECTATION_PATTERNS[command])
     raise UsageError(f"expect is one of {forms}, not {text!r}")

@@ -10,24 +10,32 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import closest
+from zabcheck.checker.suggestions import suggest_name
 from zabcheck.cli.checking import check
-from zabcheck.cli.options import question
+from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
-from zabcheck.gate.expectation import Expectation, expectation
-from zabcheck.gate.options import NOT_OF_CHECKS, SUBJECTS, TYPES, is_of_type, is_repeatable, options, value
-from zabcheck.model_loader import is_path, load, spelled
+from zabcheck.gate.expectation import Expectation, parse_expectation
+from zabcheck.gate.options import (
+    JSON_TYPES,
+    RESERVED_OPTIONS,
+    SUBJECT_KEYS,
+    build_value_schema,
+    collect_options,
+    has_json_type,
+    is_repeatable,
+)
+from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterable, Iterator
 
-    from zabcheck.gate.config import Table
-    from zabcheck.gate.resources import Part
+    from zabcheck.gate.config import GateTable
+    from zabcheck.gate.resources import Allocation
 
 
 @dataclass(frozen=True)
-class Check:
+class GateCheck:
     """One question, and what is expected."""
 
     command: tuple[str, ...]
@@ -42,7 +50,7 @@ class Check:
     """the name of a recording that is not to be told"""
 
     @property
-    def words(self) -> tuple[str, ...]:
+    def display_arguments(self) -> tuple[str, ...]:
         """The arguments, as they may be told."""
         command, subject, *rest = self.command
         return (command, self.alias or subject, *rest)
@@ -50,114 +58,118 @@ class Check:
     @property
     def title(self) -> str:
         """The command in a line."""
-        return " ".join(self.words)
+        return " ".join(self.display_arguments)
 
-    def limited(self, part: Part) -> tuple[str, ...]:
+    def format_limit_options(self, part: Allocation) -> tuple[str, ...]:
         """The options that keep the command within its part of the pool."""
         workers = ("--workers", str(part.workers)) if self.command[0] == "check" else ()
         return workers if self.memory else (*workers, "--max-memory", str(part.memory))
 
 
-def checks(tables: Iterable[Table], memory: int) -> list[Check]:
+def expand_tables(tables: Iterable[GateTable], memory: int) -> list[GateCheck]:
     """All checks, in the order of the file; each can be asked, as far as is known, and within so much memory."""
-    found = [check for table in tables for check in _checks_of(table, memory)]
+    found = [check for table in tables for check in _expand_table(table, memory)]
     redacted = dict.fromkeys(check.command[1] for check in found if "--redact" in check.command)
     aliases = {recording: f"recording-{number}" for number, recording in enumerate(redacted, 1)}
     return [replace(check, alias=aliases.get(check.command[1], "")) for check in found]
 
 
-def _checks_of(table: Table, memory: int) -> Iterator[Check]:
-    subject = SUBJECTS[table.command]
+def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
+    subject = SUBJECT_KEYS[table.command]
     for key in (subject, "expect"):
         if key not in table.values:
-            raise _missing(table, key)
+            raise _make_missing_key_error(table, key)
     try:
-        expected = expectation(table.command, table.values["expect"])
+        expected = parse_expectation(table.command, table.values["expect"])
     except UsageError as error:
-        raise table.mistake("expect", str(error)) from None
+        raise table.make_error("expect", str(error)) from None
     keys = [key for key in table.values if key not in (subject, "expect")]
-    for what in _subjects(table, subject):
-        known = _options(table, what)
-        choices = [list(_choices(table, key, known)) for key in keys]
+    for what in _expand_subjects(table, subject):
+        known = _load_options(table, what)
+        choices = [list(_expand_option(table, key, known)) for key in keys]
         for chosen in itertools.product(*choices):
             words = dict(zip(keys, chosen, strict=True))
             how = words.pop("workers", ())
             command = (table.command, what, *itertools.chain(*words.values()), *expected.arguments)
-            parsed = _parsed(table, (*command, *how), expected)
+            parsed = _parse_command(table, (*command, *how), expected)
             if parsed.max_memory and parsed.max_memory > memory:
-                raise table.mistake("max-memory", f"more than the gate may use, which is {memory >> 20}M")
+                raise table.make_error("max-memory", f"more than the gate may use, which is {memory >> 20}M")
             workers = getattr(parsed, "workers", None) or 1
-            yield Check(command, expected, table.line, workers, parsed.max_memory)
+            yield GateCheck(command, expected, table.line, workers, parsed.max_memory)
 
 
-def _missing(table: Table, key: str) -> UsageError:
+def _make_missing_key_error(table: GateTable, key: str) -> UsageError:
     """A complaint that a table lacks a key, or about the mistyped one that it has instead."""
-    for other in table.values.keys() - options(table.command):
-        if guess := closest(other, [key]):
-            return table.mistake(other, f"unknown key{guess}")
-    return table.mistake(None, f"[[{table.command}]] has no {key}")
+    for other in table.values.keys() - collect_options(table.command):
+        if guess := suggest_name(other, [key]):
+            return table.make_error(other, f"unknown key{guess}")
+    return table.make_error(None, f"[[{table.command}]] has no {key}")
 
 
-def _each(table: Table, key: str) -> list[Any]:
+def _list_values(table: GateTable, key: str) -> list[Any]:
     """The values that the value of a key multiplies into."""
     given = table.values[key]
     if given == []:
-        raise table.mistake(key, "an empty list asks nothing")
+        raise table.make_error(key, "an empty list asks nothing")
     return given if isinstance(given, list) else [given]
 
 
-def _subjects(table: Table, key: str) -> Iterator[str]:
+def _expand_subjects(table: GateTable, key: str) -> Iterator[str]:
     """The models; or the recordings, which are the paths that patterns match."""
-    for given in _each(table, key):
+    for given in _list_values(table, key):
         if not isinstance(given, str):
-            raise table.mistake(key, f"a text is expected, or a list of them, not {given!r}")
+            raise table.make_error(key, f"a text is expected, or a list of them, not {given!r}")
         if key == "model":
-            yield spelled(given, table.path.parent)
+            yield resolve_dotted_name(given, table.path.parent)
             continue
         matched = sorted(glob.glob(given, root_dir=table.path.parent))  # noqa: PTH207 - it may be absolute
         if not matched:
-            raise table.mistake(key, f"nothing matches {given}")
+            raise table.make_error(key, f"nothing matches {given}")
         yield from matched
 
 
-def _options(table: Table, what: str) -> dict[str, argparse.Action]:
+def _load_options(table: GateTable, what: str) -> dict[str, argparse.Action]:
     """The options that are known; of a model in a file, which its own process alone loads, not those of its scope."""
     try:
-        return options(table.command, None if table.command == "validate" or is_path(what) else load(what))
+        return collect_options(
+            table.command, None if table.command == "validate" or is_model_path(what) else load_model(what)
+        )
     except UsageError as error:
-        raise table.mistake("model", str(error)) from None
+        raise table.make_error("model", str(error)) from None
 
 
-def _choices(table: Table, key: str, known: dict[str, argparse.Action]) -> Iterator[tuple[str, ...]]:
+def _expand_option(
+    table: GateTable, key: str, known: dict[str, argparse.Action]
+) -> Iterator[tuple[str, ...]]:
     """The words of a command line for each value of a key; an inner list is an option given several times."""
-    if key.replace("-", "_") in NOT_OF_CHECKS:
+    if key.replace("-", "_") in RESERVED_OPTIONS:
         why = "a gate says what is expected, takes each recording by itself, and writes the reports"
-        raise table.mistake(key, why)
+        raise table.make_error(key, why)
     option = known.get(key)
-    types = (value(option)["type"],) if option else tuple(TYPES)
-    for choice in _each(table, key):
+    types = (build_value_schema(option)["type"],) if option else tuple(JSON_TYPES)
+    for choice in _list_values(table, key):
         several = isinstance(choice, list) and (option is None or is_repeatable(option))
         words: list[str] = []
         for each in choice if several else [choice]:
-            if not any(is_of_type(each, name) for name in types):
-                what = " or ".join(TYPES[name][1] for name in types)
-                raise table.mistake(key, f"{what} is expected, or a list of such, not {each!r}")
+            if not any(has_json_type(each, name) for name in types):
+                what = " or ".join(JSON_TYPES[name][1] for name in types)
+                raise table.make_error(key, f"{what} is expected, or a list of such, not {each!r}")
             if each is not False:
                 words += [f"--{key}"] if each is True else [f"--{key}", str(each)]
         yield tuple(words)
 
 
-def _parsed(table: Table, command: tuple[str, ...], expected: Expectation) -> argparse.Namespace:
+def _parse_command(table: GateTable, command: tuple[str, ...], expected: Expectation) -> argparse.Namespace:
     """The command line, as the command understands it; what it would refuse is a mistake in the file."""
     words = command[1:]
     try:
         with chdir(table.path.parent):
             if table.command == "validate":
-                return validate.parser().read(words)
-            if is_path(words[0]):
-                return check.parser().parse_known_args(words)[0]
-            model, parsed = check.parser().for_model(words)
-            question(model, parsed)
+                return validate.build_parser().parse(words)
+            if is_model_path(words[0]):
+                return check.build_parser().parse_known_args(words)[0]
+            model, parsed = check.build_parser().parse_and_load_model(words)
+            build_query(model, parsed)
             return parsed
     except UsageError as error:
         said = str(error)
@@ -167,4 +179,4 @@ def _parsed(table: Table, command: tuple[str, ...], expected: Expectation) -> ar
         key = min(places, key=places.__getitem__, default=None)
         if key is None and expected.name and expected.name in said:
             key = "expect"
-        raise table.mistake(key, said) from None
+        raise table.make_error(key, said) from None

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.overwrite import require_safe_outputs
 from zabcheck.cli.paths import INPUT_OPTIONS
-from zabcheck.gate.command import EVIDENCE, FILE
-from zabcheck.gate.config import read
-from zabcheck.model import NAMES
-from zabcheck.model_loader import file_of
-from zabcheck.option_parsing import several
+from zabcheck.gate.command import DEFAULT_EVIDENCE_DIRECTORY, DEFAULT_GATE_FILE
+from zabcheck.gate.config import read_gate_file
+from zabcheck.model import MODEL_NAMES
+from zabcheck.model_loader import strip_function_name
+from zabcheck.option_parsing import as_tuple
 
 if TYPE_CHECKING:
     from zabcheck.cli.paths import CommandPaths
@@ -26,13 +26,13 @@ def check_paths(paths: CommandPaths) -> None:
     """Raise a `UsageError` if a report or the evidence folder would replace an input of any check."""
     if paths.flags & {"--init", "--schema"}:
         return
-    file = Path(paths.positionals[0] if paths.positionals else FILE)
+    file = Path(paths.positionals[0] if paths.positionals else DEFAULT_GATE_FILE)
     patterns, evidence = _read_paths(file)
     inputs = [
         str(file.parent / name)
         for pattern in patterns
         if "\0" not in pattern
-        for name in glob.glob(str(file_of(pattern)), root_dir=file.parent)  # noqa: PTH207 - it may be absolute
+        for name in glob.glob(str(strip_function_name(pattern)), root_dir=file.parent)  # noqa: PTH207 - it may be absolute
     ]
     options = paths.options
     if not dict(options).get("--evidence"):
@@ -43,20 +43,20 @@ def check_paths(paths: CommandPaths) -> None:
 def _read_paths(file: Path) -> tuple[list[str], str]:
     """Return the glob patterns of the inputs, and the evidence folder."""
     if not os.path.isfile(file):  # noqa: PTH113 - never raises
-        return [], EVIDENCE  # A pipe can be read only once, and the gate needs it.
+        return [], DEFAULT_EVIDENCE_DIRECTORY  # A pipe can be read only once, and the gate needs it.
     try:
-        content = read(file)
+        content = read_gate_file(file)
     except UsageError:
-        return _guess_inputs(file), EVIDENCE
+        return _guess_inputs(file), DEFAULT_EVIDENCE_DIRECTORY
     patterns = [
         value
         for table in content.tables
         for key, values in table.values.items()
         if key == "recordings" or f"--{key}" in INPUT_OPTIONS
-        for value in several(values)
-        if isinstance(value, str) and not (key == "model" and value in NAMES)
+        for value in as_tuple(values)
+        if isinstance(value, str) and not (key == "model" and value in MODEL_NAMES)
     ]
-    return patterns, content.evidence or EVIDENCE
+    return patterns, content.evidence or DEFAULT_EVIDENCE_DIRECTORY
 
 
 def _guess_inputs(file: Path) -> list[str]:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.native_engine.persistence.cache import find_directory
 from zabcheck.cli.main import main
 from zabcheck.gate.inputs import InputRecorder
-from zabcheck.model_loader import is_path
+from zabcheck.model_loader import is_model_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 def runs_user_code(command: Sequence[str]) -> bool:
     """Return whether the subject of ``command`` is a user's model or kazoo program."""
-    return command[0] == "check" and is_path(command[1])
+    return command[0] == "check" and is_model_path(command[1])
 
 
 def _exit_with_gate(pipe: int) -> None:

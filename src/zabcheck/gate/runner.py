@@ -15,55 +15,57 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.cli.exit_status import Status
+from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.gate import cache
-from zabcheck.reports.commands.gate import Answer
+from zabcheck.reports.commands.gate import GateResult
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from zabcheck.gate.matrix import Check
-    from zabcheck.gate.resources import Part, Pool
+    from zabcheck.gate.matrix import GateCheck
+    from zabcheck.gate.resources import Allocation, ResourcePool
 
-DECIDED = (Status.HOLDS, Status.VIOLATED)
+CONCLUSIVE_STATUSES = (ExitStatus.HOLDS, ExitStatus.VIOLATED)
 """Exit statuses of a command that has found out what it was asked."""
 
 
-NOT_RUN = Answer("undecided", "the gate was interrupted")
+NOT_RUN = GateResult("undecided", "the gate was interrupted")
 
 
-class Runner:
+class GateRunner:
     """Runs checks, in their order, as soon as the pool has room for the next."""
 
-    def __init__(self, folder: Path, pool: Pool, *, uses_cache: bool) -> None:
-        self._folder = folder
+    def __init__(self, folder: Path, pool: ResourcePool, *, uses_cache: bool) -> None:
+        self._directory = folder
         self._pool = pool
         self._uses_cache = uses_cache
         self._lock = threading.Lock()
         self._running: set[subprocess.Popen[str]] = set()
         self._stopped = False
 
-    def run(self, checks: Sequence[Check], told: Callable[[int, Answer | None], None]) -> list[Answer]:
+    def run(
+        self, checks: Sequence[GateCheck], told: Callable[[int, GateResult | None], None]
+    ) -> list[GateResult]:
         """The answers, in the order of the checks; ``told`` hears of each by its number, first that it begins.
 
         After a `KeyboardInterrupt` these are the answers that there are.
         """
         answers = [NOT_RUN] * len(checks)
 
-        def one(number: int, part: Part) -> None:
+        def one(number: int, part: Allocation) -> None:
             try:
                 told(number, None)
-                answers[number] = self._answer(checks[number], part)
+                answers[number] = self._run_check(checks[number], part)
                 told(number, answers[number])
             finally:
-                self._pool.give_back(part)
+                self._pool.release(part)
 
-        with ThreadPoolExecutor(self._pool.workers) as threads, _life() as self._life:
+        with ThreadPoolExecutor(self._pool.workers) as threads, _open_liveness_pipe() as self._liveness_fd:
             try:
                 futures = []
                 for number, check in enumerate(checks):
-                    part = self._pool.part(check)
-                    self._pool.take(part)
+                    part = self._pool.compute_allocation(check)
+                    self._pool.acquire(part)
                     futures.append(threads.submit(one, number, part))
                 for future in futures:
                     future.result()
@@ -80,37 +82,50 @@ class Runner:
             for process in self._running:
                 process.kill()
 
-    def _answer(self, check: Check, part: Part) -> Answer:
-        key = cache.make_result_key(check, self._folder) if self._uses_cache else None
-        if key and (known := cache.load_result(key, self._folder)):
-            return replace(_judge(check, known), cached=True, evidence=known.get("evidence", {}))
+    def _run_check(self, check: GateCheck, part: Allocation) -> GateResult:
+        key = cache.make_result_key(check, self._directory) if self._uses_cache else None
+        if key and (known := cache.load_result(key, self._directory)):
+            return replace(_evaluate_result(check, known), cached=True, evidence=known.get("evidence", {}))
         begun = time.monotonic()
         with tempfile.TemporaryFile() as report, tempfile.TemporaryDirectory() as made:
             evidence, inputs = Path(made, "evidence"), Path(made, "inputs.json")
-            status, complaint = self._process(check, part, report.fileno(), evidence, inputs if key else None)
+            status, complaint = self._run_subprocess(
+                check, part, report.fileno(), evidence, inputs if key else None
+            )
             seconds = time.monotonic() - begun
-            if status == Status.BAD_INPUT:
-                return Answer("mistaken", complaint or "it could not be asked", seconds=seconds)
+            if status == ExitStatus.BAD_INPUT:
+                return GateResult("mistaken", complaint or "it could not be asked", seconds=seconds)
             report.seek(0)
             try:
                 result = json.loads(report.read())
             except ValueError:
-                return NOT_RUN if self._stopped else Answer("undecided", _ended(status), seconds=seconds)
+                return (
+                    NOT_RUN
+                    if self._stopped
+                    else GateResult("undecided", _describe_exit(status), seconds=seconds)
+                )
             shown = {file.name: file.read_text(encoding="utf-8") for file in sorted(evidence.glob("[!.]*"))}
-            if key and status in DECIDED and key == cache.make_result_key(check, self._folder):
+            if key and status in CONCLUSIVE_STATUSES and key == cache.make_result_key(check, self._directory):
                 with suppress(OSError, ValueError):  # the check could not list its inputs
                     cache.store_result(key, result | {"evidence": shown}, json.loads(inputs.read_bytes()))
-        return replace(_judge(check, result), seconds=seconds, evidence=shown)
+        return replace(_evaluate_result(check, result), seconds=seconds, evidence=shown)
 
-    def _process(
-        self, check: Check, part: Part, report: int, evidence: Path, inputs: Path | None
+    def _run_subprocess(
+        self, check: GateCheck, part: Allocation, report: int, evidence: Path, inputs: Path | None
     ) -> tuple[int, str]:
         """The exit status, and the last line that was complained of."""
-        command = [sys.executable, "-P", "-m", "zabcheck.gate.process", str(self._life), str(inputs or "")]
+        command = [
+            sys.executable,
+            "-P",
+            "-m",
+            "zabcheck.gate.process",
+            str(self._liveness_fd),
+            str(inputs or ""),
+        ]
         command += [
             *check.command,
             *(["--no-cache"] if check.command[0] == "check" and not self._uses_cache else []),
-            *check.limited(part),
+            *check.format_limit_options(part),
             "--quiet",
             "--json",
             f"/dev/fd/{report}",
@@ -122,7 +137,7 @@ class Runner:
                 return -1, ""
             process = subprocess.Popen(  # noqa: S603 - ourselves
                 command,
-                cwd=self._folder,
+                cwd=self._directory,
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.PIPE,
@@ -130,7 +145,7 @@ class Runner:
                 errors="replace",
                 env={**os.environ, "PYTHONHASHSEED": "0"},
                 start_new_session=True,
-                pass_fds=(self._life, report),
+                pass_fds=(self._liveness_fd, report),
             )
             self._running.add(process)
         try:
@@ -141,13 +156,13 @@ class Runner:
         return process.returncode, (said.strip().splitlines() or [""])[-1].removeprefix("zabcheck: ")
 
 
-def _judge(check: Check, result: dict[str, Any]) -> Answer:
-    status, said = check.expected.judge(result)
-    return Answer(status, said, vacuous=result.get("vacuous", ()), bounds=result.get("bounds", {}))
+def _evaluate_result(check: GateCheck, result: dict[str, Any]) -> GateResult:
+    status, said = check.expected.evaluate(result)
+    return GateResult(status, said, vacuous=result.get("vacuous", ()), bounds=result.get("bounds", {}))
 
 
 @contextmanager
-def _life() -> Iterator[int]:
+def _open_liveness_pipe() -> Iterator[int]:
     """A pipe that is open for as long as this process is there: the end that checks watch."""
     watched, ours = os.pipe()
     try:
@@ -157,7 +172,7 @@ def _life() -> Iterator[int]:
         os.close(ours)
 
 
-def _ended(status: int) -> str:
+def _describe_exit(status: int) -> str:
     return (
         f"its process was ended by signal {-status}"
         if status < 0

@@ -8,9 +8,15 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY
-from zabcheck.gate.expectation import FORMS
-from zabcheck.gate.options import NOT_OF_CHECKS, SUBJECTS, is_repeatable, options, value
-from zabcheck.model import NAMES, OF_ZOOKEEPER, models
+from zabcheck.gate.expectation import EXPECTATION_PATTERNS
+from zabcheck.gate.options import (
+    RESERVED_OPTIONS,
+    SUBJECT_KEYS,
+    build_value_schema,
+    collect_options,
+    is_repeatable,
+)
+from zabcheck.model import MODEL_NAMES, ZOOKEEPER_MODELS, models
 
 if TYPE_CHECKING:
     import argparse
@@ -19,23 +25,23 @@ if TYPE_CHECKING:
 
 Schema = dict[str, Any]
 
-ABOUT = {
+TABLE_DESCRIPTIONS = {
     "check": "a check of a model: options of `zabcheck check`; a list makes a check for each of its values",
     "validate": "recordings, each validated by itself: options of `zabcheck validate`",
 }
-FILE = r"\.py$|/"
+MODEL_PATH_PATTERN = r"\.py$|/"
 """Of the words that mean a model, those that are paths."""
 
 
-def schema() -> Schema:
+def build_gate_schema() -> Schema:
     """The schema, as ``docs/gate.schema.json`` has it."""
     tables: dict[str, Schema] = {
         command: {
-            "description": ABOUT[command],
+            "description": TABLE_DESCRIPTIONS[command],
             "type": "array",
             "items": {"$ref": f"#/definitions/{command}"},
         }
-        for command in SUBJECTS
+        for command in SUBJECT_KEYS
     }
     tables["evidence"] = {
         "description": "the folder for pages, pictures and runs of what fails, relative to this file",
@@ -57,32 +63,43 @@ def schema() -> Schema:
         "type": "object",
         "properties": tables,
         "additionalProperties": False,
-        "anyOf": [{"required": [command], "properties": {command: {"minItems": 1}}} for command in SUBJECTS],
+        "anyOf": [
+            {"required": [command], "properties": {command: {"minItems": 1}}} for command in SUBJECT_KEYS
+        ],
         "definitions": {
-            "check": _check(),
-            "validate": {**_table("validate", {"type": "string"}), "additionalProperties": False},
-            **{name: part for model in models().values() for name, part in _of(model).items()},
+            "check": _build_check_schema(),
+            "validate": {
+                **_build_table_schema("validate", {"type": "string"}),
+                "additionalProperties": False,
+            },
+            **{
+                name: part
+                for model in models().values()
+                for name, part in _build_model_definitions(model).items()
+            },
         },
     }
 
 
-def _table(command: str, subject: Schema) -> Schema:
-    forms = [{"type": "string", "pattern": f"^{pattern}$"} for pattern in FORMS[command].values()]
+def _build_table_schema(command: str, subject: Schema) -> Schema:
+    forms = [
+        {"type": "string", "pattern": f"^{pattern}$"} for pattern in EXPECTATION_PATTERNS[command].values()
+    ]
     return {
         "type": "object",
-        "required": [SUBJECTS[command], "expect"],
+        "required": [SUBJECT_KEYS[command], "expect"],
         "properties": {
-            SUBJECTS[command]: _some(subject),
-            "expect": {"description": ", ".join(FORMS[command]), "anyOf": forms},
-            **{key: _key(option) for key, option in options(command).items()},
+            SUBJECT_KEYS[command]: _allow_matrix(subject),
+            "expect": {"description": ", ".join(EXPECTATION_PATTERNS[command]), "anyOf": forms},
+            **{key: _build_option_schema(option) for key, option in collect_options(command).items()},
         },
     }
 
 
-def _check() -> Schema:
+def _build_check_schema() -> Schema:
     """A check; which other options there are depends on its models."""
-    word = {"type": "string", "anyOf": [{"enum": list(NAMES)}, {"pattern": FILE}]}
-    anything = _several({"type": ["boolean", "number", "string"]})
+    word = {"type": "string", "anyOf": [{"enum": list(MODEL_NAMES)}, {"pattern": MODEL_PATH_PATTERN}]}
+    anything = _allow_repeatable_matrix({"type": ["boolean", "number", "string"]})
     ruled = [
         {
             "if": {
@@ -92,20 +109,20 @@ def _check() -> Schema:
             },
             "then": {"$ref": f"#/definitions/{name}"},
         }
-        for name in OF_ZOOKEEPER
+        for name in ZOOKEEPER_MODELS
     ]
-    others = {"not": {"enum": sorted(name.replace("_", "-") for name in NOT_OF_CHECKS)}}
+    others = {"not": {"enum": sorted(name.replace("_", "-") for name in RESERVED_OPTIONS)}}
     return {
-        **_table("check", word),
+        **_build_table_schema("check", word),
         "propertyNames": others,
         "additionalProperties": anything,
         "allOf": ruled,
     }
 
 
-def _of(model: Model[Any]) -> dict[str, Schema]:
+def _build_model_definitions(model: Model[Any]) -> dict[str, Schema]:
     """Definitions of what a model adds to a check: its scope, and the names of its properties and variants."""
-    common, all_of_it = options("check"), options("check", model)
+    common, all_of_it = collect_options("check"), collect_options("check", model)
     names = {
         "property": [*model.properties, *model.glossary.former],
         "variant": list(model.variants),
@@ -117,28 +134,32 @@ def _of(model: Model[Any]) -> dict[str, Schema]:
             "description": model.sentence,
             "properties": {
                 **{
-                    key: _several({"$ref": f"#/definitions/{model.name}-{kind}"})
+                    key: _allow_repeatable_matrix({"$ref": f"#/definitions/{model.name}-{kind}"})
                     for key, kind in kinds.items()
                 },
-                **{key: _key(option) for key, option in all_of_it.items() if key not in common},
+                **{
+                    key: _build_option_schema(option)
+                    for key, option in all_of_it.items()
+                    if key not in common
+                },
             },
             "propertyNames": {"enum": ["model", "expect", *all_of_it]},
         },
     }
 
 
-def _key(option: argparse.Action) -> Schema:
-    one = value(option)
-    described = _several(one) if is_repeatable(option) else _some(one)
+def _build_option_schema(option: argparse.Action) -> Schema:
+    one = build_value_schema(option)
+    described = _allow_repeatable_matrix(one) if is_repeatable(option) else _allow_matrix(one)
     return {"description": (option.help or "").replace("%%", "%"), **described}
 
 
-def _some(one: Schema) -> Schema:
+def _allow_matrix(one: Schema) -> Schema:
     """A value, or a list that multiplies."""
     return {"anyOf": [one, {"type": "array", "items": one, "minItems": 1}]}
 
 
-def _several(one: Schema) -> Schema:
+def _allow_repeatable_matrix(one: Schema) -> Schema:
     """A value of an option that can be given several times: in a list that multiplies, a list is one value."""
     each = {"anyOf": [one, {"type": "array", "items": one}]}
     return {"anyOf": [one, {"type": "array", "items": each, "minItems": 1}]}

@@ -8,34 +8,40 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.api import answer, question
-from zabcheck.checker.dsl.scope import options as scope_options
-from zabcheck.checker.dsl.scope import title
+from zabcheck.api import prepare_query, run_and_explain
+from zabcheck.checker.dsl.scope import format_title
+from zabcheck.checker.dsl.scope import list_options as scope_options
 from zabcheck.checker.errors import UsageError
-from zabcheck.model_loader import Asked, is_path, load, spelled
-from zabcheck.option_parsing import REPORTING, SEARCH, options_in, require_words, several
-from zabcheck.reports.ci_formats.suite import LEVELS, paragraphs
-from zabcheck.reports.commands.check_suite import check_suite
-from zabcheck.reports.commands.check_summary import claim_of
-from zabcheck.testing.failures import one_line_for_mistakes, refuse
+from zabcheck.model_loader import ModelSource, is_model_path, load_model, resolve_dotted_name
+from zabcheck.option_parsing import (
+    REPORTING_OPTIONS,
+    SEARCH_OPTIONS,
+    as_tuple,
+    parse_search_options,
+    require_known_options,
+)
+from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
+from zabcheck.reports.commands.check_suite import build_check_suite
+from zabcheck.reports.commands.check_summary import describe_verdict
+from zabcheck.testing.failures import fail_on_checker_error, fail_test
 from zabcheck.testing.schedule import Schedule
 
 if TYPE_CHECKING:
     import pytest
 
     from zabcheck.checker.dsl.model import Model
-    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult
 
 
-class Check:
+class CheckFixture:
     """The fixture ``zabcheck``: called with a model and options, it gives something to make a claim about."""
 
     def __init__(self, folder: Path, item: pytest.Item) -> None:
         self._folder = folder
         self._item = item
 
-    def __call__(self, model: Asked, **options: Any) -> Claims:
+    def __call__(self, model: ModelSource, **options: Any) -> Claims:
         """Ask ``model`` what ``zabcheck check`` would be asked with the same options.
 
         Args:
@@ -44,15 +50,15 @@ class Check:
             options: those of ``zabcheck check`` with ``_`` for ``-``: ``servers=3``, ``release="3.8.0"``,
                 ``symmetry=True``, ``bug=["ZOOKEEPER-4643"]``. Paths are relative to the file of the test.
         """
-        with one_line_for_mistakes():
+        with fail_on_checker_error():
             if isinstance(model, str):
-                model = spelled(model, self._folder)
-            is_file = isinstance(model, (str, Path)) and is_path(str(model))
-            found = load(self._folder / str(model) if is_file else model)
+                model = resolve_dotted_name(model, self._folder)
+            is_file = isinstance(model, (str, Path)) and is_model_path(str(model))
+            found = load_model(self._folder / str(model) if is_file else model)
             bounds = {*(f.name for f in scope_options(found.scope)), "quorum"}
-            for name in REPORTING & set(options):
+            for name in REPORTING_OPTIONS & set(options):
                 raise UsageError(f"check() takes no {name}: a claim such as .holds() says what is expected")
-            require_words(options, {*bounds, *SEARCH, "variant", "bug", "engine"})
+            require_known_options(options, {*bounds, *SEARCH_OPTIONS, "variant", "bug", "engine"})
             scope = {name: value for name, value in options.items() if name in bounds}
             if "quorum" in scope:
                 scope["quorum"] = str(self._folder / scope["quorum"])
@@ -75,25 +81,25 @@ class Claims:
 
     def holds(self) -> CheckResult:
         """Every property that was asked for (by default all) holds in the whole scope."""
-        asked, result = self._search()
+        asked, result = self._run_query()
         if result.verdict != "holds":
-            _refuse(self, asked, result, "hold")
+            _fail_check(self, asked, result, "hold")
         if result.vacuous:  # appears in pytest's JUnit XML
             self.item.user_properties.append(("vacuous", ", ".join(result.vacuous)))
         return result
 
     def violated_by(self, name: str) -> CheckResult:
         """The property ``name`` is violated in the scope; others are not looked at, unless asked for."""
-        asked, result = self._search(name)
+        asked, result = self._run_query(name)
         if result.properties[self.model.property_name(name)].verdict not in ("violated", "unreached"):
-            _refuse(self, asked, result, f"violate {name}")
+            _fail_check(self, asked, result, f"violate {name}")
         return result
 
     def reaches(self, name: str) -> CheckResult:
         """The goal ``name`` is reached in the scope, or in as much of it as was explored."""
-        asked, result = self._search(name, witness=name)
+        asked, result = self._run_query(name, witness=name)
         if result.properties[self.model.property_name(name)].verdict != "reached":
-            _refuse(self, asked, result, f"reach {name}")
+            _fail_check(self, asked, result, f"reach {name}")
         return result
 
     def along(self, *steps: str, initial: int = 0, search: bool = False) -> Schedule:
@@ -101,33 +107,33 @@ class Claims:
 
         With ``search``, a search of the whole scope decides a claim whenever the schedule shows no violation.
         """
-        with one_line_for_mistakes():
-            return Schedule(self._ask(), steps, initial, self.item, self._select, search=search)
+        with fail_on_checker_error():
+            return Schedule(self._build_query(), steps, initial, self.item, self._restrict_to, search=search)
 
-    def _select(self, name: str) -> Claims:
+    def _restrict_to(self, name: str) -> Claims:
         """Return the same query, restricted to the property ``name``."""
         return replace(self, words=self.words | {"property": name})
 
-    def _ask(self, *properties: str, witness: str | None = None) -> Question:
-        variants = (*several(self.words.get("variant")), *several(self.words.get("bug")))
-        properties = (*several(self.words.get("property")), *properties)
-        options = options_in(self.words | {"property": properties, "witness": witness})
-        return question(self.model, self.scope, options, variants)
+    def _build_query(self, *properties: str, witness: str | None = None) -> Query:
+        variants = (*as_tuple(self.words.get("variant")), *as_tuple(self.words.get("bug")))
+        properties = (*as_tuple(self.words.get("property")), *properties)
+        options = parse_search_options(self.words | {"property": properties, "witness": witness})
+        return prepare_query(self.model, self.scope, options, variants)
 
-    def _search(self, *properties: str, witness: str | None = None) -> tuple[Question, CheckResult]:
-        with one_line_for_mistakes():
-            asked = self._ask(*properties, witness=witness)
-            return asked, answer(asked, self.words.get("engine"))
+    def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
+        with fail_on_checker_error():
+            asked = self._build_query(*properties, witness=witness)
+            return asked, run_and_explain(asked, self.words.get("engine"))
 
 
-def _refuse(claims: Claims, asked: Question, result: CheckResult, claim: str) -> NoReturn:
+def _fail_check(claims: Claims, asked: Query, result: CheckResult, claim: str) -> NoReturn:
     """Fail the test, because the model does not do what was claimed, or because that was not decided."""
     command = ""
     if claims.word:
-        words = title(quote(claims.word), asked.chosen, asked.variants)
+        words = format_title(quote(claims.word), asked.chosen, asked.variants)
         command = " ".join(
             ["zabcheck check", words, *(f"--property {name}" for name in asked.options.properties)]
         )
-    suite = check_suite(result, asked.title, command=command)
-    told = paragraphs(*([case.details] for case in suite.cases if case.status in LEVELS))
-    refuse(claim, claim_of(result), told or asked.title, undecided=result.verdict == "incomplete")
+    suite = build_check_suite(result, asked.title, command=command)
+    told = join_paragraphs(*([case.details] for case in suite.cases if case.status in LEVEL_BY_STATUS))
+    fail_test(claim, describe_verdict(result), told or asked.title, undecided=result.verdict == "incomplete")

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.api import validate
-from zabcheck.option_parsing import limits_in, require_words
-from zabcheck.reports.ci_formats.suite import told
-from zabcheck.reports.commands.validate_suite import validation_suite
-from zabcheck.reports.text.incident import answer
-from zabcheck.testing.failures import one_line_for_mistakes, refuse
+from zabcheck.option_parsing import parse_limits, require_known_options
+from zabcheck.reports.ci_formats.suite import describe_problems
+from zabcheck.reports.commands.validate_suite import build_validation_suite
+from zabcheck.reports.text.incident import describe_incident
+from zabcheck.testing.failures import fail_on_checker_error, fail_test
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 
-def matching(folder: Path, patterns: Sequence[str]) -> list[Path]:
+def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
     """The files and folders that ``patterns`` name, each pattern at least one: no tests would be no failure."""
     found: dict[Path, None] = {}
     for pattern in patterns:
@@ -37,7 +37,7 @@ def matching(folder: Path, patterns: Sequence[str]) -> list[Path]:
     return list(found)
 
 
-class Recording:
+class RecordingFixture:
     """A recording, which is read when something is claimed about it."""
 
     def __init__(self, path: Path, options: Mapping[str, Any]) -> None:
@@ -47,17 +47,17 @@ class Recording:
     @cached_property
     def outcome(self) -> Outcome:
         """The outcome of ``zabcheck validate``."""
-        with one_line_for_mistakes():
-            require_words(self._options, ("release", "config", "max_seconds", "max_memory"))
+        with fail_on_checker_error():
+            require_known_options(self._options, ("release", "config", "max_seconds", "max_memory"))
             release, config = (self._options.get(name) for name in ("release", "config"))
-            return validate(self.path, release, config=config, limits=limits_in(self._options))
+            return validate(self.path, release, config=config, limits=parse_limits(self._options))
 
     def conforms(self) -> Outcome:
         """The recording is one that the model allows, and nothing in it is lost; an outage is a warning."""
         found = self.outcome
         self._require(met=found.verdict == "conforms" and not found.has_lost, claim="conform")
         if found.incident is not None and found.incident.needs_help:
-            warnings.warn(f"{self.path.name}: {answer(found)[0]}", stacklevel=2)
+            warnings.warn(f"{self.path.name}: {describe_incident(found)[0]}", stacklevel=2)
         return found
 
     def rejected_by(self, name: str) -> Outcome:
@@ -68,6 +68,11 @@ class Recording:
     def _require(self, *, met: bool, claim: str) -> None:
         if not met:
             command = f"zabcheck validate {quote(os.path.relpath(self.path))}"
-            suite = validation_suite(self.outcome, (self.path.name,), command)
+            suite = build_validation_suite(self.outcome, (self.path.name,), command)
             undecided = self.outcome.verdict == "inconclusive"
-            refuse(claim, self.outcome.reason or self.outcome.verdict, told(suite), undecided=undecided)
+            fail_test(
+                claim,
+                self.outcome.reason or self.outcome.verdict,
+                describe_problems(suite),
+                undecided=undecided,
+            )

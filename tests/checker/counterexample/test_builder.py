@@ -10,10 +10,10 @@ import pytest
 from tests.checker import protocols
 from tests.checker.agreement import ENGINES, TWO_PHASE_COMMIT, interpreted
 from zabcheck.checker import Model, Options, because, check, choose, option, require
-from zabcheck.checker.counterexample.builder import ReplayError, explain, shown
-from zabcheck.checker.evaluation.evaluator import Taken
+from zabcheck.checker.counterexample.builder import ReplayError, build_counterexample, render_named_values
+from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.problem import Problem
-from zabcheck.checker.result import Change
+from zabcheck.checker.result import FieldChange
 
 if TYPE_CHECKING:
     from zabcheck.checker.result import Trace
@@ -25,10 +25,12 @@ def run(model: Model[Any], scope: Any, engine: str, **options: Any) -> Any:
     return check(model, scope, Options(cache=False, **options), engine=engine)
 
 
-def taken(problem: Problem, trace: Trace) -> list[Taken]:
+def taken(problem: Problem, trace: Trace) -> list[PathStep]:
     """The path that a trace shows."""
-    instances = {(i.name, str(shown(i.named_arguments))): i for i in problem.selection.transitions}
-    return [Taken(instances[step.transition, str(step.arguments)], step.choices) for step in trace.steps]
+    instances = {
+        (i.name, str(render_named_values(i.named_arguments))): i for i in problem.selection.transitions
+    }
+    return [PathStep(instances[step.transition, str(step.arguments)], step.choices) for step in trace.steps]
 
 
 # -- what is shown --
@@ -61,7 +63,7 @@ def test_what_a_counterexample_says(engine: str) -> None:
     ]
     commit = next(step for step in trace.steps if step.transition == "decide_commit")
     assert commit.arguments == {}
-    assert commit.changes[0] == Change("decision", "init", "commit")
+    assert commit.changes[0] == FieldChange("decision", "init", "commit")
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -113,7 +115,7 @@ def test_a_step_property_says_what_is_false_of_the_last_step(engine: str) -> Non
     trace = run(start, Scope(), engine, properties=("steady",)).counterexample
     assert trace.clause == "from 3 to 6"
     assert trace.arguments == {"jump": "2"}
-    assert trace.steps[-1].changes == (Change("n", "3", "6"),)
+    assert trace.steps[-1].changes == (FieldChange("n", "3", "6"),)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -189,11 +191,11 @@ PROBLEM = Problem(TWO_PHASE_COMMIT, HASTY, Options())
 (ROOT,) = PROBLEM.evaluator.initial
 
 
-def explained(path: list[Taken], name: str = "consistent") -> Trace:
-    return explain(PROBLEM.evaluator, TWO_PHASE_COMMIT.properties[name], ROOT, path)
+def explained(path: list[PathStep], name: str = "consistent") -> Trace:
+    return build_counterexample(PROBLEM.evaluator, TWO_PHASE_COMMIT.properties[name], ROOT, path)
 
 
-def path_to_violation() -> list[Taken]:
+def path_to_violation() -> list[PathStep]:
     assert RESULT.counterexample is not None
     return taken(PROBLEM, RESULT.counterexample)
 
@@ -244,4 +246,4 @@ def test_a_step_property_or_assertion_that_did_not_fail() -> None:
     ):
         problem = Problem(model, scope, Options())
         with pytest.raises(ReplayError, match=f"{name} did not fail in the replayed path"):
-            explain(problem.evaluator, model.properties[name], problem.evaluator.initial[0], [])
+            build_counterexample(problem.evaluator, model.properties[name], problem.evaluator.initial[0], [])

@@ -70,7 +70,7 @@ def test_a_turning_point_at_which_nothing_moves_is_one_more_moment() -> None:
     run = check(post()).counterexample
     assert run is not None
     assert run.followed is not None
-    course = run.followed.turning_at(1, "idle (b)", "b sleeps", "b looks")
+    course = run.followed.with_turning_point(1, "idle (b)", "b sleeps", "b looks")
     assert [moment.number for moment in course.moments] == [0, 1, 2, 3]
     assert course.moments[1].standings == course.moments[0].standings
     assert (course.turning_point, course.reason, course.expected) == (1, "b sleeps", "b looks")

@@ -17,10 +17,10 @@ import pytest
 from tests.checker.agreement import ENGINES, agree, needs_core
 from tests.strategies import MIMICS, Ask, Pair, Tell, kind_of
 from zabcheck.checker import Channel, Limits, Model, SetOf, check, choose, option, require
-from zabcheck.checker.dsl.primitives import NotEnabled, set_run
+from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
 from zabcheck.checker.errors import ContractError
-from zabcheck.checker.stepping.stepper import Walk
-from zabcheck.reports.diagram.from_trace import of_trace
+from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.reports.diagram.from_trace import build_trace_diagram
 
 MOST = 250
 """States of a random model that are looked at, at most."""
@@ -121,18 +121,18 @@ def levels_of(model: Model[Scope]) -> list[set[str]]:
 
     frontier = {text(s): s for s in model.initial_states(scope)}
     seen, levels = set(frontier), [set(frontier)]
-    instances = [i for t in model.transitions.values() for i in t.instances(scope)]
+    instances = [i for t in model.transitions.values() for i in t.instantiate(scope)]
     while frontier and len(seen) < MOST:
         following: dict[str, State] = {}
         for state, instance, number in product(frontier.values(), instances, (0, 1)):
             after = copy.deepcopy(state)
-            previous = set_run(Always(number))
+            previous = set_step_context(Always(number))
             try:
                 instance.function(after, *instance.arguments)
             except NotEnabled:
                 continue
             finally:
-                set_run(previous)
+                set_step_context(previous)
             following.setdefault(text(after), after)
         frontier = {name: state for name, state in following.items() if name not in seen}
         seen |= set(frontier)
@@ -205,13 +205,15 @@ def test_steps_and_initial_states_have_names_of_their_own() -> None:
         s.y = value
 
     model.invariant(name="never")(lambda s: not exactly(s.y, Tell.PUT))
-    walk = Walk(model, Scope())
-    assert len({walk.name(instance) for instance in walk.evaluator.selection.transitions}) == len(MIMICS)
+    walk = Stepper(model, Scope())
+    assert len({walk.format_step(instance) for instance in walk.evaluator.selection.transitions}) == len(
+        MIMICS
+    )
     found = check(model, Scope(), engine="interpreted").counterexample
     assert found is not None
-    (step,), root = found.steps, walk.root_of(found.initial)
+    (step,), root = found.steps, walk.find_initial_index(found.initial)
     place = next(place for place, value in enumerate(MIMICS) if value is Tell.PUT)
     assert root == place
-    assert walk.move(walk.initial[root], step.name).after[1] is Tell.PUT
+    assert walk.take_step(walk.initial[root], step.name).state[1] is Tell.PUT
     assert len(set(found.lanes)) == len(MIMICS)
-    assert of_trace(found).rows[0].lanes == (place,)
+    assert build_trace_diagram(found).rows[0].lanes == (place,)

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from tests.checker.agreement import agree, verdicts
 from zabcheck.checker import Cell, Model, Options, check, choose, option, require, require_bound
-from zabcheck.checker.counterexample.replay import rerun
-from zabcheck.checker.exploration.problem import Stop
+from zabcheck.checker.counterexample.replay import replay_trace
+from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.model import shipped
 
 NODES = 6
@@ -100,8 +100,8 @@ def test_a_stored_run_that_ends_at_a_bound_is_no_counterexample():
     dead_end = make_graph_model([(0, 1, "plain")], {2}, explicit=False)
     trace = check(dead_end, Scope(retries=0), Options(properties=("will",))).counterexample
     bounded = make_graph_model([(0, 1, "plain"), (1, 2, "bounded")], {2}, explicit=False)
-    assert rerun(dead_end, Scope(retries=0), trace).result.trace is not None
-    assert rerun(bounded, Scope(retries=0), trace).result.trace is None
+    assert replay_trace(dead_end, Scope(retries=0), trace).result.trace is not None
+    assert replay_trace(bounded, Scope(retries=0), trace).result.trace is None
 
 
 @pytest.mark.parametrize(
@@ -122,7 +122,7 @@ def test_zookeeper_recovers_unless_a_bound_prevents_it(tmp_path, monkeypatch, bo
 def test_liveness_that_a_limit_leaves_undecided_is_not_called_vacuous():
     def stop_after_the_search(progress):
         if progress.phase:
-            raise Stop
+            raise StopSearch
 
     model = make_graph_model(RETRY_LOOP, {2}, explicit=False)
     result = check(model, options=Options(on_progress=stop_after_the_search))

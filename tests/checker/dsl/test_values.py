@@ -16,7 +16,15 @@ from hypothesis import strategies as st
 
 from tests.strategies import IDS, Ballot, Colour, kind_of, mimics, values
 from zabcheck.checker import Id
-from zabcheck.checker.dsl.values import Exact, canonical, content_hash, permute, render, same, unfit
+from zabcheck.checker.dsl.values import (
+    Exact,
+    encode_canonical,
+    explain_invalid_value,
+    hash_field,
+    is_same_value,
+    permute,
+    render,
+)
 
 RENAMINGS = [dict(zip(IDS, image, strict=True)) for image in permutations(IDS)]
 SETTINGS = settings(max_examples=300, derandomize=True, database=None)
@@ -107,20 +115,20 @@ def again(value: Any) -> Any:
 @example(10**30, 10**30 + 1)
 def test_values_are_one_if_they_are_equal_and_of_one_type_all_the_way_down(one: Any, other: Any) -> None:
     expected = typed(one) == typed(other)
-    assert same(one, other) == (Exact((one,)) == Exact((other,))) == expected
-    assert (canonical(one) == canonical(other)) == expected
+    assert is_same_value(one, other) == (Exact((one,)) == Exact((other,))) == expected
+    assert (encode_canonical(one) == encode_canonical(other)) == expected
 
 
 def test_classes_of_one_name_in_two_modules_are_two() -> None:
     one, other = map(kind_of, ("a", "b"))
-    assert canonical(one) != canonical(other)
-    assert not same((one,), (other,))
+    assert encode_canonical(one) != encode_canonical(other)
+    assert not is_same_value((one,), (other,))
 
 
 @SETTINGS
 @given(values())
 def test_the_canonical_form_does_not_depend_on_how_a_value_was_made(value: Any) -> None:
-    assert canonical(again(value)) == canonical(value)
+    assert encode_canonical(again(value)) == encode_canonical(value)
     assert render(again(value)) == render(value)
 
 
@@ -129,15 +137,15 @@ def test_the_canonical_form_does_not_depend_on_how_a_value_was_made(value: Any) 
 def test_the_canonical_form_of_a_tuple_can_be_taken_apart(value: Any) -> None:
     """A tuple's form is that of its items, each with its length: nothing can be shifted from one to the other."""
     one, other = value
-    assert canonical(value).endswith(canonical(one) + canonical(other))
+    assert encode_canonical(value).endswith(encode_canonical(one) + encode_canonical(other))
 
 
 def test_content_hashes_are_the_same_on_every_machine() -> None:
     """These numbers are in checkpoints; when they change, so must the version of those."""
     value = (1, "two", b"three", None, Colour.BLUE, Id("s1"), frozenset({True, ()}), Ballot(2, -5))
-    path = canonical(("servers", Id("s1"), "log"))
-    assert content_hash(path, value) == PINNED
-    assert 0 <= content_hash(path, value) < 2**128
+    path = encode_canonical(("servers", Id("s1"), "log"))
+    assert hash_field(path, value) == PINNED
+    assert 0 <= hash_field(path, value) < 2**128
 
 
 PINNED = 34216473830772366698414897806482453015
@@ -188,7 +196,7 @@ def test_permuting_goes_all_the_way_down() -> None:
 @SETTINGS
 @given(values())
 def test_all_values_of_the_grammar_are_fit(value: Any) -> None:
-    assert unfit(value) is None
+    assert explain_invalid_value(value) is None
 
 
 @dataclass
@@ -225,7 +233,7 @@ class Anonymous:
     ids=lambda given: given if isinstance(given, str) else type(given).__name__,
 )
 def test_what_may_not_be_held_by_a_field(value: Any, reason: str) -> None:
-    assert unfit(value) == reason
+    assert explain_invalid_value(value) == reason
 
 
 @pytest.mark.parametrize(

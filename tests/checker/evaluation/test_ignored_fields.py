@@ -9,7 +9,7 @@ import pytest
 
 from tests.checker.agreement import ENGINES, agree, needs_core
 from zabcheck.checker import ContractError, Model, Options, SetOf, check, ignored, narrate, require
-from zabcheck.checker.counterexample.replay import rerun
+from zabcheck.checker.counterexample.replay import replay_trace
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -61,7 +61,7 @@ def test_a_run_shows_their_values_and_can_be_taken_again() -> None:
         "seen": "{0, 1}",
     }
     assert run.steps[-1].story == "turn 2"
-    assert rerun(model, Scope(), run).result.trace == run
+    assert replay_trace(model, Scope(), run).result.trace == run
 
 
 @needs_core
@@ -84,5 +84,7 @@ def test_nothing_may_depend_on_them(reads: Callable[[State], bool], engine: str,
         model.transition(name="guarded")(lambda s: require(reads(s)))
     else:
         model.invariant(name="reads")(reads)
-    with pytest.raises(ContractError, match=r"test_ignored_fields.py:\d+: \w+ is ignored when states are compared"):
+    with pytest.raises(
+        ContractError, match=r"test_ignored_fields.py:\d+: \w+ is ignored when states are compared"
+    ):
         check(model, Scope(), Options(cache=False), engine=engine)

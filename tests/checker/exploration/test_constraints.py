@@ -13,7 +13,7 @@ from tests.strategies import Program, build, living_programs
 from tests.strategies import Scope as Nodes
 from tests.strategies import State as Nodal
 from zabcheck.checker import ContractError, Limits, Model, Options, Simulation, option, require, simulate
-from zabcheck.checker.stepping.stepper import Impossible, Walk
+from zabcheck.checker.stepping.stepper import StepNotEnabled, Stepper
 
 ONCE = ((1, "fingerprint"), (2, "exact"))
 
@@ -124,11 +124,11 @@ def test_a_constraint_without_an_answer_is_refused() -> None:
 
 
 def test_who_goes_through_the_model_is_told() -> None:
-    walk = Walk(retries(), Scope(0))
-    beyond = walk.move(walk.initial[0], "flap()").after
-    assert [move.name for move in walk.moves(beyond)] == ["few()"]
-    with pytest.raises(Impossible, match="constraint few is false there"):
-        walk.move(beyond, "flap()")
+    walk = Stepper(retries(), Scope(0))
+    beyond = walk.take_step(walk.initial[0], "flap()").state
+    assert [move.name for move in walk.list_successors(beyond)] == ["few()"]
+    with pytest.raises(StepNotEnabled, match="constraint few is false there"):
+        walk.take_step(beyond, "flap()")
 
 
 @needs_core

@@ -14,17 +14,17 @@ from tests.checker.exploration.test_liveness import examine, shown
 from tests.checker.fair_runs import Runs
 from tests.checker.protocols import Scope
 from zabcheck.checker import ContractError, Model, Options, choose, require
-from zabcheck.checker.counterexample.builder import Unfulfilled, replay
-from zabcheck.checker.counterexample.lasso import flaw
-from zabcheck.checker.evaluation.evaluator import Taken
+from zabcheck.checker.counterexample.builder import LivenessViolation, replay_path
+from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
+from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.problem import Problem
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from zabcheck.checker.dsl.model import Fair
+    from zabcheck.checker.dsl.model import FairnessSetting
 
-Ways = tuple["Fair", "Collection[tuple[int, int]]"]
+Ways = tuple["FairnessSetting", "Collection[tuple[int, int]]"]
 """A transition: how fair it is, and from where to where it goes."""
 
 
@@ -38,7 +38,7 @@ def walk(*ways: Ways, begin: Collection[int] = (0,), end: Collection[int] = (9,)
     model: Model[Any] = Model("walk", "from place to place", Scope)
     model.initial(lambda scope: At())
 
-    def declare(name: str, fair: Fair, edges: Collection[tuple[int, int]]) -> None:
+    def declare(name: str, fair: FairnessSetting, edges: Collection[tuple[int, int]]) -> None:
         @model.transition(name=name, fair=fair)
         def go(s: At) -> None:
             s.place = choose(b for a, b in edges if a == s.place)
@@ -97,10 +97,10 @@ def test_steps_that_a_run_leaves_out_although_they_are_possible_are_named() -> N
 
 def test_a_run_that_is_only_weakly_fair_is_not_shown() -> None:
     problem = Problem(KNOWN["a door that is free again and again"][0], Scope(), Options())
-    path = [Taken(problem.selection.transitions[0], (0,))] * 2
-    states = replay(problem.evaluator, problem.evaluator.initial[0], path)
-    unfulfilled = Unfulfilled(problem.selection.demands[0], 0, 0)
-    why = flaw(problem.evaluator, unfulfilled, states, path)
+    path = [PathStep(problem.selection.transitions[0], (0,))] * 2
+    states = replay_path(problem.evaluator, problem.evaluator.initial[0], path)
+    unfulfilled = LivenessViolation(problem.selection.liveness_instances[0], 0, 0)
+    why = explain_invalid_lasso(problem.evaluator, unfulfilled, states, path)
     assert why == "way1() is enabled again and again and never taken"
 
 
@@ -146,7 +146,7 @@ def test_random_walks(ways: list[Any], begin: frozenset[int], end: frozenset[int
     model = walk(*ways, begin=begin, end=end)
     result = agree(model, Scope(), configurations=((1, "fingerprint"),))
     runs = Runs(model, Scope())
-    (demand,) = runs.demands.demands
+    (demand,) = runs.demands.liveness_instances
     assert result.properties["arrives"].depth == runs.depth(demand)
     event(result.properties["arrives"].verdict)
     if result.counterexample:

@@ -32,13 +32,13 @@ from tests.model.two_phase_commit import managers
 from tests.strategies import Program, build, living_programs
 from tests.strategies import Scope as Nodes
 from zabcheck.checker import Limits, Model, Options, Simulation, UsageError, check, require, simulate
-from zabcheck.checker.counterexample.builder import Unfulfilled, replay
-from zabcheck.checker.counterexample.lasso import flaw
-from zabcheck.checker.dsl.model import LIVENESS
+from zabcheck.checker.counterexample.builder import LivenessViolation, replay_path
+from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
+from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import render
-from zabcheck.checker.evaluation.evaluator import Taken
-from zabcheck.checker.exploration.problem import Problem, Stop, current_memory
-from zabcheck.checker.native_engine.memory_budget import RESERVE
+from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.checker.exploration.problem import Problem, StopSearch, read_current_memory
+from zabcheck.checker.native_engine.memory_budget import RESERVE_BYTES
 from zabcheck.model import shipped
 
 if TYPE_CHECKING:
@@ -110,15 +110,15 @@ def examine(model: Model[Any], scope: Any, trace: Trace) -> None:
         states.append(dict(evaluator.successors(states[-1], instance))[step.choices])
     demand = next(
         d
-        for d in problem.selection.demands
+        for d in problem.selection.liveness_instances
         if d.prop.name == trace.property
         and [render(a) for a in d.instance.arguments] == list(trace.arguments.values())
     )
     assert trace.since is not None
     goal = problem.selection.predicates[demand.goal]
-    assert not any(evaluator.holds(state, *goal) for state in states[trace.since :])
+    assert not any(evaluator.evaluate(state, *goal) for state in states[trace.since :])
     if demand.when is not None:
-        assert evaluator.holds(states[trace.since], *problem.selection.predicates[demand.when])
+        assert evaluator.evaluate(states[trace.since], *problem.selection.predicates[demand.when])
     if trace.cycle_from is None:
         assert trace.since == len(trace.steps)
         return
@@ -244,36 +244,40 @@ def test_a_run_that_may_stop_does_not_go_round() -> None:
 
 
 @pytest.fixture
-def starved() -> tuple[Problem, list[Any], list[Taken], Unfulfilled]:
+def starved() -> tuple[Problem, list[Any], list[PathStep], LivenessViolation]:
     """A waits; b comes, goes in, leaves, for ever."""
     problem = Problem(living.lock, Scope(2, bug=True), Options(properties=("served",)))
     find = {str(i): i for i in problem.selection.transitions}
-    path = [Taken(find[name]) for name in ("come(0)", "come(1)", "go_in(1)", "leave(1)")]
-    states = replay(problem.evaluator, problem.evaluator.initial[0], path)
-    return problem, states, path, Unfulfilled(problem.selection.demands[0], 1, 1)
+    path = [PathStep(find[name]) for name in ("come(0)", "come(1)", "go_in(1)", "leave(1)")]
+    states = replay_path(problem.evaluator, problem.evaluator.initial[0], path)
+    return problem, states, path, LivenessViolation(problem.selection.liveness_instances[0], 1, 1)
 
 
-def test_the_examiner_of_lassos(starved: tuple[Problem, list[Any], list[Taken], Unfulfilled]) -> None:
+def test_the_examiner_of_lassos(
+    starved: tuple[Problem, list[Any], list[PathStep], LivenessViolation],
+) -> None:
     problem, states, path, right = starved
 
-    def judged(wrong: Unfulfilled, steps: int = 4) -> str:
-        return flaw(problem.evaluator, wrong, states[: steps + 1], path[:steps])
+    def judged(wrong: LivenessViolation, steps: int = 4) -> str:
+        return explain_invalid_lasso(problem.evaluator, wrong, states[: steps + 1], path[:steps])
 
-    other = problem.selection.demands[1]
+    other = problem.selection.liveness_instances[1]
     assert judged(right) == ""
     assert judged(replace(right, since=0)) == "it is not demanded after step 0"
     assert judged(replace(right, cycle_from=2)) == "the cycle does not close"
     assert judged(replace(right, cycle_from=1), steps=1) == "go_in(0) is always enabled and never taken"
-    assert judged(replace(right, demand=other, since=2)) == "it becomes true"
+    assert judged(replace(right, liveness=other, since=2)) == "it becomes true"
 
 
 def test_a_lasso_has_no_faults() -> None:
     problem = Problem(living.wire, Scope(1), Options(properties=("all_arrived",)))
     find = {str(i): i for i in problem.selection.transitions}
-    path = [Taken(find[name]) for name in ("send()", "drop()", "send()", "drop()")]
-    states = replay(problem.evaluator, problem.evaluator.initial[0], path)
-    unfulfilled = Unfulfilled(problem.selection.demands[0], 0, 0)
-    assert flaw(problem.evaluator, unfulfilled, states, path) == "there is a fault after step 0"
+    path = [PathStep(find[name]) for name in ("send()", "drop()", "send()", "drop()")]
+    states = replay_path(problem.evaluator, problem.evaluator.initial[0], path)
+    unfulfilled = LivenessViolation(problem.selection.liveness_instances[0], 0, 0)
+    assert (
+        explain_invalid_lasso(problem.evaluator, unfulfilled, states, path) == "there is a fault after step 0"
+    )
 
 
 # -- what keeps from deciding --
@@ -308,7 +312,7 @@ def test_memory_that_is_enough_for_the_search_but_not_for_the_graph(megabytes: i
 
 def turn_within(megabytes: int) -> None:
     """Turn all wheels with so much memory to spare, and print the result."""
-    limits = Limits(memory=current_memory() + RESERVE + (megabytes << 20))
+    limits = Limits(memory=read_current_memory() + RESERVE_BYTES + (megabytes << 20))
     result = native(odometer_with_demand(), protocols.Scope(6), limits=limits)
     print(json.dumps([result.verdict, result.distinct_states, result.reason, verdicts(result)]))  # noqa: T201
 
@@ -335,7 +339,7 @@ def odometer_with_demand() -> Model[Any]:
 def test_interrupted_while_the_graph_is_built(engine: str) -> None:
     def listen(progress: Progress) -> None:
         if progress.phase:
-            raise Stop
+            raise StopSearch
 
     model, size = (odometer_with_demand(), 5) if engine == "native" else (living.ring, 20)
     options = Options(on_progress=listen, cache=False)
@@ -496,8 +500,8 @@ def test_random_protocols_are_judged_as_by_the_oracle(program: Program) -> None:
         return
     runs = Runs(model, scope)
     assume(len(runs.strong) < 7)
-    expected = dict.fromkeys((p.name for p in model.properties.values() if p.kind in LIVENESS), NOWHERE)
-    for demand in runs.demands.demands:
+    expected = dict.fromkeys((p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS), NOWHERE)
+    for demand in runs.demands.liveness_instances:
         expected[demand.prop.name] = min(expected[demand.prop.name], runs.depth(demand) or NOWHERE)
     assert {name: result.properties[name].depth or NOWHERE for name in expected} == expected
 

@@ -12,7 +12,7 @@ from tests.checker.agreement import ENGINES, TWO_PHASE_COMMIT, facts, fired, fir
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Model, Options, Simulation, UsageError, simulate
 from zabcheck.checker.dsl.values import render
-from zabcheck.checker.exploration.problem import Problem, Stop
+from zabcheck.checker.exploration.problem import Problem, StopSearch
 
 if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
@@ -142,7 +142,7 @@ def followed(problem: Problem, trace: Trace) -> dict[str, str]:
             and {n: render(v) for n, v in i.named_arguments.items()} == step.arguments
         )
         state = dict(problem.evaluator.successors(state, instance))[step.choices]
-    return {field.label: render(value) for field, value in zip(problem.shape.fields, state, strict=True)}
+    return {field.label: render(value) for field, value in zip(problem.schema.fields, state, strict=True)}
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -194,7 +194,7 @@ def test_it_ends_when_time_is_up(engine: str) -> None:
 def test_it_ends_when_the_listener_says_so(engine: str) -> None:
     def stop(progress: Progress) -> None:
         if progress.generated_states:
-            raise Stop
+            raise StopSearch
 
     result = walk(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 10**9, 100), engine, on_progress=stop)
     assert (result.verdict, result.reason.partition(";")[0]) == ("incomplete", "interrupted")

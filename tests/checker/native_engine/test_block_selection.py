@@ -27,17 +27,22 @@ pytestmark = needs_core
 
 def test_records_that_change_together_share_a_block() -> None:
     units, tens = [n % 30 for n in range(900)], [n // 30 for n in range(900)]
-    assert block_selection.joined([units, tens, [n // 2 for n in units], [0] * 900], alone=3) == (0, 1, 0, 2)
+    assert block_selection.select_blocks([units, tens, [n // 2 for n in units], [0] * 900], alone=3) == (
+        0,
+        1,
+        0,
+        2,
+    )
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-@pytest.mark.parametrize("few_rows", [0, block_selection.FEW_ROWS], ids=["taken back", "kept"])
+@pytest.mark.parametrize("few_rows", [0, block_selection.MIN_WASTEFUL_ROWS], ids=["taken back", "kept"])
 def test_any_blocks_find_the_same(
     workers: int, store: str, few_rows: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     model = shipped("raft")
-    apart, chosen, join = native(model, None, witness=first_goal(model)), [], block_selection.joined
+    apart, chosen, join = native(model, None, witness=first_goal(model)), [], block_selection.select_blocks
 
     def joined(columns: list[list[int]], alone: int) -> tuple[int, ...]:
         chosen.append(join(columns, alone))

@@ -19,7 +19,7 @@ from zabcheck.checker import Limits, Model, Options, Simulation, check, option, 
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.checker.native_engine.persistence.cache import CacheSection
 from zabcheck.checker.native_engine.persistence.tables import make_table_key
-from zabcheck.model import NAMES, models, shipped
+from zabcheck.model import MODEL_NAMES, models, shipped
 from zabcheck.model.examples import two_phase_commit
 from zabcheck.model.zab.decisions import Rules
 
@@ -205,7 +205,7 @@ def make_key(name, **bounds):
     return make_table_key(Problem(model, model.scope(**bounds), Options()))
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", MODEL_NAMES)
 def test_a_shipped_model_has_a_key_that_a_search_leaves_unchanged(name):
     before = make_key(name)
     cached(shipped(name), None, limits=Limits(depth=2))
@@ -217,9 +217,9 @@ def test_a_shipped_model_has_a_key_that_a_search_leaves_unchanged(name):
     [
         ("zab", "zabcheck.model.zab.decisions.Rules.is_quorum", lambda *_: True),
         ("zab", "zabcheck.model.zab.decisions.Rules.is_quorum", Rules.may_accept),
-        ("zab", "zabcheck.model.zab.decisions.successor", max),
+        ("zab", "zabcheck.model.zab.decisions.next_zxid", max),
         ("zookeeper", "zabcheck.model.quorums.Majority.weight", lambda *_: 1),
-        ("zookeeper", "zabcheck.model.zookeeper.scope.KINDS", ("add",)),
+        ("zookeeper", "zabcheck.model.zookeeper.scope.CHANGE_KINDS", ("add",)),
     ],
 )
 def test_patching_a_shipped_model_invalidates_its_tables(monkeypatch, name, target, value):

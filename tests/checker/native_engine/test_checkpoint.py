@@ -18,7 +18,7 @@ from tests.checker.agreement import (
     needs_core,
 )
 from zabcheck.checker import CheckpointError, Limits, Model, Options, UsageError, check, option, require
-from zabcheck.checker.exploration.problem import Stop
+from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.model import models
 
 if TYPE_CHECKING:
@@ -99,7 +99,7 @@ def stopping_at(report: int) -> Any:
     def listen(progress: Progress) -> None:
         left[0] -= 1
         if not left[0]:
-            raise Stop
+            raise StopSearch
 
     return listen
 
@@ -179,7 +179,7 @@ def test_stopped_by_the_progress_listener(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int, store: str
 ) -> None:
     """Between any two evaluations: also in the middle of a level, with a goal reached in it, and of a step."""
-    monkeypatch.setattr("zabcheck.checker.exploration.problem.REPORT_EVERY", 0)
+    monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
     scope, path = TWO_PHASE_COMMIT.scope(rms=3), tmp_path / "checkpoint"
     whole = native(TWO_PHASE_COMMIT, scope, witness="all_committed")
     stops = 0

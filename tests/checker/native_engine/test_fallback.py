@@ -65,9 +65,11 @@ def talk(*, with_lamps: bool) -> Model[Scope]:
 @pytest.fixture(autouse=True)
 def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
     """Conclude after few states, and take plain Python for cheap."""
-    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.FEW", 100)
-    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.SOON", 0)
-    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.Payoff._plain_cost", lambda *_: 0.0)
+    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.MIN_SAMPLE_STATES", 100)
+    monkeypatch.setattr("zabcheck.checker.native_engine.fallback.GRACE_SECONDS", 0)
+    monkeypatch.setattr(
+        "zabcheck.checker.native_engine.fallback.FallbackMonitor._measure_interpreter_cost", lambda *_: 0.0
+    )
 
 
 @pytest.mark.slow

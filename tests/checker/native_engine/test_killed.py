@@ -12,7 +12,7 @@ import pytest
 
 from tests.checker.agreement import facts, native, needs_core
 from zabcheck.checker import Limits, Options, check
-from zabcheck.checker.exploration.problem import Stop
+from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.model import shipped
 
 if TYPE_CHECKING:
@@ -43,10 +43,10 @@ check(model, model.scope(rms=5), Options(on_progress=listen))
 def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """An empty cache, and checkpoints whenever they can be written."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    monkeypatch.setattr("zabcheck.checker.native_engine.bfs.CHECKPOINT_EVERY", 0)
-    monkeypatch.setattr("zabcheck.checker.native_engine.bfs.REPORT_EVERY", 0)
-    monkeypatch.setattr("zabcheck.checker.exploration.problem.REPORT_EVERY", 0)
-    monkeypatch.setattr("zabcheck.checker.native_engine.bfs.PAUSE", 1e9)
+    monkeypatch.setattr("zabcheck.checker.native_engine.bfs.CHECKPOINT_INTERVAL", 0)
+    monkeypatch.setattr("zabcheck.checker.native_engine.bfs.POLL_INTERVAL", 0)
+    monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
+    monkeypatch.setattr("zabcheck.checker.native_engine.bfs.MAX_CHECKPOINT_OVERHEAD", 1e9)
     return tmp_path
 
 
@@ -71,7 +71,7 @@ def interrupted(states: int) -> list[str]:
 
     def listen(progress: Progress) -> None:
         if progress.distinct_states >= states:
-            raise Stop
+            raise StopSearch
 
     part = check(TWO_PHASE_COMMIT, SCOPE, Options(on_progress=listen))
     assert part.verdict == "incomplete"

@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from tests.checker.agreement import native, needs_core
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 
 EXAMPLES = 400
 
@@ -53,9 +53,9 @@ def test_random_protocols_vary() -> None:
     assert seen["transition that never fires"]
     assert seen["holds"]
     assert seen["violated"]
-    depths = {kind: {depth for name, depth in kinds if name == kind.value} for kind in Kind}
-    assert len(depths[Kind.INVARIANT]) >= 1
-    assert len(depths[Kind.STEP]) >= 1
-    assert len(depths[Kind.GOAL]) >= 1
-    assert depths[Kind.ASSERTION]
-    assert depths[Kind.FINAL]
+    depths = {kind: {depth for name, depth in kinds if name == kind.value} for kind in PropertyKind}
+    assert len(depths[PropertyKind.INVARIANT]) >= 1
+    assert len(depths[PropertyKind.STEP]) >= 1
+    assert len(depths[PropertyKind.GOAL]) >= 1
+    assert depths[PropertyKind.ASSERTION]
+    assert depths[PropertyKind.FINAL]

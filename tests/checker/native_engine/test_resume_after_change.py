@@ -11,7 +11,7 @@ import pytest
 
 from tests.checker.agreement import facts, interpreted, needs_core
 from zabcheck.checker import Cell, Limits, Model, Options, check, choose, require
-from zabcheck.model_loader import load
+from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
 
@@ -21,7 +21,7 @@ SOURCE = (Path(__file__).parents[2] / "model/two_phase_commit.py").read_text(enc
 def load_source(folder, source):
     folder.mkdir()
     (folder / "edited.py").write_text(source, encoding="utf-8")
-    return load(folder / "edited.py")
+    return load_model(folder / "edited.py")
 
 
 @pytest.mark.parametrize(
@@ -135,5 +135,5 @@ print(result.states_by_depth, result.notes[0])
         output = subprocess.check_output(
             [sys.executable, "-c", script, *arguments], cwd=tmp_path, env=environment
         )
-    expected = check(load(name), None, Options(limits=Limits(depth=7), cache=False))
+    expected = check(load_model(name), None, Options(limits=Limits(depth=7), cache=False))
     assert output.decode().startswith(f"{expected.states_by_depth} resumed c at ")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.proof.formula import Relation, Sort, exists, forall
-from zabcheck.checker.proof.theory import Mutant, Named, Step, Theory, transition
+from zabcheck.checker.proof.theory import Mutant, NamedFormula, Theory, TransitionBuilder, build_transition
 
 if TYPE_CHECKING:
     from zabcheck.checker.proof.formula import Term
@@ -16,7 +16,7 @@ lit = Relation("lit", (Lamp,), "the lamp is lit")
 touched = Relation("touched", (Lamp,), "the lamp was lit once")
 
 
-def light(step: Step, x: Term) -> None:
+def light(step: TransitionBuilder, x: Term) -> None:
     """Light a lamp whose predecessors are lit."""
     step.require("those before are lit", forall(y, (y < x) >> lit(y)))
     step.ensure("NoneBehind", forall(y, (lit(y) & (x < y)) >> lit(x)), "No lamp behind is lit.")
@@ -24,7 +24,7 @@ def light(step: Step, x: Term) -> None:
     step.insert(touched, x)
 
 
-def darken(step: Step, x: Term) -> None:
+def darken(step: TransitionBuilder, x: Term) -> None:
     """Put out a lamp and all behind it."""
     step.assign(lit, y, value=lit(y) & (y < x))
 
@@ -37,12 +37,14 @@ THEORY = Theory(
     relations=(lit, touched),
     axioms=(),
     initially=(),
-    transitions={"light": transition(light, {"x": x}), "darken": transition(darken, {"x": x})},
+    transitions={"light": build_transition(light, {"x": x}), "darken": build_transition(darken, {"x": x})},
     invariant=(
-        Named("no-gap", forall((x, y), (lit(y) & (x < y)) >> lit(x)), "No gap.", "Lit in order."),
-        Named("lit-touched", forall(x, lit(x) >> touched(x)), "Lit were touched.", "By lighting."),
+        NamedFormula("no-gap", forall((x, y), (lit(y) & (x < y)) >> lit(x)), "No gap.", "Lit in order."),
+        NamedFormula("lit-touched", forall(x, lit(x) >> touched(x)), "Lit were touched.", "By lighting."),
     ),
-    safety=(Named("Touched", forall(y, lit(y) >> exists(x, touched(x) & (x <= y))), "Somebody was here."),),
+    safety=(
+        NamedFormula("Touched", forall(y, lit(y) >> exists(x, touched(x) & (x <= y))), "Somebody was here."),
+    ),
 )
 CARELESS = Mutant(
     "careless",

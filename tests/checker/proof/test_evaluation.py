@@ -24,11 +24,11 @@ from zabcheck.checker.proof.formula import (
     Term,
     Variable,
 )
-from zabcheck.checker.proof.formula_compiler import witness
+from zabcheck.checker.proof.formula_compiler import compile_witness_search
 from zabcheck.model.abstract import THEORY, ensemble
 
 if TYPE_CHECKING:
-    from zabcheck.checker.proof.theory import Named
+    from zabcheck.checker.proof.theory import NamedFormula
 
 Values = dict[Variable, int]
 
@@ -89,13 +89,13 @@ def scattered(random: Random, share: float) -> Structure:
 
 
 @pytest.mark.parametrize("claim", [*THEORY.invariant, *THEORY.safety], ids=lambda claim: claim.name)
-def test_every_formula(claim: Named) -> None:
+def test_every_formula(claim: NamedFormula) -> None:
     random = Random(claim.name)
     for share in (0.02, 0.1, 0.3, 0.6, 0.9, 0.98):
         structure = scattered(random, share)
         expected = is_true(claim.formula, structure, {})
         assert structure.holds(claim.formula) == expected
-        found = witness(claim.formula)(
+        found = compile_witness_search(claim.formula)(
             structure.relations, structure.domain.functions, structure.domain.ranges()
         )
         if isinstance(claim.formula, Quantified):

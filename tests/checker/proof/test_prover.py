@@ -9,14 +9,19 @@ import z3
 
 from tests.checker.proof.lamp import CARELESS, THEORY, lit, x
 from zabcheck.checker import UsageError
-from zabcheck.checker.exploration.problem import Stop
-from zabcheck.checker.proof.finite_model import Domain, initial, play, replayed
-from zabcheck.checker.proof.prover import Effort, prove
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.proof.finite_model import (
+    Domain,
+    build_initial_structure,
+    replay_until_violation,
+    run_script,
+)
+from zabcheck.checker.proof.prover import SolverLimits, prove
 from zabcheck.checker.proof.result import ProofResult
-from zabcheck.checker.proof.theory import Step
+from zabcheck.checker.proof.theory import TransitionBuilder
 
 if TYPE_CHECKING:
-    from zabcheck.checker.proof.result import Judged
+    from zabcheck.checker.proof.result import ObligationResult
 
 LAMPS = Domain({"lamp": ("0", "1", "2")}, {})
 
@@ -55,8 +60,8 @@ def test_some_obligations() -> None:
 
 def test_a_bound_on_the_first_sort() -> None:
     theory = CARELESS.apply(THEORY)
-    assert prove(theory, effort=Effort(servers=1)).verdict == "proved"
-    assert prove(theory, effort=Effort(servers=2)).verdict == "refuted"
+    assert prove(theory, effort=SolverLimits(servers=1)).verdict == "proved"
+    assert prove(theory, effort=SolverLimits(servers=2)).verdict == "refuted"
 
 
 @pytest.mark.parametrize("error", [z3.Z3Exception("out of memory"), None])
@@ -75,15 +80,16 @@ def test_what_z3_does_not_decide_is_unknown(monkeypatch: pytest.MonkeyPatch, err
 
 @pytest.mark.parametrize("rlimit", [1, 50])
 def test_an_exhausted_resource_limit_is_unknown(rlimit: int) -> None:
-    result = prove(THEORY, ("light/no-gap",), Effort(rlimit=rlimit))
+    result = prove(THEORY, ("light/no-gap",), SolverLimits(rlimit=rlimit))
     assert [(j.verdict, j.reason) for j in result.judged] == [("unknown", "resource limit")]
 
 
 @pytest.mark.parametrize(
-    ("effort", "limits"), [(Effort(), {"rlimit": 10_000_000}), (Effort(seconds=500), {"timeout": 100_000})]
+    ("effort", "limits"),
+    [(SolverLimits(), {"rlimit": 10_000_000}), (SolverLimits(seconds=500), {"timeout": 100_000})],
 )
 def test_only_an_explicit_time_limit_sets_a_timeout(
-    monkeypatch: pytest.MonkeyPatch, effort: Effort, limits: dict[str, int]
+    monkeypatch: pytest.MonkeyPatch, effort: SolverLimits, limits: dict[str, int]
 ) -> None:
     options: dict[object, object] = {}
     set_options = z3.Solver.set
@@ -101,16 +107,16 @@ def test_only_an_explicit_time_limit_sets_a_timeout(
 def test_a_timeout_is_not_an_interruption(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(z3.Solver, "check", lambda _: z3.unknown)
     monkeypatch.setattr(z3.Solver, "reason_unknown", lambda _: "canceled")
-    assert [j.reason for j in prove(THEORY, ("safety",), Effort(seconds=1)).judged] == ["timeout"]
+    assert [j.reason for j in prove(THEORY, ("safety",), SolverLimits(seconds=1)).judged] == ["timeout"]
 
 
 def test_what_an_interruption_leaves_is_unknown() -> None:
-    seen: list[Judged] = []
+    seen: list[ObligationResult] = []
 
-    def listener(judged: Judged) -> None:
+    def listener(judged: ObligationResult) -> None:
         seen.append(judged)
         if len(seen) == 3:
-            raise Stop
+            raise StopSearch
 
     result = prove(THEORY, listener=listener)
     assert (result.verdict, result.counts) == ("unknown", {"proved": 3, "unknown": 5})
@@ -121,24 +127,26 @@ def test_nothing_is_no_proof() -> None:
 
 
 def test_a_run() -> None:
-    start = initial(THEORY, LAMPS, {})
-    run = play(THEORY, start, [("light", "0"), ("light", "1"), ("darken", "1")])
+    start = build_initial_structure(THEORY, LAMPS, {})
+    run = run_script(THEORY, start, [("light", "0"), ("light", "1"), ("darken", "1")])
     assert [sorted(m.structure.relations["lit"]) for m in run] == [[(0,)], [(0,), (1,)], [(0,)]]
     with pytest.raises(UsageError, match=r"step 1, light\(2\), is not enabled: those before are lit"):
-        play(THEORY, start, [("light", "2")])
+        run_script(THEORY, start, [("light", "2")])
     with pytest.raises(UsageError, match="light: no lamp is called 7; there are 0, 1, 2"):
-        play(THEORY, start, [("light", "7")])
+        run_script(THEORY, start, [("light", "7")])
 
 
 def test_a_run_of_a_mutant() -> None:
-    replay = replayed(CARELESS.apply(THEORY), initial(THEORY, LAMPS, {}), CARELESS.script)
+    replay = replay_until_violation(
+        CARELESS.apply(THEORY), build_initial_structure(THEORY, LAMPS, {}), CARELESS.script
+    )
     assert (replay.steps, replay.violated) == (("light(1)", "light(0)"), ("NoneBehind",))
 
 
 def test_mistakes_in_a_theory_are_found() -> None:
     with pytest.raises(TypeError, match=r"lit takes \(lamp\), not \(lamp, lamp\)"):
         lit(x, x)
-    step = Step((x,))
+    step = TransitionBuilder((x,))
     step.insert(lit, x)
     with pytest.raises(TypeError, match="lit is changed twice"):
         step.insert(lit, x)

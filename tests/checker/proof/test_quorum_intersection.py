@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from zabcheck.checker.proof import quorum_intersection
-from zabcheck.checker.proof.quorum_intersection import MOST_LOSSES, analyse
+from zabcheck.checker.proof.quorum_intersection import MAX_LOSSES, analyse_quorum_system
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -41,7 +41,7 @@ def subsets(members: Set) -> list[Set]:
 def test_all_sets_agree(weights: tuple[int, ...], least: int) -> None:
     members = frozenset(range(len(weights)))
     quorums = {s for s in subsets(members) if sum(weights[i] for i in s) > least}
-    found = analyse(members, threshold(weights, least))
+    found = analyse_quorum_system(members, threshold(weights, least))
     disjoint = any(not one & other for one in quorums for other in quorums)
     assert found.verdict == ("violated" if disjoint or not quorums else "holds")
     assert (found.disjoint is not None) == disjoint
@@ -62,16 +62,16 @@ def test_all_sets_agree(weights: tuple[int, ...], least: int) -> None:
 
 
 def test_a_mutant_is_refuted() -> None:
-    found = analyse(range(1, 5), at_least_half)
+    found = analyse_quorum_system(range(1, 5), at_least_half)
     assert found.verdict == "violated"
     assert found.disjoint is not None
     one, other = found.disjoint
     assert (len(one), len(other), len(one | other)) == (2, 2, 4)
-    assert analyse(range(1, 5), majority).verdict == "holds"
+    assert analyse_quorum_system(range(1, 5), majority).verdict == "holds"
 
 
 def test_no_quorum_at_all() -> None:
-    found = analyse(range(3), lambda _: False)
+    found = analyse_quorum_system(range(3), lambda _: False)
     assert (found.verdict, found.disjoint, found.smallest) == ("violated", None, None)
     assert found.losses == (frozenset(),)
 
@@ -80,17 +80,17 @@ def test_no_quorum_at_all() -> None:
 @pytest.mark.parametrize("members", [31, 51])
 def test_many_members(members: int) -> None:
     """31 is where z3's default solver turns numbers into bits and does not come back."""
-    found = analyse(range(members), majority, seconds=60)
+    found = analyse_quorum_system(range(members), majority, seconds=60)
     assert (found.verdict, found.reason) == ("holds", "")
     assert found.smallest is not None
     assert len(found.smallest) == members // 2 + 1
-    assert len(found.losses) == MOST_LOSSES
+    assert len(found.losses) == MAX_LOSSES
     assert not found.losses_complete
     assert {len(loss) for loss in found.losses} == {members // 2 + 1}
 
 
 def test_no_time() -> None:
-    found = analyse(range(5), majority, seconds=1e-9)
+    found = analyse_quorum_system(range(5), majority, seconds=1e-9)
     assert (found.verdict, found.reason) == ("incomplete", "the time limit was reached")
 
 
@@ -99,8 +99,8 @@ def test_what_is_left_undecided_does_not_undo_the_verdict(monkeypatch: pytest.Mo
         yield frozenset({1, 2})
         raise quorum_intersection._UndecidedError("enough")  # noqa: SLF001 - what z3 would bring about
 
-    monkeypatch.setattr(quorum_intersection._Questions, "losses", losses)  # noqa: SLF001 - as above
-    found = analyse(range(3), majority)
+    monkeypatch.setattr(quorum_intersection._QuorumSolver, "find_minimal_losses", losses)  # noqa: SLF001 - as above
+    found = analyse_quorum_system(range(3), majority)
     assert (found.verdict, found.reason, found.losses_complete) == ("holds", "enough", False)
     assert found.losses == (frozenset({1, 2}),)
 
@@ -112,4 +112,4 @@ def test_what_z3_finds_is_looked_at_again() -> None:
         return not all(isinstance(term, int) for term in inside.values())
 
     with pytest.raises(AssertionError, match="z3 takes"):
-        analyse(range(2), two_faced)
+        analyse_quorum_system(range(2), two_faced)

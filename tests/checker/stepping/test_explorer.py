@@ -26,7 +26,7 @@ def explorer() -> Explorer:
 
 
 def test_a_place(explorer: Explorer) -> None:
-    place = explorer.place(0, BAD[:1])
+    place = explorer.describe_state(0, BAD[:1])
     assert place.taken == BAD[:1]
     assert dict(place.fields)["managers[rm1].state"] == "PREPARED"
     assert [change.field for change in place.changed] == ["managers[rm1].state", "messages"]
@@ -36,36 +36,38 @@ def test_a_place(explorer: Explorer) -> None:
 
 
 def test_a_path_is_followed_as_far_as_it_goes(explorer: Explorer) -> None:
-    place = explorer.place(0, (*BAD[:2], "prepare(rm2)", "prepare(rm3)"))
+    place = explorer.describe_state(0, (*BAD[:2], "prepare(rm2)", "prepare(rm3)"))
     assert place.taken == BAD[:2]
     assert place.stopped.startswith("step 3, prepare(rm2), is not possible: require(")
-    assert explorer.place(0, ("nonsense()",)).stopped.endswith("has no step nonsense() in this scope")
+    assert explorer.describe_state(0, ("nonsense()",)).stopped.endswith(
+        "has no step nonsense() in this scope"
+    )
 
 
 def test_random_steps_can_be_taken_and_end_at_a_violation(explorer: Explorer) -> None:
     for seed in range(20):
-        steps = explorer.wander(0, BAD[:1], 30, seed)
-        assert steps == explorer.wander(0, BAD[:1], 30, seed)
-        place = explorer.place(0, (*BAD[:1], *steps))
+        steps = explorer.walk_randomly(0, BAD[:1], 30, seed)
+        assert steps == explorer.walk_randomly(0, BAD[:1], 30, seed)
+        place = explorer.describe_state(0, (*BAD[:1], *steps))
         assert not place.stopped
-        assert len(steps) == 30 or not place.enabled or any(j.violated for j in place.judgements)
+        assert len(steps) == 30 or not place.enabled or any(j.violated for j in place.statuses)
 
 
 def test_a_violation_is_found_from_a_place_on(explorer: Explorer) -> None:
     for begin in ((), BAD[:2]):
-        sought = explorer.seek(0, begin, "consistent", 60)
+        sought = explorer.find_shortest_path(0, begin, "consistent", 60)
         assert sought.steps is not None
         assert len(sought.steps) == len(BAD) - len(begin)
-        place = explorer.place(0, (*begin, *sought.steps))
-        assert [j.prop.name for j in place.judgements if j.violated] == ["consistent"]
+        place = explorer.describe_state(0, (*begin, *sought.steps))
+        assert [j.prop.name for j in place.statuses if j.violated] == ["consistent"]
 
 
 def test_a_goal_is_found_from_a_place_on(explorer: Explorer) -> None:
-    sought = explorer.seek(0, ("prepare(rm1)",), "all_committed", 60)
+    sought = explorer.find_shortest_path(0, ("prepare(rm1)",), "all_committed", 60)
     assert sought.steps is not None
-    place = explorer.place(0, ("prepare(rm1)", *sought.steps))
-    assert next(j for j in place.judgements if j.prop.name == "all_committed").holds
-    assert explorer.seek(0, ("prepare(rm1)", *sought.steps), "all_committed", 60).steps == ()
+    place = explorer.describe_state(0, ("prepare(rm1)", *sought.steps))
+    assert next(j for j in place.statuses if j.prop.name == "all_committed").holds
+    assert explorer.find_shortest_path(0, ("prepare(rm1)", *sought.steps), "all_committed", 60).steps == ()
 
 
 def test_a_goal_with_a_guard_is_not_there_where_the_guard_is_false() -> None:
@@ -82,22 +84,22 @@ def test_a_goal_with_a_guard_is_not_there_where_the_guard_is_false() -> None:
         require(s.n > 2)
         return True
 
-    assert Explorer(guarded, Scope()).seek(0, (), "third", 60).steps == ("count()",) * 3
+    assert Explorer(guarded, Scope()).find_shortest_path(0, (), "third", 60).steps == ("count()",) * 3
 
 
 def test_what_is_not_there_is_not_found(explorer: Explorer) -> None:
-    sought = explorer.seek(0, ("decide_abort()",), "all_committed", 60)
+    sought = explorer.find_shortest_path(0, ("decide_abort()",), "all_committed", 60)
     assert sought.steps is None
     assert sought.reason == "there is no such state from here on within this scope"
 
 
 def test_a_search_that_is_given_up_says_so() -> None:
     large = Explorer(model, Scope(rms=12))
-    assert "limit of 0 seconds" in large.seek(0, (), "consistent", 0).reason
+    assert "limit of 0 seconds" in large.find_shortest_path(0, (), "consistent", 0).reason
 
 
 def test_what_makes_no_sense_is_refused(explorer: Explorer) -> None:
     with pytest.raises(UsageError, match="no property nonsense"):
-        explorer.seek(0, (), "nonsense", 1)
+        explorer.find_shortest_path(0, (), "nonsense", 1)
     with pytest.raises(UsageError, match="no initial state 1"):
-        explorer.place(1, ())
+        explorer.describe_state(1, ())

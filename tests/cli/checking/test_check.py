@@ -113,7 +113,7 @@ def test_a_search_that_runs_out_of_memory_says_what_would_help(
     zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
-        "zabcheck.checker.native_engine.memory_budget.MemoryBudget.for_core", lambda *_: 20 << 20
+        "zabcheck.checker.native_engine.memory_budget.MemoryBudget.bytes_for_core", lambda *_: 20 << 20
     )
     outcome = zabcheck("check", "zab", "--timeouts", 3, "--workers", 1, "--no-cache", "--max-memory", "99G")
     said = " ".join(outcome.out.split())

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from zabcheck.implementation.local.apache import DEBIAN
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
 from zabcheck.model.zookeeper.state.messages import Role
 
 if TYPE_CHECKING:
@@ -20,7 +20,9 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.servers,
-    pytest.mark.skipif(not any(DEBIAN.glob("zookeeper-3*.jar")), reason="Apache ZooKeeper is not installed"),
+    pytest.mark.skipif(
+        not any(DEBIAN_JAR_DIR.glob("zookeeper-3*.jar")), reason="Apache ZooKeeper is not installed"
+    ),
 ]
 
 

@@ -10,7 +10,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from tests.checker.agreement import needs_core
-from zabcheck.api import question
+from zabcheck.api import prepare_query
 from zabcheck.model import PRESETS, shipped
 
 pytestmark = needs_core
@@ -278,6 +278,6 @@ def test_other_variants_take_the_bounds_of_the_base_model(preset):
     for name, variant in shipped(preset).variants.items():
         if "start" in variant.needs:
             own, base = (
-                vars(question(shipped(model), variant=name).scope) for model in (preset, "zookeeper")
+                vars(prepare_query(shipped(model), variant=name).scope) for model in (preset, "zookeeper")
             )
             assert own.items() >= base.items()

@@ -7,7 +7,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from zabcheck.implementation.local.apache import SERVER
+from zabcheck.implementation.local.apache import MAIN_CLASS_ENTRY
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,7 +26,7 @@ def _release(folder: Path, name: str) -> Path:
     """A folder with what looks like the jar of a release."""
     folder.mkdir()
     with ZipFile(folder / f"zookeeper-{name}.jar", "w") as jar:
-        jar.writestr(SERVER, b"")
+        jar.writestr(MAIN_CLASS_ENTRY, b"")
     return folder
 
 
@@ -68,7 +68,7 @@ def test_no_java(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
 def test_a_distribution_without_the_package(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("zabcheck.implementation.local.apache.DEBIAN", tmp_path)
+    monkeypatch.setattr("zabcheck.implementation.local.apache.DEBIAN_JAR_DIR", tmp_path)
     outcome = zabcheck("conform", "--walks", 1)
     assert (outcome.status, outcome.out) == (2, "")
     assert "apt-get install --no-install-recommends zookeeper" in outcome.err

@@ -64,7 +64,7 @@ def test_selecting_every_obligation_is_the_whole_proof(
 def test_an_exhausted_budget_suggests_a_next_step(
     zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(prover, "Effort", partial(prover.Effort, rlimit=100))
+    monkeypatch.setattr(prover, "SolverLimits", partial(prover.SolverLimits, rlimit=100))
     outcome = zabcheck("prove", "--obligation", "safety/P1s")
     text = " ".join(outcome.out.split())
     assert outcome.status == 3

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck import validate
-from zabcheck.implementation.local.apache import DEBIAN
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.servers,
-    pytest.mark.skipif(not any(DEBIAN.glob("zookeeper-3*.jar")), reason="Apache ZooKeeper is not installed"),
+    pytest.mark.skipif(
+        not any(DEBIAN_JAR_DIR.glob("zookeeper-3*.jar")), reason="Apache ZooKeeper is not installed"
+    ),
 ]
 ELECTED = [
     "zookeeper",

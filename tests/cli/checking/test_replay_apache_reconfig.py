@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.real.ensemble import folders
-from zabcheck.checker.evaluation.evaluator import Taken
-from zabcheck.cli.checking.conform import evaluator, scopes
-from zabcheck.conformance.apache.replay import take
+from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.cli.checking.conform import list_scopes, make_evaluator
+from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state.server import Phase
 
@@ -34,16 +34,18 @@ connect 2 1; leader_process_followerinfo 1 2; learner_process_leaderinfo 2 1; le
 
 def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) -> None:
     release, jars = max(folders().items())
-    model = evaluator(scopes(release, 1)[0] | {"change": "replace", "transactions": 0}, lambda: None)
+    model = make_evaluator(
+        list_scopes(release, 1)[0] | {"change": "replace", "transactions": 0}, lambda: None
+    )
     by_name = {" ".join(map(str, (each.name, *each.arguments))): each for each in model.selection.transitions}
     declared = model.model.transitions
     usual = [each for each in by_name.values() if declared[each.name].fair and not declared[each.name].fault]
-    path, states = list[Taken](), [model.initial[0]]
+    path, states = list[PathStep](), [model.initial[0]]
 
     def step(*instances: Any) -> bool:
         for instance in instances:
             for choices, after in model.successors(states[-1], instance):
-                path.append(Taken(instance, choices))
+                path.append(PathStep(instance, choices))
                 states.append(after)
                 return True
         return False
@@ -52,10 +54,10 @@ def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) 
         while name == "*" and step(*usual):
             pass
         assert name == "*" or step(by_name[name]), name
-    designated = model.view(states[-1]).servers[1]
+    designated = model.load_proxy(states[-1]).servers[1]
     assert (designated.is_leading, designated.disk.has(Zxid(2, 1))) == (True, False)
     assert designated.phase is Phase.DISCOVERY
-    assert take(model, path, states, tmp_path, jars).difference == ""
+    assert replay_on_apache(model, path, states, tmp_path, jars).difference == ""
     assert "Follower is ahead of the leader" in (tmp_path / "s1/zookeeper.log").read_text()
 
 

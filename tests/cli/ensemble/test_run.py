@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.cli.ensemble.shell_commands import ORDERS, next_words, obey
+from zabcheck.cli.ensemble.shell_commands import SHELL_COMMANDS, execute_command, list_completions
 from zabcheck.implementation.local.ensemble import LocalEnsemble, ServerState
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
@@ -36,34 +36,34 @@ def ensemble(tmp_path: Path) -> LocalEnsemble:
 
 def last(ensemble: LocalEnsemble) -> list[str]:
     """The lines of the status about links."""
-    return obey(ensemble, "status").splitlines()[4:]
+    return execute_command(ensemble, "status").splitlines()[4:]
 
 
 def test_links_are_cut_and_healed(ensemble: LocalEnsemble) -> None:
     assert last(ensemble) == []
-    obey(ensemble, "cut 2 1")
-    obey(ensemble, "  mute  3 1 ")
+    execute_command(ensemble, "cut 2 1")
+    execute_command(ensemble, "  mute  3 1 ")
     assert last(ensemble) == ["cut: 1-2", "nothing passes: 3 to 1"]
-    obey(ensemble, "cut 1 3")
+    execute_command(ensemble, "cut 1 3")
     assert last(ensemble) == ["cut: 1-2, 1-3"]
-    obey(ensemble, "heal 3")
+    execute_command(ensemble, "heal 3")
     assert last(ensemble) == ["cut: 1-2"]
-    obey(ensemble, "isolate 3")
+    execute_command(ensemble, "isolate 3")
     assert last(ensemble) == ["cut: 1-2, 1-3, 2-3"]
-    obey(ensemble, "heal 2 1")
+    execute_command(ensemble, "heal 2 1")
     assert last(ensemble) == ["cut: 1-3, 2-3"]
-    obey(ensemble, "heal")
+    execute_command(ensemble, "heal")
     assert last(ensemble) == []
 
 
 def test_status_and_help(ensemble: LocalEnsemble) -> None:
-    lines = obey(ensemble, "status").splitlines()
+    lines = execute_command(ensemble, "status").splitlines()
     assert [line.split() for line in lines] == [
         ["server", "process", "role", "epoch", "zxid"],
         *([str(sid), "down", "-", "0", "-"] for sid in (1, 2, 3)),
     ]
-    assert obey(ensemble, "help").count("\n") == len(ORDERS)
-    assert max(map(len, obey(ensemble, "help").splitlines())) <= 80
+    assert execute_command(ensemble, "help").count("\n") == len(SHELL_COMMANDS)
+    assert max(map(len, execute_command(ensemble, "help").splitlines())) <= 80
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_status_and_help(ensemble: LocalEnsemble) -> None:
 )
 def test_what_cannot_be_done(ensemble: LocalEnsemble, line: str, complaint: str) -> None:
     with pytest.raises(UsageError) as caught:
-        obey(ensemble, line)
+        execute_command(ensemble, line)
     assert str(caught.value).startswith(complaint)
 
 
@@ -102,15 +102,15 @@ def test_roles_name_the_servers_that_have_them(
     monkeypatch.setattr(ensemble.layout.__class__, "sids", range(1, 6))
     done: list[int] = []
     monkeypatch.setattr(ensemble, "kill", done.append)
-    obey(ensemble, "kill leader follower 1 follower observer")
+    execute_command(ensemble, "kill leader follower 1 follower observer")
     assert done == [3, 2, 1, 4, 5]
 
 
 @pytest.mark.parametrize(
     ("typed", "words"),
     [
-        ("", list(ORDERS)),
-        ("  ki", list(ORDERS)),
+        ("", list(SHELL_COMMANDS)),
+        ("  ki", list(SHELL_COMMANDS)),
         ("kill ", ["leader", "follower", "observer", "1", "2"]),
         ("kill 1 lea", ["leader", "follower", "observer", "1", "2"]),
         ("cut 1 2", ["leader", "follower", "observer", "1", "2"]),
@@ -120,13 +120,13 @@ def test_roles_name_the_servers_that_have_them(
     ],
 )
 def test_words_that_can_be_next(typed: str, words: list[str]) -> None:
-    assert next_words((1, 2), typed) == words
+    assert list_completions((1, 2), typed) == words
 
 
 def test_links_that_have_no_relays(tmp_path: Path) -> None:
     ensemble = LocalEnsemble(EnsembleLayout(tmp_path, client_port=free_ports(3)[0], direct=True))
     with pytest.raises(UsageError, match="have no relays between them"):
-        obey(ensemble, "cut 1 2")
+        execute_command(ensemble, "cut 1 2")
 
 
 def test_more_links_than_open_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.traces import outages
-from zabcheck.explorer.recording_endpoints import RecordedQuestions
+from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.ingest.redaction import Names
-from zabcheck.traces.validate import judge
+from zabcheck.traces.ingest.redaction import Redactor
+from zabcheck.traces.validate import validate_recording
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -31,8 +31,8 @@ PLACE = re.compile(r"(:\d+|,? (frame|at byte|byte|line) \d+)$")
 def secrets(recording: str) -> Iterator[str]:
     """All that identifies in a recording, but for short words and those that are English: any page may have them."""
     whole = open_recording([recording])
-    for view in range(whole.views):
-        for event in whole.events(view):
+    for view in range(whole.view_count):
+        for event in whole.read_events(view):
             words = [PLACE.sub("", event.at)]
             for name in IDENTIFYING:
                 value = getattr(event, name, None) or ()
@@ -59,13 +59,13 @@ def test_no_output_tells_who_it_was(
     told = zabcheck("validate", recording, "--redact", "--github", "--diagram", *options, *exports)
     traced = zabcheck("trace", recording, "--redact", "--show", "--output", tmp_path / "events.jsonl")
     assert (told.status, traced.status) == (plain.status, 0)
-    names = Names()
+    names = Redactor()
     whole = open_recording([recording], redaction=names)
-    explored = RecordedQuestions(names.file(recording), whole, judge(whole))
+    explored = RecordingEndpoints(names.redact_file_path(recording), whole, validate_recording(whole))
     outputs = {path.name: path.read_text(encoding="utf-8") for path in tmp_path.iterdir()}
     outputs |= {"terminal": told.out, "errors": told.err + traced.err, "timeline": traced.out}
     outputs["explorer"] = json.dumps(
-        [explored.answer(question, {"at": 0}) for question in ("about", "events", "event")]
+        [explored.dispatch(question, {"at": 0}) for question in ("about", "events", "event")]
     )
     assert len(outputs) >= 9
     found = {

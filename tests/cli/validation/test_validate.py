@@ -13,7 +13,7 @@ from tests.traces.story import ONE, legal
 from zabcheck.cli.main import main
 from zabcheck.traces import event as e
 from zabcheck.traces import jsonl
-from zabcheck.traces.validate import CHECKED
+from zabcheck.traces.validate import LIMIT_CHECK_INTERVAL
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -233,7 +233,7 @@ def test_interrupted(conforming, point):
 
 
 def test_interrupted_while_reading_reports_a_partial_result(tmp_path):
-    events = [HEADER, *(e.Looking(track="s1/log", seq=n, server=1) for n in range(2 * CHECKED))]
+    events = [HEADER, *(e.Looking(track="s1/log", seq=n, server=1) for n in range(2 * LIMIT_CHECK_INTERVAL))]
     path = tmp_path / "events.jsonl"
     path.write_bytes(b"".join(map(jsonl.line, events)))
     process = run_interrupted("zabcheck.cli.validation.validate:show", "validate", path, "--json", "-")

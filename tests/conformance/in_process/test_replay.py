@@ -11,13 +11,13 @@ import pytest
 
 from tests.implementation.quorum.test_peers import validated
 from zabcheck.checker import Options, check
-from zabcheck.checker.counterexample.replay import Rerun, rerun
-from zabcheck.checker.evaluation.evaluator import Evaluator, Taken
-from zabcheck.checker.evaluation.selection import select
-from zabcheck.conformance.in_process.ensemble import data_of
-from zabcheck.conformance.in_process.replay import reenact
-from zabcheck.conformance.in_process.server import stored_in
-from zabcheck.conformance.in_process.writes import as_modelled, entry_of
+from zabcheck.checker.counterexample.replay import ReplayedRun, replay_trace
+from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.conformance.in_process.ensemble import get_data_dir
+from zabcheck.conformance.in_process.replay import replay_in_process
+from zabcheck.conformance.in_process.server import read_stored_state
+from zabcheck.conformance.in_process.writes import make_entry, to_model_value
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.disk import entries
 from zabcheck.implementation.disk.log_files import TransactionLog
@@ -28,7 +28,7 @@ from zabcheck.model.zookeeper.scope import Scope, model
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from zabcheck.conformance.result import Reenactment
+    from zabcheck.conformance.result import ServerReplayResult
 
 pytestmark = pytest.mark.servers
 
@@ -80,19 +80,19 @@ CASES = [
 
 
 @cache
-def violation(case: Case) -> Rerun:
+def violation(case: Case) -> ReplayedRun:
     """A shortest counterexample, taken again in the model."""
     options = Options(properties=(case.violates,), liveness=False)
     result = check(model, case.scope, options)
     assert result.counterexample is not None, result.verdict
-    again = rerun(model, case.scope, result.counterexample)
+    again = replay_trace(model, case.scope, result.counterexample)
     assert again.result.trace == result.counterexample
     return again
 
 
-def taken(again: Rerun, folder: Path) -> Reenactment:
+def taken(again: ReplayedRun, folder: Path) -> ServerReplayResult:
     """The same by servers."""
-    return reenact(again.evaluator, again.path, again.states, folder)
+    return replay_in_process(again.evaluator, again.path, again.states, folder)
 
 
 @pytest.mark.parametrize("case", CASES, ids=str)
@@ -102,9 +102,14 @@ def test_servers_take_the_counterexample_of_a_bug(case: Case, tmp_path: Path) ->
     assert played.difference == ""
     assert played.agrees
     assert played.steps == len(again.path)
-    assert {row.what for row in played.rows} == {"acceptedEpoch", "currentEpoch", "last zxid", "transactions"}
+    assert {row.what for row in played.disk_comparisons} == {
+        "acceptedEpoch",
+        "currentEpoch",
+        "last zxid",
+        "transactions",
+    }
     if model.properties[case.violates].kind.value == "assertion":
-        assert case.violates in played.failed
+        assert case.violates in played.failed_assertions
     outcome = validated(tmp_path)
     violated = {each.property.name for each in outcome.properties if each.verdict == "violated"}
     assert (case.seen in violated) if case.seen else not violated, (violated, outcome.reason)
@@ -114,7 +119,7 @@ def test_servers_take_the_counterexample_of_a_bug(case: Case, tmp_path: Path) ->
 def test_without_the_bug_the_same_steps_are_no_violation(case: Case, tmp_path: Path) -> None:
     again = violation(case)
     assert again.result.trace is not None
-    fixed = rerun(model, replace(case.scope, changed=(), release="fixed"), again.result.trace)
+    fixed = replay_trace(model, replace(case.scope, changed=(), release="fixed"), again.result.trace)
     assert fixed.result.trace is None
     assert fixed.result.reason
     played = taken(fixed, tmp_path)
@@ -152,7 +157,7 @@ def test_a_server_that_does_something_else_is_found_at_its_step(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     again = violation(LONGER)
-    monkeypatch.setattr(threads, "load", lambda me: None)
+    monkeypatch.setattr(threads, "load_database", lambda me: None)
     played = taken(again, tmp_path)
     assert not played.agrees
     assert played.steps < len(again.path)
@@ -161,23 +166,23 @@ def test_a_server_that_does_something_else_is_found_at_its_step(
 def test_a_crash_leaves_nothing_but_files(tmp_path: Path) -> None:
     again = violation(LONGER)
     taken(again, tmp_path)
-    said = again.evaluator.view(again.states[-1])
+    said = again.evaluator.load_proxy(again.states[-1])
     for sid, me in said.servers.items():
-        files = stored_in(data_of(tmp_path, sid), told_apart=False)
-        assert as_modelled(files.log) == me.disk.log
+        files = read_stored_state(get_data_dir(tmp_path, sid), told_apart=False)
+        assert to_model_value(files.log) == me.disk.log
     assert any(step.instance.name == "crash" for step in again.path)
 
 
 @pytest.mark.parametrize("number", [1, 12, -1])
 def test_a_write_is_a_transaction_and_comes_back(number: int) -> None:
-    assert as_modelled(entry_of(number)) == number
+    assert to_model_value(make_entry(number)) == number
 
 
-def walk(seed: int, scope: Scope, length: int) -> tuple[Evaluator, list[Taken], list[Any]]:
+def walk(seed: int, scope: Scope, length: int) -> tuple[Evaluator, list[PathStep], list[Any]]:
     """A random run of the model, faults among its steps."""
     random = Random(seed)
-    evaluator = Evaluator(model, scope, select(model, scope, ("P1s",)))
-    states, path = [evaluator.initial[0]], list[Taken]()
+    evaluator = Evaluator(model, scope, build_selection(model, scope, ("P1s",)))
+    states, path = [evaluator.initial[0]], list[PathStep]()
     while len(path) < length:
         instances = list(evaluator.selection.transitions)
         random.shuffle(instances)
@@ -185,7 +190,7 @@ def walk(seed: int, scope: Scope, length: int) -> tuple[Evaluator, list[Taken], 
             found = list(evaluator.successors(states[-1], instance))
             if found and (not model.transitions[instance.name].fault or random.random() < 0.3):
                 choices, after = random.choice(found)
-                path.append(Taken(instance, choices))
+                path.append(PathStep(instance, choices))
                 states.append(after)
                 break
         else:
@@ -209,6 +214,6 @@ BOUNDS: dict[str, Any] = {"crashes": 2, "transactions": 2, "partitions": 1}
 )
 def test_servers_take_any_run(seed: int, scope: Scope, tmp_path: Path) -> None:
     evaluator, path, states = walk(seed, scope, 60)
-    played = reenact(evaluator, path, states, tmp_path)
+    played = replay_in_process(evaluator, path, states, tmp_path)
     assert played.difference == ""
     assert played.agrees

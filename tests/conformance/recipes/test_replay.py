@@ -9,10 +9,10 @@ import pytest
 from tests.model.recipes.test_recipes import FLAWS
 from tests.real.ensemble import JARS, is_installed
 from zabcheck import check
-from zabcheck.api import question
-from zabcheck.checker.counterexample.replay import Rerun, rerun
-from zabcheck.conformance.recipes.replay import obstacle, reenact, servers_for
-from zabcheck.conformance.recipes.replay_plan import losses_first, moments
+from zabcheck.api import prepare_query
+from zabcheck.checker.counterexample.replay import ReplayedRun, replay_trace
+from zabcheck.conformance.recipes.replay import count_required_servers, explain_unsupported, replay_recipe
+from zabcheck.conformance.recipes.replay_plan import hoist_connection_losses, list_expected_progress
 from zabcheck.implementation.local.apache import ensemble_of
 from zabcheck.model import shipped
 from zabcheck.model.recipes import service
@@ -30,19 +30,19 @@ SHOWN = [
 ]
 
 
-def counterexample(name: str, flaw: str) -> Rerun:
+def counterexample(name: str, flaw: str) -> ReplayedRun:
     """The shortest run in which a known bug shows."""
     model: Any = shipped(name)
     found = check(name, variant=flaw).counterexample
     assert found is not None
-    return rerun(model, question(model, {}, variant=[flaw]).varied, found)
+    return replay_trace(model, prepare_query(model, {}, variant=[flaw]).varied_scope, found)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "flaw"), [*SHOWN[:2], ("election", "resigns-blindly")])
 def test_a_connection_breaks_as_early_as_it_can(name: str, flaw: str) -> None:
     run = counterexample(name, flaw)
-    early = losses_first(run)
+    early = hoist_connection_losses(run)
     assert early.states[-1] == run.states[-1]
     assert sorted(map(str, early.path)) == sorted(map(str, run.path))
     steps = [(taken.instance.function, taken.instance.arguments) for taken in early.path]
@@ -52,13 +52,13 @@ def test_a_connection_breaks_as_early_as_it_can(name: str, flaw: str) -> None:
 
 
 def test_servers_are_as_far_as_in_the_model() -> None:
-    for moment in moments(counterexample("lock", "as-taught")):
-        assert all(0 <= applied <= moment.decided for applied in moment.applied.values())
-    assert moment.decided == 3  # two nodes were made, and one was deleted
+    for moment in list_expected_progress(counterexample("lock", "as-taught")):
+        assert all(0 <= applied <= moment.logged for applied in moment.applied.values())
+    assert moment.logged == 3  # two nodes were made, and one was deleted
 
 
 def test_what_takes_too_long_is_refused() -> None:
-    assert "nodes before" in obstacle(shipped("lock"), counterexample("lock", "counter-at-limit"))  # type: ignore[arg-type]
+    assert "nodes before" in explain_unsupported(shipped("lock"), counterexample("lock", "counter-at-limit"))  # type: ignore[arg-type]
 
 
 @pytest.mark.servers
@@ -68,10 +68,12 @@ def test_it_happens(name: str, flaw: str, software: str, tmp_path: Path) -> None
     if software != "ours" and not is_installed():
         pytest.skip("ZooKeeper is not installed")
     run = counterexample(name, flaw)
-    ensemble = ensemble_of(tmp_path, servers_for(run), None if software == "ours" else str(JARS[0].parent))
+    ensemble = ensemble_of(
+        tmp_path, count_required_servers(run), None if software == "ours" else str(JARS[0].parent)
+    )
     try:
         ensemble.start()
-        outcome = reenact(shipped(name), run, ensemble)  # type: ignore[arg-type]
+        outcome = replay_recipe(shipped(name), run, ensemble)  # type: ignore[arg-type]
     finally:
         ensemble.stop()
     assert outcome.difference == ""
@@ -85,10 +87,10 @@ def test_a_recipe_that_gets_on_is_told_apart(tmp_path: Path, monkeypatch: pytest
     run = counterexample("lock", "finds-without-sync")
     right: Callable[..., Any] = shipped("lock").recipe  # type: ignore[attr-defined]
     monkeypatch.setattr(shipped("lock"), "recipe", lambda me, scope: right(me, type(scope)()))
-    ensemble = ensemble_of(tmp_path, servers_for(run), None)
+    ensemble = ensemble_of(tmp_path, count_required_servers(run), None)
     try:
         ensemble.start()
-        outcome = reenact(shipped("lock"), run, ensemble)  # type: ignore[arg-type]
+        outcome = replay_recipe(shipped("lock"), run, ensemble)  # type: ignore[arg-type]
     finally:
         ensemble.stop()
     assert not outcome.agrees

@@ -11,7 +11,7 @@ import pytest
 
 from zabcheck.api import validate
 from zabcheck.checker.errors import UsageError
-from zabcheck.conformance.recipes.workload import Company, Played
+from zabcheck.conformance.recipes.workload import RecipeWorkload, WorkloadResult
 from zabcheck.model import RECIPES, shipped
 from zabcheck.model.recipes.requests import Belief, Create, Delete, MySession, Say, Use
 from zabcheck.model.recipes.service import coordination, must_end
@@ -27,13 +27,15 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
-def play(server: ServerProcess, model: Any, folder: Path, seconds: float = 0.5, faults: int = 0) -> Played:
+def play(
+    server: ServerProcess, model: Any, folder: Path, seconds: float = 0.5, faults: int = 0
+) -> WorkloadResult:
     """The outcome of a recipe that two clients, or as few as it takes, run for some time."""
     over = threading.Event()
-    with Company(model, model.scope(), server.hosts, folder / "history.jsonl", over) as company:
+    with RecipeWorkload(model, model.scope(), server.hosts, folder / "history.jsonl", over) as company:
         random = Random(0)
         for _ in range(faults):
-            company.disturb(random)
+            company.inject_client_fault(random)
             over.wait(seconds / faults)
         over.wait(seconds)
         return company.finish()
@@ -45,8 +47,8 @@ def test_recipes_conform_and_leave_nothing(
 ) -> None:
     played = play(shared_server, shipped(name), tmp_path)
     assert played.rounds
-    assert played.beliefs
-    assert played == Played(played.rounds, played.beliefs)
+    assert played.claims
+    assert played == WorkloadResult(played.rounds, played.claims)
     assert validate(tmp_path).verdict == "conforms"
     client.chroot = ""
     assert not [node for node in client.get_children("/") if node.startswith("zabcheck-")]

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from zabcheck.checker import UsageError
-from zabcheck.formats.config.java_properties import parse
+from zabcheck.formats.config.java_properties import parse_properties
 from zabcheck.formats.java_compat import split
 
 
@@ -32,28 +32,28 @@ from zabcheck.formats.java_compat import split
     ],
 )
 def test_as_java_reads_it(text: str, expected: dict[str, str]) -> None:
-    assert {key: line.value for key, line in parse(text, "zoo.cfg").items()} == expected
+    assert {key: line.value for key, line in parse_properties(text, "zoo.cfg").items()} == expected
 
 
 def test_lines_are_counted() -> None:
-    found = parse("# one\na=\\\n  b\n\nc=d\n", "zoo.cfg")
-    assert (found["a"].where, found["c"].where) == ("zoo.cfg:2", "zoo.cfg:5")
+    found = parse_properties("# one\na=\\\n  b\n\nc=d\n", "zoo.cfg")
+    assert (found["a"].location, found["c"].location) == ("zoo.cfg:2", "zoo.cfg:5")
 
 
 def test_broken_escape() -> None:
     with pytest.raises(UsageError, match=r"^zoo.cfg:2: .*four hexadecimal digits"):
-        parse("a=b\nc=\\u12\n", "zoo.cfg")
+        parse_properties("a=b\nc=\\u12\n", "zoo.cfg")
 
 
 @pytest.mark.parametrize(
     "text", ["", "x", "3 ", "1_000", "9223372036854775808", "0x1", "--1", "1.0", "1" * 5000]
 )
 def test_no_number(text: str) -> None:
-    line = parse("weight.1=1", "zoo.cfg")["weight.1"]
+    line = parse_properties("weight.1=1", "zoo.cfg")["weight.1"]
     with pytest.raises(UsageError, match=r"^zoo.cfg:1: weight.1: expected a whole number"):
-        line.integer(text)
-    assert [line.integer(t) for t in ("+7", "-7", "007")] == [7, -7, 7]
-    assert line.integer("fF", base=16) == 255
+        line.parse_int(text)
+    assert [line.parse_int(t) for t in ("+7", "-7", "007")] == [7, -7, 7]
+    assert line.parse_int("fF", base=16) == 255
 
 
 @pytest.mark.parametrize(

@@ -11,17 +11,17 @@ from hypothesis import strategies as st
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.config import server_line
-from zabcheck.formats.config.ensemble import Address, QuorumServer
-from zabcheck.formats.config.java_properties import parse
-from zabcheck.formats.config.quorum_groups import numbered
-from zabcheck.formats.config.zoo_cfg import read
+from zabcheck.formats.config.ensemble import PeerAddress, QuorumServer
+from zabcheck.formats.config.java_properties import parse_properties
+from zabcheck.formats.config.quorum_groups import index_by_number
+from zabcheck.formats.config.zoo_cfg import read_ensemble
 from zabcheck.implementation.configuration import read_configuration
 from zabcheck.model.quorums import Group, Hierarchical, Majority
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from zabcheck.formats.config.ensemble import Ensemble
+    from zabcheck.formats.config.ensemble import EnsembleConfig
 
 THREE = "server.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n"
 
@@ -31,16 +31,16 @@ def cfg(tmp_path: Path) -> Path:
     return tmp_path / "zoo.cfg"
 
 
-def reading(cfg: Path, text: str) -> Ensemble:
+def reading(cfg: Path, text: str) -> EnsembleConfig:
     cfg.write_text(text, encoding="latin-1")
-    return read(cfg)
+    return read_ensemble(cfg)
 
 
 def test_majority(cfg: Path) -> None:
     ensemble = reading(cfg, "tickTime=2000\nanything=goes\n" + THREE + "server.4=d:2888:3888:Observer;2181\n")
     assert ensemble.quorums == Majority(frozenset({1, 2, 3}))
     assert [s.sid for s in ensemble.observers] == [4]
-    assert ensemble.voters[0].addresses == (Address("a", 2888, 3888),)
+    assert ensemble.voters[0].addresses == (PeerAddress("a", 2888, 3888),)
     assert ensemble.warnings == ()
 
 
@@ -200,11 +200,11 @@ def test_a_device_without_an_end(tmp_path: Path) -> None:
     large = tmp_path / "large"
     large.write_bytes(b"\n" * (2**20 + 1))
     with pytest.raises(UsageError, match="larger than 1 MiB"):
-        read(large)
+        read_ensemble(large)
 
 
 addresses = st.builds(
-    Address,
+    PeerAddress,
     st.sampled_from(["a", "10.0.0.1", "0:0:0:0:0:0:0:1", "zk-0.zk.svc"]),
     st.integers(0, 9999),
     st.integers(10_000, 65_535),
@@ -224,8 +224,10 @@ addresses = st.builds(
     )
 )
 def test_the_line_of_a_server_is_read_as_it_was_written(server: QuorumServer) -> None:
-    ((sid, line),) = numbered(parse(server_line.written(server), "f"), "server.").items()
-    assert server_line.server(line, sid) == server
+    ((sid, line),) = index_by_number(
+        parse_properties(server_line.format_server_line(server), "f"), "server."
+    ).items()
+    assert server_line.parse_server_line(line, sid) == server
 
 
 @pytest.mark.parametrize(
@@ -249,9 +251,9 @@ def test_the_line_of_a_server_is_read_as_it_was_written(server: QuorumServer) ->
 def test_reader_and_server_take_the_same_settings(cfg: Path, setting: str, purges: bool | None) -> None:  # noqa: FBT001
     cfg.write_text(f"dataDir=d\nclientPort=1\n{setting}\n{THREE}")
     if purges is None:
-        for door in (read, read_configuration):
+        for door in (read_ensemble, read_configuration):
             with pytest.raises(UsageError, match=re.escape(setting.partition("=")[0])):
                 door(cfg)
     else:
-        assert read(cfg) == read_configuration(cfg).ensemble
-        assert (read_configuration(cfg).retained is not None) is purges
+        assert read_ensemble(cfg) == read_configuration(cfg).ensemble
+        assert (read_configuration(cfg).snap_retain_count is not None) is purges

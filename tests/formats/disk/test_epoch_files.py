@@ -11,13 +11,13 @@ from hypothesis import strategies as st
 from zabcheck.checker import UsageError
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import of_bytes, walk
+from zabcheck.formats.streams.source import source_from_bytes, walk_sources
 from zabcheck.implementation.configuration import read_configuration
-from zabcheck.implementation.disk.storage import epochs_in
-from zabcheck.implementation.peer_configuration import peer_configuration
+from zabcheck.implementation.disk.storage import read_epoch_files
+from zabcheck.implementation.peer_configuration import build_peer_configuration
 from zabcheck.traces.event import Epochs
-from zabcheck.traces.ingest.discovery import find
-from zabcheck.traces.readers.data_dir import read
+from zabcheck.traces.ingest.discovery import discover_files
+from zabcheck.traces.readers.data_dir import read_data_dir
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
@@ -82,27 +82,32 @@ def test_every_door_gives_the_answer_of_zookeeper(content: bytes, meant: int | N
     )
 
     def validator() -> int | None:
-        events = read(walk(data), Track("s", 1))
+        events = read_data_dir(walk_sources(data), Track("s", 1))
         return next((event.current for event in events if isinstance(event, Epochs)), REFUSED)
 
     def server() -> int | None:
-        return epochs_in(read_configuration(tmp_path / "zoo.cfg").snapshots)[1]
+        return read_epoch_files(read_configuration(tmp_path / "zoo.cfg").snap_dir)[1]
 
     def finder() -> int | None:
         return next(
-            iter(find(source for source in walk(tmp_path) if source.base != "zoo.cfg").disks), REFUSED
+            iter(
+                discover_files(
+                    source for source in walk_sources(tmp_path) if source.basename != "zoo.cfg"
+                ).disks
+            ),
+            REFUSED,
         )
 
     assert answer(validator) == meant
     assert answer(finder) == meant
     assert answer(server) == meant
-    assert answer(lambda: peer_configuration(read_configuration(tmp_path / "zoo.cfg")).sid) == meant
+    assert answer(lambda: build_peer_configuration(read_configuration(tmp_path / "zoo.cfg")).sid) == meant
 
 
 @given(st.binary(max_size=30))
 def test_any_number_is_read_or_refused(data: bytes) -> None:
     try:
-        assert -(2**63) <= epoch_files.read(of_bytes("f", data)) < 2**63
+        assert -(2**63) <= epoch_files.read_long(source_from_bytes("f", data)) < 2**63
     except UnreadableError as error:
         assert str(error).startswith("f: expected a number in the first line")  # noqa: PT017
         assert str(error).isprintable()  # noqa: PT017
@@ -110,4 +115,4 @@ def test_any_number_is_read_or_refused(data: bytes) -> None:
 
 @given(st.integers(-(2**63), 2**63 - 1))
 def test_what_is_written_is_read(number: int) -> None:
-    assert epoch_files.read(of_bytes("f", epoch_files.written(number))) == number
+    assert epoch_files.read_long(source_from_bytes("f", epoch_files.encode_long(number))) == number

@@ -21,7 +21,7 @@ from hypothesis import strategies as st
 from tests.traces.zookeeper_files import damaged, memory_of
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams import source as module
-from zabcheck.formats.streams.source import Source, walk
+from zabcheck.formats.streams.source import Source, walk_sources
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -57,7 +57,7 @@ def inside(source: Source, path: Path) -> str:
 
 
 def names(path: Path) -> list[str]:
-    return [inside(source, path) for source in walk(path)]
+    return [inside(source, path) for source in walk_sources(path)]
 
 
 MEMBERS = {
@@ -89,7 +89,7 @@ def test_all_files_and_members_in_order(folder: Path) -> None:
 
 
 def test_contents_and_sizes(folder: Path) -> None:
-    found = {inside(source, folder): source for source in walk(folder)}
+    found = {inside(source, folder): source for source in walk_sources(folder)}
     assert content(found["s1/a.log.gz"]) == CONTENT + b"more"
     assert found["s1/a.log.gz"].size is None
     assert (content(found["s1/myid"]), found["s1/myid"].size) == (b"1\n", 2)
@@ -99,12 +99,12 @@ def test_contents_and_sizes(folder: Path) -> None:
             gzipped = member.endswith(".gz")
             assert source.size == (None if gzipped else len(packed))
             assert content(source) == (CONTENT if gzipped else packed)
-            assert source.base == member.rpartition("/")[2]
+            assert source.basename == member.rpartition("/")[2]
             assert content(source) == content(source)
 
 
 def test_a_single_file_or_archive(folder: Path) -> None:
-    assert [s.name for s in walk(folder / "s1" / "myid")] == [f"{folder}/s1/myid"]
+    assert [s.name for s in walk_sources(folder / "s1" / "myid")] == [f"{folder}/s1/myid"]
     assert names(folder / "s1" / "a.tar") == list(MEMBERS)
 
 
@@ -112,7 +112,7 @@ def test_all_that_is_opened_is_closed(folder: Path) -> None:
     opened = Path("/proc/self/fd")
     before = len(list(opened.iterdir()))
     streams = []
-    for source in walk(folder):
+    for source in walk_sources(folder):
         streams.append(source.open())
         streams[-1].read(10)
         streams[-1].close()
@@ -120,7 +120,7 @@ def test_all_that_is_opened_is_closed(folder: Path) -> None:
 
 
 def test_it_is_read_in_pieces_of_any_size(folder: Path) -> None:
-    for source in walk(folder / "s1" / "b.tar.gz"):
+    for source in walk_sources(folder / "s1" / "b.tar.gz"):
         with source.open() as stream:
             pieces = iter(lambda stream=stream: stream.read(7), b"")  # type: ignore[misc]
             assert b"".join(pieces) == content(source)
@@ -134,7 +134,7 @@ def test_what_is_not_there(tmp_path: Path) -> None:
 
 
 def test_a_file_that_vanishes(folder: Path) -> None:
-    found = list(walk(folder / "s1"))
+    found = list(walk_sources(folder / "s1"))
     for path in (folder / "s1").iterdir():
         path.unlink()
     for source in found:
@@ -156,19 +156,19 @@ def test_a_folder_that_may_not_be_read(tmp_path: Path, monkeypatch: pytest.Monke
 
     monkeypatch.setattr(Path, "iterdir", iterdir)
     unread: list[str] = []
-    assert [source.base for source in walk(tmp_path, unread)] == ["myid"]
+    assert [source.basename for source in walk_sources(tmp_path, unread)] == ["myid"]
     assert unread == [f"{tmp_path}/s1: Permission denied"]
     with pytest.raises(UnreadableError, match="s1: Permission denied"):
-        list(walk(tmp_path))
+        list(walk_sources(tmp_path))
     with pytest.raises(UnreadableError, match="s1: Permission denied"):
-        list(walk(tmp_path / "s1", unread))
+        list(walk_sources(tmp_path / "s1", unread))
 
 
 def test_names_that_lead_outside_are_only_names(tmp_path: Path) -> None:
     outside = {"../../secret": b"1", "/etc/passwd": b"2"}
     (tmp_path / "a.tar").write_bytes(tar(outside))
     (tmp_path / "b.zip").write_bytes(zipped(outside))
-    found = list(walk(tmp_path))
+    found = list(walk_sources(tmp_path))
     assert [inside(source, tmp_path) for source in found] == [
         "a.tar/../../secret",
         "a.tar//etc/passwd",
@@ -202,7 +202,7 @@ def test_a_sparse_file_in_an_archive(tmp_path: Path) -> None:
     block[483:495] = b"%011o\0" % 5000  # the size with the holes
     block[148:156] = b"%06o\0 " % (sum(block[:148]) + 8 * 32 + sum(block[156:]))
     (tmp_path / "a.tar").write_bytes(bytes(block) + b"data" + bytes(508) + bytes(1024))
-    (source,) = walk(tmp_path)
+    (source,) = walk_sources(tmp_path)
     assert (source.size, content(source)) == (5000, bytes(1000) + b"data" + bytes(3996))
 
 
@@ -231,7 +231,7 @@ def test_pipes_devices_and_sockets_are_not_opened(tmp_path: Path) -> None:
 
 def test_a_file_that_became_a_pipe(tmp_path: Path) -> None:
     (tmp_path / "a").write_bytes(b"")
-    (source,) = walk(tmp_path)
+    (source,) = walk_sources(tmp_path)
     (tmp_path / "a").unlink()
     os.mkfifo(tmp_path / "a")
     with pytest.raises(UnreadableError, match="a: this is not a file"):
@@ -248,7 +248,7 @@ def test_names_cannot_command_a_terminal(tmp_path: Path) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["a.gz", "a.tar.gz", "a.zip", "b.tar", "c.tar"])
 def test_bombs(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "UNSUSPICIOUS", 10_000)
+    monkeypatch.setattr(module, "MIN_DECOMPRESSION_LIMIT", 10_000)
     zeros = bytes(10_000_000)
     twice = gzip.compress(gzip.compress(zeros))
     data = {
@@ -261,7 +261,7 @@ def test_bombs(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     (tmp_path / name).write_bytes(data)
 
     def run() -> None:
-        for source in walk(tmp_path):
+        for source in walk_sources(tmp_path):
             with source.open() as stream:
                 while stream.read(1000):
                     pass
@@ -278,10 +278,10 @@ def test_bombs(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
 
 
 def test_the_absolute_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(module, "LARGEST", 1000)
+    monkeypatch.setattr(module, "MAX_DECOMPRESSED_SIZE", 1000)
     (tmp_path / "a.gz").write_bytes(gzip.compress(Random(0).randbytes(2000)))
     (tmp_path / "b").write_bytes(bytes(2000))
-    packed, plain = walk(tmp_path)
+    packed, plain = walk_sources(tmp_path)
     with pytest.raises(UnreadableError, match="more than 1000 bytes"):
         content(packed)
     assert len(content(plain)) == 2000
@@ -289,8 +289,8 @@ def test_the_absolute_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_zeros_that_a_server_reserves_are_no_bomb(tmp_path: Path) -> None:
     (tmp_path / "a.tar.gz").write_bytes(tar({"log.1": bytes(2**25), "log.2": b"x"}, "w:gz"))
-    assert [source.size for source in walk(tmp_path)] == [2**25, 1]
-    assert content(list(walk(tmp_path))[1]) == b"x"
+    assert [source.size for source in walk_sources(tmp_path)] == [2**25, 1]
+    assert content(list(walk_sources(tmp_path))[1]) == b"x"
 
 
 @pytest.mark.parametrize("kind", [tarfile.XHDTYPE, tarfile.GNUTYPE_LONGNAME])
@@ -309,14 +309,14 @@ def test_a_name_that_is_too_long(kind: bytes, tmp_path: Path) -> None:
 
 def test_archives_packed_in_unknown_ways(tmp_path: Path) -> None:
     (tmp_path / "a.zip").write_bytes(zipped({"x": b"1"}, zipfile.ZIP_LZMA))
-    (source,) = walk(tmp_path)
+    (source,) = walk_sources(tmp_path)
     with pytest.raises(UnreadableError, match=r"a\.zip/x: packed by method 14"):
         source.open()
     data = bytearray(zipped({"x": b"1"}))
     data[6] |= 1
     data[data.index(b"PK\1\2") + 8] |= 1
     (tmp_path / "a.zip").write_bytes(data)
-    (source,) = walk(tmp_path)
+    (source,) = walk_sources(tmp_path)
     with pytest.raises(UnreadableError, match="encrypted"):
         source.open()
 
@@ -340,7 +340,7 @@ def test_anything_is_read_or_refused(
 
     def run() -> None:
         try:
-            for source in walk(path):
+            for source in walk_sources(path):
                 content(source)
         except UnreadableError:
             pass
@@ -351,7 +351,7 @@ def test_anything_is_read_or_refused(
 def test_a_truncated_file_says_so(tmp_path: Path) -> None:
     (tmp_path / "a.gz").write_bytes(gzip.compress(Random(0).randbytes(5000))[:3000])
     (tmp_path / "b.tar.gz").write_bytes(tar({"x": Random(0).randbytes(5000)}, "w:gz")[:3000])
-    found = walk(tmp_path)
+    found = walk_sources(tmp_path)
     with pytest.raises(UnreadableError, match=r"a\.gz at byte \d+: it ends in the middle"):
         content(next(found))
     with pytest.raises(UnreadableError, match=r"b\.tar\.gz"):
@@ -369,6 +369,6 @@ def test_a_length_in_a_member_does_not_decide(tmp_path: Path) -> None:
 
     def refused() -> None:
         with pytest.raises(UnreadableError):
-            [content(source) for source in walk(tmp_path)]
+            [content(source) for source in walk_sources(tmp_path)]
 
     assert memory_of(refused) < 2**23

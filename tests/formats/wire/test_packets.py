@@ -11,8 +11,13 @@ from hypothesis import strategies as st
 
 from tests.traces.captures import buffer, database, hello, info, packet, vote
 from zabcheck.formats.streams.incremental import DecodeError
-from zabcheck.formats.wire.election_messages import ElectionDecoder, Hello, Strange, VoteMessage
-from zabcheck.formats.wire.quorum_packets import Packet, QuorumDecoder
+from zabcheck.formats.wire.election_messages import (
+    ElectionDecoder,
+    IgnoredMessage,
+    InitialMessage,
+    VoteMessage,
+)
+from zabcheck.formats.wire.quorum_packets import QuorumDecoder, QuorumPacket
 
 PAYLOAD = struct.pack(">qiqqi", 1, 2, 0x100000001, 4, -11)
 STREAM = b"".join(
@@ -29,8 +34,8 @@ STREAM = b"".join(
 )
 
 
-def decoded(data: bytes, cuts: list[int] | None = None) -> list[Packet]:
-    decoder = QuorumDecoder(whole=False)
+def decoded(data: bytes, cuts: list[int] | None = None) -> list[QuorumPacket]:
+    decoder = QuorumDecoder(keep_payloads=False)
     ends = sorted({0, len(data), *(cut % len(data) for cut in cuts or ())})
     return [each for a, b in itertools.pairwise(ends) for each in decoder.feed(data[a:b])]
 
@@ -60,27 +65,27 @@ def test_pieces_do_not_matter(cuts: list[int]) -> None:
 @given(st.binary(max_size=100), st.integers(0, len(STREAM)))
 def test_any_bytes(noise: bytes, at: int) -> None:
     for data in (noise, STREAM[:at] + noise + STREAM[at + len(noise) :]):
-        decoder = QuorumDecoder(whole=False)
+        decoder = QuorumDecoder(keep_payloads=False)
         try:
             decoder.feed(data)
         except DecodeError:
-            decoder.taken()
-        assert decoder.waiting <= len(data)
+            decoder.take_decoded()
+        assert decoder.buffered_bytes <= len(data)
 
 
 def test_a_length_alone_takes_no_room() -> None:
-    decoder = QuorumDecoder(whole=False)
+    decoder = QuorumDecoder(keep_payloads=False)
     decoder.feed(struct.pack(">iqi", 2, 1, 1 << 25) + bytes(1000))
-    assert decoder.waiting == 1000
+    assert decoder.buffered_bytes == 1000
 
 
 def test_a_large_value_in_a_snapshot_is_not_kept() -> None:
-    decoder = QuorumDecoder(whole=False)
+    decoder = QuorumDecoder(keep_payloads=False)
     raw = packet("SNAP", 5) + database({b"": bytes(1 << 20)})
     most = 0
     for at in range(0, len(raw), 1000):
         decoder.feed(raw[at : at + 1000])
-        most = max(most, decoder.waiting)
+        most = max(most, decoder.buffered_bytes)
     assert most < 1000
     assert [each.type for each in decoder.feed(packet("UPTODATE"))] == ["UPTODATE"]
 
@@ -102,23 +107,23 @@ def test_what_is_no_packet(raw: bytes, why: str) -> None:
 
 
 def test_what_came_before_damage_is_kept() -> None:
-    decoder = QuorumDecoder(whole=False)
+    decoder = QuorumDecoder(keep_payloads=False)
     with pytest.raises(DecodeError):
         decoder.feed(info(1) + bytes(16))
-    assert [each.sid for each in decoder.taken()] == [1]
+    assert [each.sid for each in decoder.take_decoded()] == [1]
 
 
 @pytest.mark.parametrize(
     ("raw", "expected"),
     [
-        (hello(2, b"10.0.0.2:3888"), Hello(2, "10.0.0.2:3888")),
-        (hello(2, b"a:1|b:2", -65535), Hello(2, "a:1|b:2")),
-        (struct.pack(">q", 7), Hello(7, "")),
+        (hello(2, b"10.0.0.2:3888"), InitialMessage(2, "10.0.0.2:3888")),
+        (hello(2, b"a:1|b:2", -65535), InitialMessage(2, "a:1|b:2")),
+        (struct.pack(">q", 7), InitialMessage(7, "")),
     ],
 )
-def test_handshakes(raw: bytes, expected: Hello) -> None:
+def test_handshakes(raw: bytes, expected: InitialMessage) -> None:
     ballot = vote(0, 2, 0x100000003, 4, 1, b"server.1=x")
-    found = ElectionDecoder(connected=True).feed(raw + ballot)
+    found = ElectionDecoder(from_initiator=True).feed(raw + ballot)
     assert found[0] == expected
     assert found[1] == VoteMessage("looking", 2, 0x100000003, 4, 1, "server.1=x")
 
@@ -126,7 +131,7 @@ def test_handshakes(raw: bytes, expected: Hello) -> None:
 def test_old_notifications() -> None:
     old = struct.pack(">iqqq", 1, 2, 0x300000004, 5)
     newer = old + struct.pack(">qi", 6, 1)
-    found = ElectionDecoder(connected=False).feed(buffer(old) + buffer(newer) + buffer(newer + bytes(2)))
+    found = ElectionDecoder(from_initiator=False).feed(buffer(old) + buffer(newer) + buffer(newer + bytes(2)))
     assert [each.epoch for each in found if isinstance(each, VoteMessage)] == [3, 6, 6]
 
 
@@ -141,8 +146,8 @@ def test_old_notifications() -> None:
     ],
 )
 def test_strange_notifications_are_passed_over(message: bytes) -> None:
-    found = ElectionDecoder(connected=False).feed(buffer(message) + vote(2, 1, 0, 1, 0))
-    assert [type(each) for each in found] == [Strange, VoteMessage]
+    found = ElectionDecoder(from_initiator=False).feed(buffer(message) + vote(2, 1, 0, 1, 0))
+    assert [type(each) for each in found] == [IgnoredMessage, VoteMessage]
 
 
 @pytest.mark.parametrize(
@@ -150,14 +155,14 @@ def test_strange_notifications_are_passed_over(message: bytes) -> None:
 )
 def test_what_is_no_election(raw: bytes) -> None:
     with pytest.raises(DecodeError):
-        ElectionDecoder(connected=True).feed(raw)
+        ElectionDecoder(from_initiator=True).feed(raw)
 
 
 @given(st.binary(max_size=200), st.booleans())
 def test_any_bytes_of_an_election(noise: bytes, connected: bool) -> None:  # noqa: FBT001 - drawn
     for data in (noise, hello(1, b"a:1") + noise, hello(1, b"a:1") + buffer(noise)):
-        decoder = ElectionDecoder(connected=connected)
+        decoder = ElectionDecoder(from_initiator=connected)
         try:
             decoder.feed(data)
         except DecodeError:
-            decoder.taken()
+            decoder.take_decoded()

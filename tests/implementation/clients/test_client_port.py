@@ -12,15 +12,15 @@ import pytest
 from tests.implementation.client_requests import create, set_data, versioned
 from tests.implementation.raw_client import RawClient
 from zabcheck.formats import jute
-from zabcheck.formats.jute import Cursor
+from zabcheck.formats.jute import JuteReader
 from zabcheck.implementation.clients.client_port import ClientPort, ClientSettings
-from zabcheck.implementation.clients.connection import Waiting
+from zabcheck.implementation.clients.connection import PendingRequest
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.opcodes import Event, Mode, Op
-from zabcheck.implementation.clients.results import Result
-from zabcheck.implementation.clients.sessions import password, session_ids
-from zabcheck.implementation.errors import Code
-from zabcheck.implementation.replication import Entry
+from zabcheck.implementation.clients.opcodes import CreateMode, EventType, OpCode
+from zabcheck.implementation.clients.results import TxnResult
+from zabcheck.implementation.clients.sessions import generate_password, generate_session_ids
+from zabcheck.implementation.errors import ErrorCode
+from zabcheck.implementation.replication import TxnEntry
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -60,14 +60,17 @@ def test_a_session_moves_to_a_new_connection(shared_server: ServerProcess, clien
         assert other.connect(session=client.session, password=client.password)
         assert (other.session, other.timeout) == (client.session, 1000)
         assert client.receive() is None
-        other.ask(7, Op.EXISTS, jute.text("/") + jute.boolean(False))
+        other.ask(7, OpCode.EXISTS, jute.encode_string("/") + jute.encode_bool(False))
         assert other.reply().code == 0
 
 
 def test_a_wrong_password_or_an_unknown_session_ends_it(
     shared_server: ServerProcess, client: RawClient
 ) -> None:
-    for session, given in [(client.session, bytes(16)), (client.session + 99, password(client.session + 99))]:
+    for session, given in [
+        (client.session, bytes(16)),
+        (client.session + 99, generate_password(client.session + 99)),
+    ]:
         with RawClient(shared_server.port) as other:
             assert other.connect(session=session, password=given)
             assert (other.session, other.timeout) == (0, 0)
@@ -80,96 +83,101 @@ def test_a_wrong_password_or_an_unknown_session_ends_it(
 
 def test_a_read_waits_for_the_writes_before_it(client: RawClient) -> None:
     node = f"/order-{client.session:x}"
-    client.ask(1, Op.CREATE, create(node))
+    client.ask(1, OpCode.CREATE, create(node))
     for number in range(2, 100, 2):
-        client.ask(number, Op.SET_DATA, set_data(node, str(number).encode()))
-        client.ask(number + 1, Op.GET_DATA, jute.text(node) + jute.boolean(False))
-    client.ask(100, Op.SYNC, jute.text(node))
-    client.ask(-2, Op.PING)
+        client.ask(number, OpCode.SET_DATA, set_data(node, str(number).encode()))
+        client.ask(number + 1, OpCode.GET_DATA, jute.encode_string(node) + jute.encode_bool(False))
+    client.ask(100, OpCode.SYNC, jute.encode_string(node))
+    client.ask(-2, OpCode.PING)
     assert client.reply().xid == 1
     for number in range(2, 100, 2):
         assert client.reply().xid == number
         answer = client.reply()
         assert answer.xid == number + 1
-        assert Cursor("data", answer.body).buffer() == str(number).encode()
-    assert client.reply().body == jute.text(node)
+        assert JuteReader("data", answer.body).read_buffer() == str(number).encode()
+    assert client.reply().body == jute.encode_string(node)
     assert client.reply().xid == -2
 
 
 def test_watches_are_set_again_and_what_was_missed_is_told(client: RawClient) -> None:
     base = f"/again-{client.session:x}"
-    client.ask(1, Op.CREATE, create(base))
+    client.ask(1, OpCode.CREATE, create(base))
     zxid = client.reply().zxid
-    client.ask(2, Op.CREATE, create(f"{base}/new"))
+    client.ask(2, OpCode.CREATE, create(f"{base}/new"))
     client.reply()
     lists = [[base, "/gone"], [f"{base}/new", f"{base}/later"], [base]]
-    client.ask(-8, Op.SET_WATCHES, jute.long(zxid) + b"".join(map(jute.texts, lists)))
+    client.ask(-8, OpCode.SET_WATCHES, jute.encode_long(zxid) + b"".join(map(jute.encode_strings, lists)))
     told = set()
     while (reply := client.reply()).xid == -1:
-        cursor = Cursor("an event", reply.body)
-        kind, state, path = cursor.integer(), cursor.integer(), cursor.text()
+        cursor = JuteReader("an event", reply.body)
+        kind, state, path = cursor.read_int(), cursor.read_int(), cursor.read_string()
         told.add((kind, path))
         assert state == 3
     assert reply.xid == -8
     assert told == {
-        (Event.DELETED, "/gone"),
-        (Event.CREATED, f"{base}/new"),
-        (Event.CHILDREN_CHANGED, base),
+        (EventType.DELETED, "/gone"),
+        (EventType.CREATED, f"{base}/new"),
+        (EventType.CHILDREN_CHANGED, base),
     }
-    client.ask(3, Op.CREATE, create(f"{base}/later"))
+    client.ask(3, OpCode.CREATE, create(f"{base}/later"))
     assert client.reply().xid == -1
     assert client.reply().xid == 3
-    client.ask(4, Op.SET_DATA, set_data(base, b"x"))
+    client.ask(4, OpCode.SET_DATA, set_data(base, b"x"))
     assert client.reply().xid == -1
 
 
 def test_a_persistent_recursive_watch_stays(client: RawClient) -> None:
     base = f"/recursive-{client.session:x}"
-    client.ask(1, Op.CREATE, create(base))
+    client.ask(1, OpCode.CREATE, create(base))
     client.reply()
-    client.ask(2, Op.ADD_WATCH, jute.text(base) + jute.integer(1))
+    client.ask(2, OpCode.ADD_WATCH, jute.encode_string(base) + jute.encode_int(1))
     assert client.reply().code == 0
     for xid, kind, body in [
-        (3, Op.CREATE, create(f"{base}/a")),
-        (4, Op.CREATE, create(f"{base}/a/b")),
-        (5, Op.DELETE, versioned(f"{base}/a/b")),
+        (3, OpCode.CREATE, create(f"{base}/a")),
+        (4, OpCode.CREATE, create(f"{base}/a/b")),
+        (5, OpCode.DELETE, versioned(f"{base}/a/b")),
     ]:
         client.ask(xid, kind, body)
         assert (client.reply().xid, client.reply().xid) == (-1, xid)
-    client.ask(6, Op.REMOVE_WATCHES, jute.text(base) + jute.integer(3))
+    client.ask(6, OpCode.REMOVE_WATCHES, jute.encode_string(base) + jute.encode_int(3))
     assert client.reply().code == 0
-    client.ask(7, Op.DELETE, versioned(f"{base}/a"))
+    client.ask(7, OpCode.DELETE, versioned(f"{base}/a"))
     assert client.reply().xid == 7
-    client.ask(8, Op.REMOVE_WATCHES, jute.text(base) + jute.integer(3))
-    assert client.reply().code == Code.NO_WATCHER
+    client.ask(8, OpCode.REMOVE_WATCHES, jute.encode_string(base) + jute.encode_int(3))
+    assert client.reply().code == ErrorCode.NO_WATCHER
 
 
 def test_smaller_requests(client: RawClient) -> None:
     node = f"/own-{client.session:x}"
-    client.ask(1, Op.CREATE, create(node, flags=Mode.EPHEMERAL))
+    client.ask(1, OpCode.CREATE, create(node, flags=CreateMode.EPHEMERAL))
     client.reply()
-    client.ask(2, Op.GET_EPHEMERALS, jute.text("/own"))
-    assert client.reply().body == jute.texts([node])
-    client.ask(3, Op.WHO_AM_I)
-    assert client.reply().body == jute.integer(1) + jute.text("ip") + jute.text("127.0.0.1")
-    client.ask(4, Op.GET_ALL_CHILDREN_NUMBER, jute.text("/zookeeper"))
-    assert client.reply().body == jute.integer(2)
-    client.ask(5, Op.RECONFIG)
-    assert client.reply().code == Code.RECONFIG_DISABLED
-    client.ask(6, Op.SASL, jute.buffer(b""))
+    client.ask(2, OpCode.GET_EPHEMERALS, jute.encode_string("/own"))
+    assert client.reply().body == jute.encode_strings([node])
+    client.ask(3, OpCode.WHO_AM_I)
+    assert client.reply().body == jute.encode_int(1) + jute.encode_string("ip") + jute.encode_string(
+        "127.0.0.1"
+    )
+    client.ask(4, OpCode.GET_ALL_CHILDREN_NUMBER, jute.encode_string("/zookeeper"))
+    assert client.reply().body == jute.encode_int(2)
+    client.ask(5, OpCode.RECONFIG)
+    assert client.reply().code == ErrorCode.RECONFIG_DISABLED
+    client.ask(6, OpCode.SASL, jute.encode_buffer(b""))
     assert client.reply().body == jute.NULL
-    client.ask(7, Op.CLOSE_SESSION)
+    client.ask(7, OpCode.CLOSE_SESSION)
     assert client.reply().xid == 7
     assert client.receive() is None
 
 
-UNKNOWN = [(kind, b"", Code.UNIMPLEMENTED) for kind in (4711, 0, Op.ERROR, Op.CREATE_SESSION, Op.CHECK)]
-STRANGER = jute.integer(0) + jute.text("unheard-of") + jute.buffer(b"")
+UNKNOWN = [
+    (kind, b"", ErrorCode.UNIMPLEMENTED)
+    for kind in (4711, 0, OpCode.ERROR, OpCode.CREATE_SESSION, OpCode.CHECK)
+]
+STRANGER = jute.encode_int(0) + jute.encode_string("unheard-of") + jute.encode_buffer(b"")
 
 
-@pytest.mark.parametrize(("kind", "body", "code"), [*UNKNOWN, (Op.AUTH, STRANGER, Code.AUTH_FAILED)])
+@pytest.mark.parametrize(("kind", "body", "code"), [*UNKNOWN, (OpCode.AUTH, STRANGER, ErrorCode.AUTH_FAILED)])
 def test_an_error_of_the_connection_is_told_and_ends_it(
-    client: RawClient, kind: int, body: bytes, code: Code
+    client: RawClient, kind: int, body: bytes, code: ErrorCode
 ) -> None:
     client.ask(1, kind, body)
     assert client.reply().code == code
@@ -199,10 +207,17 @@ def test_garbage_ends_the_connection_and_not_the_server(shared_server: ServerPro
 
 
 def test_a_broken_request_is_answered_and_the_connection_stays(client: RawClient) -> None:
-    for kind in (Op.EXISTS, Op.CREATE, Op.GET_DATA, Op.MULTI, Op.SET_WATCHES, Op.SYNC):
+    for kind in (
+        OpCode.EXISTS,
+        OpCode.CREATE,
+        OpCode.GET_DATA,
+        OpCode.MULTI,
+        OpCode.SET_WATCHES,
+        OpCode.SYNC,
+    ):
         client.ask(1, kind, b"\0\0\0\x7fabc")
-        assert client.reply().code == Code.MARSHALLING_ERROR
-    client.ask(2, Op.PING)
+        assert client.reply().code == ErrorCode.MARSHALLING_ERROR
+    client.ask(2, OpCode.PING)
     assert client.reply().code == 0
 
 
@@ -219,9 +234,11 @@ def test_a_flood_of_requests_that_nobody_reads_is_held_back(shared_server: Serve
     with RawClient(shared_server.port, timeout=1) as client:
         assert client.connect()
         node = f"/flood-{client.session:x}"
-        client.ask(1, Op.CREATE, create(node, b"x" * 100_000))
+        client.ask(1, OpCode.CREATE, create(node, b"x" * 100_000))
         client.reply()
-        frame = jute.buffer(jute.integer(2) + jute.integer(Op.GET_DATA) + jute.text(node) + b"\0")
+        frame = jute.encode_buffer(
+            jute.encode_int(2) + jute.encode_int(OpCode.GET_DATA) + jute.encode_string(node) + b"\0"
+        )
         sent = 0
         with suppress(TimeoutError):
             while sent < 2**26:
@@ -234,22 +251,22 @@ def test_an_answer_through_another_server_is_not_taken_for_ones_own() -> None:
     """A client that counts from 1 again came here when transaction 5 was under way."""
     port = ClientPort(Database(), Mock(server_id=1), ClientSettings())
     client = Mock(session=7, since=5)
-    port.submit(client, Waiting(1, Op.CREATE, b"", (), ordered=True))
-    assert port.database.listener is not None
+    port.submit(client, PendingRequest(1, OpCode.CREATE, b"", (), needs_commit=True))
+    assert port.database.on_txn_applied is not None
     for zxid in (5, 6):
-        port.database.listener(zxid, Entry(7, 1, 0, Op.CREATE, b""), Result(Op.CREATE))
+        port.database.on_txn_applied(zxid, TxnEntry(7, 1, 0, OpCode.CREATE, b""), TxnResult(OpCode.CREATE))
         assert client.applied.called is (zxid == 6)
 
 
 def test_passwords_are_those_of_the_java_server() -> None:
     """The first bytes of ``java.util.Random`` for the seed 0 are known: 60 b4 20 bb."""
-    assert password(0xB3415C00)[:4].hex() == "60b420bb"
-    assert len(password(-5)) == 16
-    assert password(1) != password(2)
+    assert generate_password(0xB3415C00)[:4].hex() == "60b420bb"
+    assert len(generate_password(-5)) == 16
+    assert generate_password(1) != generate_password(2)
 
 
 def test_ids_of_sessions_have_the_server_on_top() -> None:
-    ids = session_ids(200, 1_700_000_000_000)
+    ids = generate_session_ids(200, 1_700_000_000_000)
     first, second = next(ids), next(ids)
     assert second == first + 1
     assert first >> 56 & 0xFF == 200

@@ -10,8 +10,8 @@ import pytest
 from zabcheck.checker import Id
 from zabcheck.model.recipes.requests import Node
 from zabcheck.model.recipes.tree import Tree
-from zabcheck.testing.kazoo.model import alone
-from zabcheck.testing.kazoo.process import Code
+from zabcheck.testing.kazoo.model import run_in_isolation
+from zabcheck.testing.kazoo.process import KazooProcess
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -80,6 +80,6 @@ def work(client: Any, me: str) -> dict[str, Any]:
 
 
 def test_the_model_answers_as_a_server_does(shared_server: ServerProcess) -> None:
-    _, task = alone(Code(work), Id("c1"), Tree(frozenset({Node("")})))
+    _, task = run_in_isolation(KazooProcess(work), Id("c1"), Tree(frozenset({Node("")})))
     with shared_server.client() as client:
         assert pickle.loads(task.answers[0].value) == work(client, "c1")  # noqa: S301 - our own

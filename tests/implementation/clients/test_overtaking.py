@@ -13,14 +13,14 @@ from tests.implementation.raw_client import RawClient
 from zabcheck.formats import jute
 from zabcheck.implementation.clients.client_port import ClientPort, ClientSettings
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.implementation.clients.opcodes import OpCode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from zabcheck.implementation.replication import Request
 
-ASKED = ((Op.CREATE, create("/a")), (Op.SYNC, jute.text("/")), (Op.CREATE, create("/b")))
+ASKED = ((OpCode.CREATE, create("/a")), (OpCode.SYNC, jute.encode_string("/")), (OpCode.CREATE, create("/b")))
 
 
 class Leader:
@@ -47,11 +47,11 @@ async def answered_in(order: Sequence[int]) -> tuple[list[int], list[str]]:
     leader, database = Leader(), Database()
     lines: list[str] = []
     port = ClientPort(database, leader, ClientSettings(port=0))
-    port.told = lines.append
+    port.log = lines.append
 
     def decide(request: Request) -> None:
-        if request.type == Op.SYNC:
-            database.synced(request.session, request.cxid)
+        if request.type == OpCode.SYNC:
+            database.complete_sync(request.session, request.cxid)
         else:
             database.apply(database.last_zxid + 1, database.prepare(request))
 

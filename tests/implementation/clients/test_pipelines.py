@@ -12,11 +12,11 @@ import pytest
 from tests.implementation.client_requests import create
 from tests.implementation.pipelines import Session, connected, differences, frame
 from zabcheck.formats import jute
-from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
-from zabcheck.implementation.quorum_server import EnsembleMember
-from zabcheck.implementation.standalone import Standalone
+from zabcheck.implementation.quorum_server import QuorumPeerMain
+from zabcheck.implementation.standalone import StandaloneServer
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -41,9 +41,9 @@ async def serving(folder: Path) -> AsyncIterator[tuple[int, list[int]]]:
         direct=True,
     )
     layout.write()
-    servers: list[Standalone | EnsembleMember] = [
-        Standalone(read_configuration(folder / "zoo.cfg")),
-        *(EnsembleMember(read_configuration(layout.home(sid) / "zoo.cfg")) for sid in layout.sids),
+    servers: list[StandaloneServer | QuorumPeerMain] = [
+        StandaloneServer(read_configuration(folder / "zoo.cfg")),
+        *(QuorumPeerMain(read_configuration(layout.home(sid) / "zoo.cfg")) for sid in layout.sids),
     ]
     said: asyncio.Queue[object] = asyncio.Queue()
     tasks = [asyncio.create_task(server.run(said.put_nowait)) for server in servers]
@@ -82,9 +82,13 @@ def test_a_client_that_changes_servers_gets_no_answer_to_what_it_asked_before(tm
                 async with connected(random.choice(ports), session) as (reader, writer):
                     paths = [f"/{name}-{visit}-{xid}" for xid in range(random.randint(1, 9))]
                     for xid, path in enumerate(paths):
-                        writer.write(jute.buffer(jute.integer(xid) + jute.integer(Op.CREATE) + create(path)))
+                        writer.write(
+                            jute.encode_buffer(
+                                jute.encode_int(xid) + jute.encode_int(OpCode.CREATE) + create(path)
+                            )
+                        )
                     for path in paths[: random.choice((0, 0, 9))]:
-                        assert (await frame(reader))[16:] == jute.text(path)
+                        assert (await frame(reader))[16:] == jute.encode_string(path)
 
     async def run() -> None:
         async with serving(tmp_path) as (alone, ports):

@@ -9,44 +9,45 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.implementation.client_requests import create, multi, opening, request, set_acl, set_data, versioned
-from zabcheck.formats.jute import Cursor
-from zabcheck.implementation.clients.acl import OPEN, READABLE
+from zabcheck.formats.jute import JuteReader
+from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.clients.sessions import SessionTracker
 
 if TYPE_CHECKING:
-    from zabcheck.implementation.clients.results import Result
-    from zabcheck.implementation.replication import Entry, Request
+    from zabcheck.implementation.clients.results import TxnResult
+    from zabcheck.implementation.replication import Request, TxnEntry
 
 PATHS = st.sampled_from(["/a", "/b", "/a/a", "/a/b", "/a/a/a", "/b/n-"])
 SESSIONS = st.sampled_from([1, 2, -3])
 VERSIONS = st.sampled_from([-1, -1, 0, 1])
-ACLS = st.sampled_from([OPEN, OPEN, OPEN, READABLE])
+ACLS = st.sampled_from([OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE, OPEN_ACL_UNSAFE, READ_ACL_UNSAFE])
 DATA = st.sampled_from([None, b"", b"x"])
 
 PARTS = st.one_of(
     st.tuples(
-        st.sampled_from([Op.CREATE, Op.CREATE_2]), st.builds(create, PATHS, DATA, st.integers(0, 3), ACLS)
+        st.sampled_from([OpCode.CREATE, OpCode.CREATE_2]),
+        st.builds(create, PATHS, DATA, st.integers(0, 3), ACLS),
     ),
-    st.tuples(st.just(Op.CREATE_CONTAINER), st.builds(create, PATHS, DATA, st.just(4), ACLS)),
-    st.tuples(st.just(Op.DELETE), st.builds(versioned, PATHS, VERSIONS)),
-    st.tuples(st.just(Op.SET_DATA), st.builds(set_data, PATHS, DATA, VERSIONS)),
-    st.tuples(st.just(Op.CHECK), st.builds(versioned, PATHS, VERSIONS)),
+    st.tuples(st.just(OpCode.CREATE_CONTAINER), st.builds(create, PATHS, DATA, st.just(4), ACLS)),
+    st.tuples(st.just(OpCode.DELETE), st.builds(versioned, PATHS, VERSIONS)),
+    st.tuples(st.just(OpCode.SET_DATA), st.builds(set_data, PATHS, DATA, VERSIONS)),
+    st.tuples(st.just(OpCode.CHECK), st.builds(versioned, PATHS, VERSIONS)),
 )
 REQUESTS = st.one_of(
     st.builds(lambda part, session: request(part[0], part[1], session), PARTS, SESSIONS),
     st.builds(
-        lambda parts, session: request(Op.MULTI, multi(*parts), session),
+        lambda parts, session: request(OpCode.MULTI, multi(*parts), session),
         st.lists(PARTS, max_size=4),
         SESSIONS,
     ),
     st.builds(
-        lambda path, acl, session: request(Op.SET_ACL, set_acl(path, acl), session), PATHS, ACLS, SESSIONS
+        lambda path, acl, session: request(OpCode.SET_ACL, set_acl(path, acl), session), PATHS, ACLS, SESSIONS
     ),
     st.builds(opening, SESSIONS),
-    st.builds(lambda session: request(Op.CLOSE_SESSION, b"", session), SESSIONS),
-    st.builds(request, st.sampled_from(list(Op)), st.binary(max_size=30)),
+    st.builds(lambda session: request(OpCode.CLOSE_SESSION, b"", session), SESSIONS),
+    st.builds(request, st.sampled_from(list(OpCode)), st.binary(max_size=30)),
 )
 STEPS = st.lists(st.tuples(REQUESTS, st.integers(0, 3)), max_size=40)
 """A request, and how many transactions are applied after it was prepared."""
@@ -59,40 +60,40 @@ def state_of(database: Database) -> dict[str, Any]:
         "ephemerals": {session: set(paths) for session, paths in tree.ephemerals.items()},
         "containers": set(tree.containers),
         "sessions": database.sessions,
-        "size": tree.size,
+        "size": tree.approximate_size,
         "zxid": database.last_zxid,
     }
 
 
 def leader() -> Database:
     database = Database(clock=lambda: 5)
-    database.lead(SessionTracker(1000, 0))
+    database.start_leading(SessionTracker(1000, 0))
     return database
 
 
 def restored(snapshot: bytes, zxid: int) -> Database:
     database = Database()
-    cursor = Cursor("a snapshot", stream=io.BytesIO(snapshot))
+    cursor = JuteReader("a snapshot", stream=io.BytesIO(snapshot))
     database.deserialize(cursor, zxid)
-    assert cursor.left(1) == 0
+    assert cursor.fill(1) == 0
     return database
 
 
-def run(steps: list[tuple[Request, int]]) -> tuple[Database, list[Entry], list[tuple[int, bytes]]]:
+def run(steps: list[tuple[Request, int]]) -> tuple[Database, list[TxnEntry], list[tuple[int, bytes]]]:
     """The database at the end, its log, and a snapshot after each step."""
     database = leader()
-    log: list[Entry] = []
-    waiting: list[Entry] = []
+    log: list[TxnEntry] = []
+    waiting: list[TxnEntry] = []
     snapshots = []
-    results: list[Result] = []
-    database.listener = lambda _zxid, _entry, result: results.append(result)
+    results: list[TxnResult] = []
+    database.on_txn_applied = lambda _zxid, _entry, result: results.append(result)
 
     def apply(count: int) -> None:
         for _ in range(min(count, len(waiting))):
             entry = waiting.pop(0)
             log.append(entry)
             database.apply(len(log), entry)
-            failed = entry.type == Op.ERROR or any(part.code for part in results[-1].parts)
+            failed = entry.type == OpCode.ERROR or any(part.code for part in results[-1].multi_results)
             assert bool(results[-1].code) == failed
 
     for wanted, count in [(opening(1), 0), (opening(2), 0), *steps]:
@@ -139,10 +140,10 @@ def test_a_snapshot_holds_everything(steps: list[tuple[Request, int]]) -> None:
 
 def test_a_snapshot_is_of_the_moment_in_which_it_was_asked_for() -> None:
     database = leader()
-    for zxid, wanted in enumerate([opening(1), request(Op.CREATE, create("/a"), 1)], 1):
+    for zxid, wanted in enumerate([opening(1), request(OpCode.CREATE, create("/a"), 1)], 1):
         database.apply(zxid, database.prepare(wanted))
     before, pieces = state_of(database), database.serialize()
     first = next(pieces)
-    database.apply(3, database.prepare(request(Op.SET_DATA, set_data("/a", b"later"), 1)))
-    database.apply(4, database.prepare(request(Op.CREATE, create("/b", b"later"), 1)))
+    database.apply(3, database.prepare(request(OpCode.SET_DATA, set_data("/a", b"later"), 1)))
+    database.apply(4, database.prepare(request(OpCode.CREATE, create("/b", b"later"), 1)))
     assert state_of(restored(first + b"".join(pieces), 2))["nodes"].keys() == before["nodes"].keys()

@@ -12,11 +12,11 @@ from kazoo.retry import KazooRetry
 
 from tests.implementation.servers import ServerProcess
 from tests.waiting import wait_until
-from zabcheck.formats.streams.source import walk
-from zabcheck.formats.zxids import number
+from zabcheck.formats.streams.source import walk_sources
+from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.traces.event import Snapshot
-from zabcheck.traces.readers.data_dir import read
+from zabcheck.traces.readers.data_dir import read_data_dir
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
@@ -94,9 +94,9 @@ def test_nothing_acknowledged_is_lost_when_the_server_is_killed(tmp_path: Path) 
             assert writer.created <= names
             assert client.exists(writer.base).version >= writer.version
     assert server.end() == 0
-    zxids = [number(txn.zxid) for txn in TransactionLog(server.data).read()]
+    zxids = [pack_zxid(txn.zxid) for txn in TransactionLog(server.data).read()]
     assert zxids == list(range(1, len(zxids) + 1))
-    events = list(read(walk(server.data), Track("disk")))
+    events = list(read_data_dir(walk_sources(server.data), Track("disk")))
     valid = [event.valid for event in events if isinstance(event, Snapshot)]
     assert len(valid) > 2
     assert all(valid)

@@ -196,7 +196,7 @@ FAULTS: dict[str, Callable[[Path], object]] = {
 def test_a_server_that_cannot_start_says_why_and_the_others_go_on(
     ensemble: LocalEnsemble, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "STARTED", PATIENCE)
+    monkeypatch.setattr(module, "START_TIMEOUT", PATIENCE)
     ensemble.settle(PATIENCE)
     home = ensemble.layout.home(2)
     ensemble.kill(2)

@@ -12,12 +12,12 @@ from tests.implementation.group import Group, ensemble
 from tests.implementation.quorum.test_peers import conforms
 from tests.implementation.tiny import Tiny
 from zabcheck.formats.disk import epoch_files
-from zabcheck.formats.wire.election_messages import encode_hello
-from zabcheck.formats.wire.quorum_packets import Packet, encode
+from zabcheck.formats.wire.election_messages import encode_initial_message
+from zabcheck.formats.wire.quorum_packets import QuorumPacket, encode_packet
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.quorum.peer import QuorumPeer
-from zabcheck.implementation.wire.quorum_messages import encoded
+from zabcheck.implementation.wire.quorum_messages import encode_message
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state import messages
 
@@ -26,24 +26,24 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.servers
 
-FOLLOWER_1 = encoded(messages.FollowerInfo(1), sid=1)
+FOLLOWER_1 = encode_message(messages.FollowerInfo(1), sid=1)
 GARBAGE = {
     "nothing": b"",
     "zeros": bytes(100_000),
     "ones": b"\xff" * 1000,
     "text": b"GET / HTTP/1.1\r\n\r\n" * 50,
     "a huge buffer": b"\0\0\0\2" + bytes(8) + b"\x03\xff\xff\xff" + bytes(5000),
-    "an unknown learner": encoded(messages.FollowerInfo(1), sid=77),
-    "not the first packet": encoded(messages.Ack(Zxid(1, 1))),
-    "itself": encoded(messages.FollowerInfo(1), sid=3),
-    "a learner that leads": FOLLOWER_1 + encoded(messages.NewLeader(9)),
+    "an unknown learner": encode_message(messages.FollowerInfo(1), sid=77),
+    "not the first packet": encode_message(messages.Ack(Zxid(1, 1))),
+    "itself": encode_message(messages.FollowerInfo(1), sid=3),
+    "a learner that leads": FOLLOWER_1 + encode_message(messages.NewLeader(9)),
     "a learner that comes twice": FOLLOWER_1 * 2,
-    "a short answer": FOLLOWER_1 + encode(Packet("ACKEPOCH", 0, b"x")),
-    "a request without a body": FOLLOWER_1 + encode(Packet("REQUEST", 0, b"x")),
-    "acknowledgements of nothing": FOLLOWER_1 + encoded(messages.Ack(Zxid(1, 99))) * 3000,
+    "a short answer": FOLLOWER_1 + encode_packet(QuorumPacket("ACKEPOCH", 0, b"x")),
+    "a request without a body": FOLLOWER_1 + encode_packet(QuorumPacket("REQUEST", 0, b"x")),
+    "acknowledgements of nothing": FOLLOWER_1 + encode_message(messages.Ack(Zxid(1, 99))) * 3000,
     "a message too long": b"\xff\xff\xff\xff\xff\xff\0\0" + bytes(7) + b"\1" + b"\x7f\xff\xff\xff",
-    "a greeting of a server that is connected": encode_hello(3, "127.0.0.1", 1),
-    "votes of a server that is connected": encode_hello(3, "127.0.0.1", 1) + bytes(200),
+    "a greeting of a server that is connected": encode_initial_message(3, "127.0.0.1", 1),
+    "votes of a server that is connected": encode_initial_message(3, "127.0.0.1", 1) + bytes(200),
     "a greeting of nobody": b"\xff\xff\xff\xff\xff\xff\0\0" + b"\0" * 7 + b"\x4d\0\0\0\3a:1",
 }
 
@@ -94,7 +94,7 @@ def test_a_server_whose_disk_fails_stops_and_acknowledges_nothing(
         commit = TransactionLog.commit
 
         def failing(log: TransactionLog) -> None:
-            if f"/s{victim}/" in f"{log.folder}/" and log._waiting:  # noqa: SLF001 - the fault is inside
+            if f"/s{victim}/" in f"{log.log_dir}/" and log._buffered:  # noqa: SLF001 - the fault is inside
                 raise OSError(5, "Input/output error")
             commit(log)
 
@@ -144,8 +144,8 @@ def test_an_inconsistent_folder_is_refused(tmp_path: Path, accepted: int, curren
         await group.until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
         await group.stop()
         configuration = group.configurations[1]
-        (configuration.snapshots / epoch_files.ACCEPTED).write_bytes(epoch_files.written(accepted))
-        (configuration.snapshots / epoch_files.CURRENT).write_bytes(epoch_files.written(current))
+        (configuration.snap_dir / epoch_files.ACCEPTED_EPOCH).write_bytes(epoch_files.encode_long(accepted))
+        (configuration.snap_dir / epoch_files.CURRENT_EPOCH).write_bytes(epoch_files.encode_long(current))
         peer = QuorumPeer(configuration, Tiny())
         with pytest.raises(ServerError, match="not consistent"):
             await peer.run()

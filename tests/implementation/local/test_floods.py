@@ -14,10 +14,10 @@ import pytest
 from tests.implementation.client_requests import create, set_data
 from tests.implementation.raw_client import RawClient
 from zabcheck.formats import jute
-from zabcheck.formats.config.zoo_cfg import read
-from zabcheck.formats.wire.election_messages import encode_hello
-from zabcheck.implementation.clients.opcodes import Op
-from zabcheck.implementation.wire.quorum_messages import encoded
+from zabcheck.formats.config.zoo_cfg import read_ensemble
+from zabcheck.formats.wire.election_messages import encode_initial_message
+from zabcheck.implementation.clients.opcodes import OpCode
+from zabcheck.implementation.wire.quorum_messages import encode_message
 from zabcheck.model.zookeeper.state import messages
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ LISTENS = "0A"
 
 def ports(ensemble: LocalEnsemble, sid: int) -> tuple[int, int, int]:
     """Client, quorum and election port."""
-    servers = read(ensemble.layout.home(sid) / "zoo.cfg").voters
+    servers = read_ensemble(ensemble.layout.home(sid) / "zoo.cfg").voters
     (at,) = next(server.addresses for server in servers if server.sid == sid)
     return ensemble.layout.port(sid), at.quorum_port, at.election_port
 
@@ -51,7 +51,7 @@ def writes(ensemble: LocalEnsemble) -> None:
     for sid in ensemble.layout.sids:
         with RawClient(ensemble.layout.port(sid), PATIENCE) as client:
             assert client.connect()
-            client.ask(1, Op.CREATE, create(f"/w{client.session:x}"))
+            client.ask(1, OpCode.CREATE, create(f"/w{client.session:x}"))
             assert client.reply().code == 0
 
 
@@ -82,15 +82,21 @@ def test_strangers_on_every_port_hinder_nobody_for_long(shared_ensemble: LocalEn
 def test_random_bytes_behind_what_is_right(shared_ensemble: LocalEnsemble) -> None:
     """Garbage alone does not get far: the first bytes are those of an honest client, learner or voter."""
     random = Random(7)
-    session = jute.integer(0) + jute.long(0) + jute.integer(1000) + jute.long(0) + jute.buffer(bytes(16))
+    session = (
+        jute.encode_int(0)
+        + jute.encode_long(0)
+        + jute.encode_int(1000)
+        + jute.encode_long(0)
+        + jute.encode_buffer(bytes(16))
+    )
     begins = [
         (0, b""),
-        (0, jute.buffer(session)),
-        (0, jute.buffer(session) + struct.pack(">iii", 2**19, 1, Op.MULTI)),
-        (1, encoded(messages.FollowerInfo(1), sid=1)),
-        (1, encoded(messages.FollowerInfo(1), sid=2)),
-        (2, encode_hello(1, "127.0.0.1", 1)),
-        (2, encode_hello(3, "127.0.0.1", 1) + struct.pack(">i", 40)),
+        (0, jute.encode_buffer(session)),
+        (0, jute.encode_buffer(session) + struct.pack(">iii", 2**19, 1, OpCode.MULTI)),
+        (1, encode_message(messages.FollowerInfo(1), sid=1)),
+        (1, encode_message(messages.FollowerInfo(1), sid=2)),
+        (2, encode_initial_message(1, "127.0.0.1", 1)),
+        (2, encode_initial_message(3, "127.0.0.1", 1) + struct.pack(">i", 40)),
     ]
     shared_ensemble.settle(PATIENCE)
     before = {sid: resident(shared_ensemble, sid) for sid in shared_ensemble.layout.sids}
@@ -109,17 +115,28 @@ def test_a_client_that_never_reads_what_it_watches_is_cut_off(shared_ensemble: L
     node = "/" + "x" * 200_000
     with RawClient(shared_ensemble.layout.port(leader), 10) as writer, socket.socket() as slow:
         assert writer.connect(timeout=4000)
-        writer.ask(1, Op.CREATE, create(node))
+        writer.ask(1, OpCode.CREATE, create(node))
         assert writer.reply().code == 0
         slow.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 14)
         slow.connect(("127.0.0.1", shared_ensemble.layout.port(leader)))
-        session = jute.integer(0) + jute.long(0) + jute.integer(4000) + jute.long(0) + jute.buffer(bytes(16))
-        slow.sendall(jute.buffer(session + jute.boolean(False)))
-        watch = jute.integer(1) + jute.integer(Op.ADD_WATCH) + jute.text("/") + jute.integer(1)
-        slow.sendall(jute.buffer(watch))
+        session = (
+            jute.encode_int(0)
+            + jute.encode_long(0)
+            + jute.encode_int(4000)
+            + jute.encode_long(0)
+            + jute.encode_buffer(bytes(16))
+        )
+        slow.sendall(jute.encode_buffer(session + jute.encode_bool(False)))
+        watch = (
+            jute.encode_int(1)
+            + jute.encode_int(OpCode.ADD_WATCH)
+            + jute.encode_string("/")
+            + jute.encode_int(1)
+        )
+        slow.sendall(jute.encode_buffer(watch))
         largest = 0
         for number in range(2, 200):
-            writer.ask(number, Op.SET_DATA, set_data(node, b""))
+            writer.ask(number, OpCode.SET_DATA, set_data(node, b""))
             assert writer.reply().code == 0
             largest = max(largest, resident(shared_ensemble, leader))
         assert largest < before + ROOM + 2**24

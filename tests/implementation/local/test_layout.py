@@ -23,10 +23,10 @@ def test_no_port_is_given_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
         layout.write()
         given = [layout.port(sid) for sid in layout.sids]
         for sid in layout.sids:
-            own = zoo_cfg.read(layout.home(sid) / "zoo.cfg").endpoints[sid]
+            own = zoo_cfg.read_ensemble(layout.home(sid) / "zoo.cfg").endpoints[sid]
             given += [own.quorum_port, own.election_port]
         given += [
-            port for route in layout.routes() for port in (route.relay.quorum_port, route.relay.election_port)
+            port for route in layout.routes() for port in (route.proxy.quorum_port, route.proxy.election_port)
         ]
         assert len(set(given)) == len(given) == 5 * 5
 

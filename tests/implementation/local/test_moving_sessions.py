@@ -11,16 +11,16 @@ from tests.implementation.client_requests import create, multi, set_data
 from tests.implementation.raw_client import RawClient
 from tests.waiting import wait_until_logged
 from zabcheck.formats import jute
-from zabcheck.formats.jute import Cursor
-from zabcheck.implementation.clients.opcodes import Mode, Op
-from zabcheck.implementation.errors import Code
+from zabcheck.formats.jute import JuteReader
+from zabcheck.implementation.clients.opcodes import CreateMode, OpCode
+from zabcheck.implementation.errors import ErrorCode
 
 if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
 pytestmark = pytest.mark.servers
 PATIENCE = 60
-GET = jute.text("/moving") + jute.boolean(False)
+GET = jute.encode_string("/moving") + jute.encode_bool(False)
 
 
 class Session:
@@ -43,7 +43,7 @@ class Session:
         self.connection = other
         return True
 
-    def ask(self, kind: Op, body: bytes) -> bytes:
+    def ask(self, kind: OpCode, body: bytes) -> bytes:
         """Ask, and see at least what was seen before."""
         self.connection.ask(1, kind, body)
         reply = self.connection.reply()
@@ -54,7 +54,7 @@ class Session:
 
     def read(self) -> bytes:
         """The node's data."""
-        return Cursor("an answer", self.ask(Op.GET_DATA, GET)).buffer() or b""
+        return JuteReader("an answer", self.ask(OpCode.GET_DATA, GET)).read_buffer() or b""
 
 
 def test_a_session_sees_no_older_state_at_a_server_that_lags(shared_ensemble: LocalEnsemble) -> None:
@@ -62,12 +62,12 @@ def test_a_session_sees_no_older_state_at_a_server_that_lags(shared_ensemble: Lo
     port = shared_ensemble.layout.port
     lagging = next(sid for sid in shared_ensemble.layout.sids if sid != leader)
     session = Session(port(leader))
-    session.ask(Op.CREATE, create("/moving"))
-    session.ask(Op.CREATE, create("/moving-ephemeral", flags=Mode.EPHEMERAL))
+    session.ask(OpCode.CREATE, create("/moving"))
+    session.ask(OpCode.CREATE, create("/moving-ephemeral", flags=CreateMode.EPHEMERAL))
     for number in range(10):
         shared_ensemble.pause(lagging)
         for _ in range(5):
-            session.ask(Op.SET_DATA, set_data("/moving", b"%d" % number))
+            session.ask(OpCode.SET_DATA, set_data("/moving", b"%d" % number))
         resuming = threading.Timer(0.05, shared_ensemble.resume, [lagging])
         resuming.start()  # what the client asks waits there, beside what the leader has sent
         taken = session.move(port(lagging))
@@ -76,13 +76,13 @@ def test_a_session_sees_no_older_state_at_a_server_that_lags(shared_ensemble: Lo
             assert session.read() == b"%d" % number
         while taken and not session.move(port(leader)):
             pass
-    assert session.ask(Op.EXISTS, jute.text("/moving-ephemeral") + jute.boolean(False))
-    session.connection.ask(2, Op.CLOSE_SESSION)
+    assert session.ask(OpCode.EXISTS, jute.encode_string("/moving-ephemeral") + jute.encode_bool(False))
+    session.connection.ask(2, OpCode.CLOSE_SESSION)
     assert session.connection.reply().code == 0
     shared_ensemble.settle(PATIENCE)
     other = Session(port(lagging))
-    other.ask(Op.SYNC, jute.text("/"))
-    other.connection.ask(1, Op.EXISTS, jute.text("/moving-ephemeral") + jute.boolean(False))
+    other.ask(OpCode.SYNC, jute.encode_string("/"))
+    other.connection.ask(1, OpCode.EXISTS, jute.encode_string("/moving-ephemeral") + jute.encode_bool(False))
     assert other.connection.reply().code != 0, "it has ended with its session"
     other.connection.socket.close()
 
@@ -92,13 +92,13 @@ def test_a_session_that_moved_ends_its_former_connection(shared_ensemble: LocalE
     leader = shared_ensemble.settle(PATIENCE)
     port = shared_ensemble.layout.port
     one, other = (sid for sid in shared_ensemble.layout.sids if sid != leader)
-    write = (Op.SET_DATA, set_data("/none", b""))
+    write = (OpCode.SET_DATA, set_data("/none", b""))
     for former, (kind, body) in [
         (one, write),
-        (one, (Op.MULTI, multi(write))),
+        (one, (OpCode.MULTI, multi(write))),
         (leader, write),
-        (leader, (Op.PING, b"")),
-        (leader, (Op.EXISTS, jute.text("/") + jute.boolean(False))),
+        (leader, (OpCode.PING, b"")),
+        (leader, (OpCode.EXISTS, jute.encode_string("/") + jute.encode_bool(False))),
     ]:
         session = Session(port(former))
         old = session.connection
@@ -107,7 +107,7 @@ def test_a_session_that_moved_ends_its_former_connection(shared_ensemble: LocalE
         old.ask(1, kind, body)
         assert old.receive() is None, (former, kind)
         moved.ask(2, *write)
-        assert moved.reply().code == Code.NO_NODE, "the client goes on where it is"
+        assert moved.reply().code == ErrorCode.NO_NODE, "the client goes on where it is"
         moved.socket.close()
 
 
@@ -119,15 +119,17 @@ def test_a_session_moves_while_its_writes_are_under_way(shared_ensemble: LocalEn
     followers = [sid for sid in shared_ensemble.layout.sids if sid != leader]
     for sid in followers:
         shared_ensemble.pause(sid)
-    session.connection.ask(1, Op.CREATE, create("/under-way"))
+    session.connection.ask(1, OpCode.CREATE, create("/under-way"))
     wait_until_logged(shared_ensemble.layout.home(leader), "/under-way")
     assert session.move(port), "it does not wait for a quorum"
-    session.connection.ask(1, Op.EXISTS, jute.text("/under-way") + jute.boolean(False))
-    session.connection.ask(1, Op.CREATE, create("/under-way"))
+    session.connection.ask(1, OpCode.EXISTS, jute.encode_string("/under-way") + jute.encode_bool(False))
+    session.connection.ask(1, OpCode.CREATE, create("/under-way"))
     for sid in followers:
         shared_ensemble.resume(sid)
     assert session.connection.reply().code == 0
-    assert session.connection.reply().code == Code.NODE_EXISTS, "the answer is that to the second request"
+    assert session.connection.reply().code == ErrorCode.NODE_EXISTS, (
+        "the answer is that to the second request"
+    )
 
 
 def test_a_session_that_comes_to_the_leader_finds_its_write(shared_ensemble: LocalEnsemble) -> None:
@@ -141,13 +143,13 @@ def test_a_session_that_comes_to_the_leader_finds_its_write(shared_ensemble: Loc
     )  # it is asked for a proposal, and nobody acknowledges it
     resuming = threading.Timer(0.5, shared_ensemble.resume, [other])
     try:
-        session.connection.ask(1, Op.CREATE, create("/late"))
+        session.connection.ask(1, OpCode.CREATE, create("/late"))
         wait_until_logged(shared_ensemble.layout.home(leader), "/late")
         resuming.start()
         while not session.move(shared_ensemble.layout.port(leader)):
             pass
-        session.ask(Op.EXISTS, jute.text("/late") + jute.boolean(False))
-        session.connection.ask(2, Op.CLOSE_SESSION)
+        session.ask(OpCode.EXISTS, jute.encode_string("/late") + jute.encode_bool(False))
+        session.connection.ask(2, OpCode.CLOSE_SESSION)
     finally:
         resuming.join()
         shared_ensemble.heal()

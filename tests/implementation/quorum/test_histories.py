@@ -10,14 +10,14 @@ import pytest
 
 from tests.implementation.group import ensemble
 from tests.implementation.tiny import Tiny, body
-from zabcheck.formats.config.ensemble import Address
-from zabcheck.implementation.clients.opcodes import Op
+from zabcheck.formats.config.ensemble import PeerAddress
+from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.disk.log_files import TransactionLog
-from zabcheck.implementation.disk.snapshot_files import snapshots
-from zabcheck.implementation.disk.storage import Storage, epochs_in
+from zabcheck.implementation.disk.snapshot_files import list_snapshots
+from zabcheck.implementation.disk.storage import Storage, read_epoch_files
 from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.quorum.histories import DiskHistory
-from zabcheck.implementation.replication import Entry
+from zabcheck.implementation.replication import TxnEntry
 from zabcheck.model.transaction import Txn, Zxid
 
 if TYPE_CHECKING:
@@ -42,17 +42,17 @@ class Halting(Tiny):
 
 
 def txn(counter: int) -> Txn:
-    entry = Entry(1, counter, 1_700_000_000_000, Op.SET_DATA, body("/n", b"x"))
+    entry = TxnEntry(1, counter, 1_700_000_000_000, OpCode.SET_DATA, body("/n", b"x"))
     return Txn(Zxid(1, counter), entry)
 
 
 def disk_of(folder: Path, machine: Tiny, factor: float = 0.33) -> DiskHistory:
     data = folder / "version-2"
     data.mkdir()
-    endpoints = {1: Address("127.0.0.1", 1, 2)}
+    endpoints = {1: PeerAddress("127.0.0.1", 1, 2)}
     storage = Storage(
         PeerConfiguration(1, data, data, ensemble(1), endpoints, snapshot_size_factor=factor),
-        announces_epoch=True,
+        uses_epoch_marker=True,
     )
     return DiskHistory(storage, machine, 100, lambda _: None)
 
@@ -60,7 +60,7 @@ def disk_of(folder: Path, machine: Tiny, factor: float = 0.33) -> DiskHistory:
 def written(disk: DiskHistory, *counters: int) -> None:
     txns = tuple(map(txn, counters))
     wait([disk.write_ahead(txns)], SECONDS)
-    disk.thread.raise_failure()
+    disk.thread.raise_if_failed()
     for each in txns:
         disk.append(each)
 
@@ -69,15 +69,15 @@ def test_a_snapshot_is_written_while_the_log_goes_on(tmp_path: Path) -> None:
     machine = Halting()
     disk = disk_of(tmp_path, machine)
     written(disk, 1, 2)
-    assert disk.thread.begin_snapshot(Zxid(1, 2))
+    assert disk.thread.start_background_snapshot(Zxid(1, 2))
     written(disk, 3)
-    assert not disk.thread.begin_snapshot(Zxid(1, 3))
-    assert snapshots(disk.storage.data) == []
+    assert not disk.thread.start_background_snapshot(Zxid(1, 3))
+    assert list_snapshots(disk.storage.snap_dir) == []
     machine.may_go_on.set()
     disk.wait()
-    assert [at for at, _ in snapshots(disk.storage.data)] == [0x100000002]
+    assert [at for at, _ in list_snapshots(disk.storage.snap_dir)] == [0x100000002]
     assert all(disk.has(Zxid(1, counter)) for counter in (1, 2, 3))
-    assert disk.thread.begin_snapshot(Zxid(1, 3))
+    assert disk.thread.start_background_snapshot(Zxid(1, 3))
     disk.thread.close()
 
 
@@ -85,10 +85,10 @@ def test_what_is_cut_waits_for_a_snapshot_that_may_have_it(tmp_path: Path) -> No
     machine = Halting()
     disk = disk_of(tmp_path, machine)
     written(disk, 1, 2)
-    disk.thread.begin_snapshot(Zxid(1, 2))
+    disk.thread.start_background_snapshot(Zxid(1, 2))
     threading.Timer(0.1, machine.may_go_on.set).start()
     disk.truncate(Zxid(1, 1))
-    assert snapshots(disk.storage.data) == []
+    assert list_snapshots(disk.storage.snap_dir) == []
     assert not disk.has(Zxid(1, 2))
     disk.thread.close()
 
@@ -106,14 +106,14 @@ def test_after_a_failure_nothing_is_called_written(tmp_path: Path, monkeypatch: 
         wait([failed, epochs], SECONDS)
     assert epochs.exception() is failed.exception()
     with pytest.raises(OSError, match="No space left"):
-        disk.thread.raise_failure()
-    assert epochs_in(disk.storage.data) == (None, None)
+        disk.thread.raise_if_failed()
+    assert read_epoch_files(disk.storage.snap_dir) == (None, None)
     disk.thread.close()
 
 
 def test_the_current_epoch_is_announced_and_written(tmp_path: Path) -> None:
     disk = disk_of(tmp_path, Tiny())
-    word = disk.storage.data / "updatingEpoch"
+    word = disk.storage.snap_dir / "updatingEpoch"
     disk.take_snapshot(disk.value)
     assert word.exists()
     wait([disk.thread.submit(disk.storage.write_epochs, None, 1)], SECONDS)

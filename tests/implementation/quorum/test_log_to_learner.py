@@ -17,15 +17,19 @@ from tests.implementation.quorum.test_peers import conforms, received
 from tests.implementation.tiny import Tiny, body
 from zabcheck.checker import UsageError
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder
-from zabcheck.formats.zxids import number
-from zabcheck.implementation.clients.opcodes import Op
-from zabcheck.implementation.disk.txn_log_sync import Stretch
-from zabcheck.implementation.replication import Entry
-from zabcheck.implementation.wire.quorum_messages import encoded, from_leader, proposed
+from zabcheck.formats.zxids import pack_zxid
+from zabcheck.implementation.clients.opcodes import OpCode
+from zabcheck.implementation.disk.txn_log_sync import LogRange
+from zabcheck.implementation.replication import TxnEntry
+from zabcheck.implementation.wire.quorum_messages import (
+    decode_from_leader,
+    encode_log_records,
+    encode_message,
+)
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.catalog.releases import RELEASES
-from zabcheck.model.zookeeper.protocol.synchronization import Plan, from_log
-from zabcheck.model.zookeeper.state.log import History, Log, Stored, log_of
+from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
+from zabcheck.model.zookeeper.protocol.synchronization import Plan, plan_from_txn_log
+from zabcheck.model.zookeeper.state.log import History, Log, Stored, make_log
 from zabcheck.model.zookeeper.state.messages import Commit, Packet, Proposal, Trunc
 from zabcheck.model.zookeeper.state.storage import Files
 
@@ -35,7 +39,7 @@ if TYPE_CHECKING:
 
     from zabcheck.implementation.quorum.histories import DiskHistory
 
-FOREIGN = Entry(9, 9, 9, Op.SET_DATA, body("/foreign", b""))
+FOREIGN = TxnEntry(9, 9, 9, OpCode.SET_DATA, body("/foreign", b""))
 
 
 def zxid(text: str) -> Zxid:
@@ -44,18 +48,18 @@ def zxid(text: str) -> Zxid:
 
 
 def txn(zxid: Zxid) -> Txn:
-    return Txn(zxid, Entry(1, zxid.counter, 1_700_000_000_000, Op.SET_DATA, body(f"/{zxid}", b"x")))
+    return Txn(zxid, TxnEntry(1, zxid.counter, 1_700_000_000_000, OpCode.SET_DATA, body(f"/{zxid}", b"x")))
 
 
 def sent(plan: Plan) -> list[Packet]:
     """The packets of a plan as they come out of the connection."""
     data = b""
     for packet in plan.packets:
-        if isinstance(packet, Proposal) and isinstance(packet.txn.value, Stretch):
-            data += b"".join(proposed(packet.txn.value))
+        if isinstance(packet, Proposal) and isinstance(packet.txn.value, LogRange):
+            data += b"".join(encode_log_records(packet.txn.value))
         else:
-            data += encoded(packet, sid=1, observer=False, config="")
-    return [from_leader(raw) for raw in QuorumDecoder(whole=True).feed(data)]  # type: ignore[misc]
+            data += encode_message(packet, sid=1, observer=False, config="")
+    return [decode_from_leader(raw) for raw in QuorumDecoder(keep_payloads=True).feed(data)]  # type: ignore[misc]
 
 
 def learned(log: Log, packets: list[Packet]) -> Log:
@@ -83,14 +87,14 @@ def write(disk: DiskHistory, txns: list[Txn], chance: random.Random) -> None:
     cuts = sorted(chance.choices(range(len(txns) + 1), k=2))
     for begin, end in pairwise([0, *cuts, len(txns)]):
         disk.storage.append(each for each in txns[begin:end] for _ in range(chance.choice((1, 1, 2))))
-        disk.storage.roll()
+        disk.storage.roll_log()
 
 
 def learners(txns: list[Txn], chance: random.Random) -> Iterator[tuple[Zxid, Log]]:
     """Logs that a learner may have, with the last zxid that it tells: some with a transaction of its own."""
     zxids = {each.zxid for each in txns}
     for length in range(len(txns)):
-        log = log_of(*txns[:length])
+        log = make_log(*txns[:length])
         yield log.zxid, log
         own = Zxid(log.zxid.epoch, log.zxid.counter + 1)
         if own not in zxids and length:
@@ -106,16 +110,19 @@ def synchronizations(folder: Path, chance: random.Random) -> Iterator[str]:
     begin, hole = sorted(chance.choices(range(len(txns)), k=2)) if chance.random() < 0.7 else (0, 0)
     end = chance.randint(hole, len(txns)) if chance.random() < 0.3 else hole
     on_disk = txns[begin:hole] + txns[end:]
-    tree, records = Stored(log_of(*txns), txns[-1].zxid), History(Files(log_of(*on_disk)).restore())
+    tree, records = Stored(make_log(*txns), txns[-1].zxid), History(Files(make_log(*on_disk)).restore())
     disk = disk_of(folder, Tiny(), 0.0)
     write(disk, on_disk, chance)
     began = end if end > hole else chance.choice((0, 0, chance.randint(1, len(txns))))
-    disk.storage.base = number(txns[began - 1].zxid) if began else 0
+    disk.storage.base_zxid = pack_zxid(txns[began - 1].zxid) if began else 0
     for peer, log in learners(txns, chance):
         if peer >= window[0].zxid:
             continue
         for release in ("3.5.10", "master", "fixed"):
-            plans = [from_log(RELEASES[release], each, tree, window, peer) for each in (disk, records)]
+            plans = [
+                plan_from_txn_log(RELEASE_SWITCHES[release], each, tree, window, peer)
+                for each in (disk, records)
+            ]
             ours, models = (plan and (sent(plan), plan.last_seen) for plan in plans)
             if release != "fixed" or not began:
                 assert ours == models, (release, peer)
@@ -153,8 +160,8 @@ def test_a_log_is_whole_from_the_snapshot_on_or_where_numbers_say_so(
 ) -> None:
     disk = disk_of(tmp_path, Tiny(), 0.0)
     write(disk, [txn(zxid(text)) for text in records.split()], random.Random(1))
-    disk.storage.base = number(zxid(snapshot))
-    assert disk.storage.is_whole_behind(number(zxid(first))) == is_whole
+    disk.storage.base_zxid = pack_zxid(zxid(snapshot))
+    assert disk.storage.is_log_complete_after(pack_zxid(zxid(first))) == is_whole
     disk.thread.close()
 
 
@@ -176,11 +183,11 @@ def test_a_log_is_sent_if_it_is_small_beside_a_snapshot(
     disk = disk_of(tmp_path, Tiny(), factor)
     for at in range(1, len(sizes) + 1):
         disk.storage.append([txn(Zxid(1, at))])
-        disk.storage.roll()
-    for path, size in zip(sorted(disk.storage.data.iterdir()), sizes, strict=True):
+        disk.storage.roll_log()
+    for path, size in zip(sorted(disk.storage.snap_dir.iterdir()), sizes, strict=True):
         os.truncate(path, max(size, path.stat().st_size))
     for at, size in ((5, 10**9), (0x100000001, 1000)):
-        with (disk.storage.data / f"snapshot.{at:x}").open("wb") as file:
+        with (disk.storage.snap_dir / f"snapshot.{at:x}").open("wb") as file:
             file.truncate(size)
     assert bool(disk.records_for(Zxid(1, 1), Zxid(1, len(sizes)))) == is_sent
     disk.thread.close()
@@ -190,12 +197,12 @@ def test_a_log_that_is_removed_while_it_is_sent_ends_the_connection(tmp_path: Pa
     disk = disk_of(tmp_path, Tiny(), 0.0)
     for at in range(1, 9):
         disk.storage.append([txn(Zxid(1, at))])
-        disk.storage.roll()
+        disk.storage.roll_log()
     *_, last = disk.records_for(Zxid(1, 2), Zxid(1, 8))
     assert [at & 0xFF for at, _ in last.value] == [4, 5, 6, 7, 8]
     sending = iter(last.value)
     next(sending)
-    for path in disk.storage.data.iterdir():
+    for path in disk.storage.snap_dir.iterdir():
         path.unlink()
     for records in (sending, last.value):
         with pytest.raises(UsageError):

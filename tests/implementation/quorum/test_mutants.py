@@ -16,7 +16,7 @@ from zabcheck.model.zookeeper.protocol import commit, election, leader, learner,
 from zabcheck.model.zookeeper.protocol.synchronization import Plan
 from zabcheck.model.zookeeper.state.messages import Ack, Diff, Proposal
 from zabcheck.model.zookeeper.state.server import Phase
-from zabcheck.model.zookeeper.transitions.replication import HANDLERS
+from zabcheck.model.zookeeper.transitions.replication import PACKET_HANDLERS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.servers
 
-ORIGINAL_BEATS, ORIGINAL_PROPOSE = election.beats, leader.propose
-ORIGINAL_ESTABLISH = leader.establish
+ORIGINAL_BEATS, ORIGINAL_PROPOSE = election.is_better_vote, leader.propose
+ORIGINAL_ESTABLISH = leader.establish_epoch
 
 
 @dataclass(frozen=True)
@@ -56,7 +56,7 @@ def _skip_zxid(me: Server, value: Any, out: Outbox) -> None:
 def _commit_at_once(me: Server, sid: int, zxid: Any, out: Outbox) -> None:
     """Commit what nobody but oneself has."""
     if (found := me.outstanding.find(zxid)) is not None:
-        commit.commit(me, found, out)
+        commit.commit_proposal(me, found, out)
 
 
 def _establish_alone(me: Server, out: Outbox) -> None:
@@ -121,7 +121,7 @@ MUTANTS = [
     Mutant(
         "the wrong transaction is logged",
         frozenset({"SameZxid"}),
-        (learner, "enqueue", lambda me, txn: threads.enqueue(me, _other(txn))),
+        (learner, "enqueue", lambda me, txn: threads.log_request(me, _other(txn))),
     ),
 ]
 
@@ -164,7 +164,7 @@ def test_validation_fails_when_a_function_is_broken(mutant: Mutant, tmp_path: Pa
     with pytest.MonkeyPatch.context() as patch:
         module, name, broken = mutant.replaced
         original = getattr(module, name)
-        tables: tuple[dict[Any, Any], ...] = (learner.STEPS, HANDLERS)
+        tables: tuple[dict[Any, Any], ...] = (learner.SYNC_STEP_HANDLERS, PACKET_HANDLERS)
         for table in tables:
             for key, function in tuple(table.items()):
                 if function is original:

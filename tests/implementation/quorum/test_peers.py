@@ -10,7 +10,7 @@ import pytest
 from tests.implementation.group import Group, ensemble
 from zabcheck.api import validate
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder
-from zabcheck.implementation.wire.quorum_messages import encoded
+from zabcheck.implementation.wire.quorum_messages import encode_message
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state.messages import Ack, AckEpoch, FollowerInfo
 from zabcheck.traces import jsonl
@@ -166,7 +166,7 @@ def test_a_proposal_that_is_acknowledged_before_newleader(tmp_path: Path) -> Non
         reader, writer = await asyncio.open_connection(
             "127.0.0.1", group.configurations[1].endpoints[1].quorum_port
         )
-        stream, heard = QuorumDecoder(whole=True), list[str]()
+        stream, heard = QuorumDecoder(keep_payloads=True), list[str]()
 
         async def until(kind: str) -> None:
             async with asyncio.timeout(20):
@@ -175,13 +175,13 @@ def test_a_proposal_that_is_acknowledged_before_newleader(tmp_path: Path) -> Non
                     assert data, f"the leader ended the connection after {heard}"
                     heard.extend(packet.type for packet in stream.feed(data))
 
-        writer.write(encoded(FollowerInfo(0), sid=2, observer=True))
+        writer.write(encode_message(FollowerInfo(0), sid=2, observer=True))
         await until("LEADERINFO")
-        writer.write(encoded(AckEpoch(0, Zxid(0, 0))))
+        writer.write(encode_message(AckEpoch(0, Zxid(0, 0))))
         await until("NEWLEADER")
-        writer.write(encoded(Ack(Zxid(1, 3))))
+        writer.write(encode_message(Ack(Zxid(1, 3))))
         await asyncio.sleep(0.1)
-        writer.write(encoded(Ack(Zxid(1, 2))) + encoded(Ack(Zxid(1, 0))))
+        writer.write(encode_message(Ack(Zxid(1, 2))) + encode_message(Ack(Zxid(1, 0))))
         await until("UPTODATE")
         writer.close()
         await group.stop()

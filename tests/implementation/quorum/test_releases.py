@@ -14,12 +14,12 @@ from zabcheck.model.zookeeper import model
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from zabcheck.traces.membership.members import Members
+    from zabcheck.traces.membership.members import RecordedEnsemble
 
 pytestmark = pytest.mark.servers
 
 
-async def rejoin(folder: Path, scope: Members) -> None:
+async def rejoin(folder: Path, scope: RecordedEnsemble) -> None:
     """Let a follower come back to a leader that has written meanwhile, and all have the same in the end."""
     group = Group(folder, scope)
     group.start()

@@ -10,7 +10,7 @@ import pytest
 from tests.implementation.group import Group, ensemble
 from tests.implementation.quorum.test_peers import conforms, validated
 from zabcheck.implementation.quorum import persistent_state
-from zabcheck.implementation.tracing.trace_file import Recorder
+from zabcheck.implementation.tracing.trace_file import TraceWriter
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Hex, Logged, Missing, Recording, Started
 
@@ -22,8 +22,10 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
-def recorder(folder: Path, part: int = 1 << 20, parts: int = 3) -> Recorder:
-    return Recorder(folder, ensemble(3), 1, lambda: 1_700_000_000.0, part=part, parts=parts)
+def recorder(folder: Path, part: int = 1 << 20, parts: int = 3) -> TraceWriter:
+    return TraceWriter(
+        folder, ensemble(3), 1, lambda: 1_700_000_000.0, max_segment_bytes=part, max_segments=parts
+    )
 
 
 def events(folder: Path) -> list[Base]:
@@ -36,7 +38,7 @@ def events(folder: Path) -> list[Base]:
 
 def test_each_part_says_who_is_in_the_ensemble(tmp_path: Path) -> None:
     made = recorder(tmp_path)
-    made.event(Started, release="fixed")
+    made.emit(Started, release="fixed")
     made.close()
     first, second = events(tmp_path)
     assert isinstance(first, Recording)
@@ -47,23 +49,23 @@ def test_each_part_says_who_is_in_the_ensemble(tmp_path: Path) -> None:
 def test_numbers_go_on_after_a_crash_and_what_is_torn_is_cut_off(tmp_path: Path) -> None:
     made = recorder(tmp_path)
     for number in range(5):
-        made.event(Logged, zxid=Hex(number))
+        made.emit(Logged, zxid=Hex(number))
     made.close()
     (part,) = tmp_path.iterdir()
     part.write_bytes(part.read_bytes()[:-9])
     again = recorder(tmp_path)
-    again.event(Started)
+    again.emit(Started)
     again.close()
     assert [event.seq for event in events(tmp_path) if event.track == "s1/log"] == [0, 1, 2, 3, 4]
 
 
 def test_what_was_taken_back_did_not_happen(tmp_path: Path) -> None:
     made = recorder(tmp_path)
-    made.event(Logged, zxid=Hex(1))
-    mark = made.mark()
-    made.event(Logged, zxid=Hex(2))
-    made.undo(mark)
-    made.event(Logged, zxid=Hex(3))
+    made.emit(Logged, zxid=Hex(1))
+    mark = made.savepoint()
+    made.emit(Logged, zxid=Hex(2))
+    made.roll_back(mark)
+    made.emit(Logged, zxid=Hex(3))
     made.close()
     seen = [event for event in events(tmp_path) if isinstance(event, Logged)]
     assert [(event.seq, event.zxid) for event in seen] == [(0, 1), (1, 3)]
@@ -72,7 +74,7 @@ def test_what_was_taken_back_did_not_happen(tmp_path: Path) -> None:
 def test_old_parts_are_thrown_away_and_the_first_that_is_left_says_so(tmp_path: Path) -> None:
     made = recorder(tmp_path, part=2000)
     for number in range(500):
-        made.event(Logged, zxid=Hex(number))
+        made.emit(Logged, zxid=Hex(number))
         made.flush()
     made.close()
     assert len(list(tmp_path.iterdir())) <= 3
@@ -88,8 +90,8 @@ def test_a_recording_without_its_beginning_is_not_taken_for_a_violation(
 ) -> None:
     monkeypatch.setattr(
         persistent_state,
-        "Recorder",
-        lambda *arguments: Recorder(*arguments, part=5000, parts=3),
+        "TraceWriter",
+        lambda *arguments: TraceWriter(*arguments, max_segment_bytes=5000, max_segments=3),
     )
 
     async def run() -> None:

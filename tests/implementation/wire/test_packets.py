@@ -7,30 +7,35 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zabcheck.formats.streams.incremental import DecodeError
-from zabcheck.formats.wire.election_messages import ElectionDecoder, Hello, VoteMessage, encode_hello
-from zabcheck.formats.wire.quorum_packets import Packet, QuorumDecoder, signed
+from zabcheck.formats.wire.election_messages import (
+    ElectionDecoder,
+    InitialMessage,
+    VoteMessage,
+    encode_initial_message,
+)
+from zabcheck.formats.wire.quorum_packets import QuorumDecoder, QuorumPacket, append_signature
 from zabcheck.implementation.disk import entries
-from zabcheck.implementation.replication import Entry, Request
+from zabcheck.implementation.replication import Request, TxnEntry
 from zabcheck.implementation.wire import notifications
 from zabcheck.implementation.wire.quorum_messages import (
-    Joined,
+    LearnerInfo,
     Ping,
-    ReceivedTree,
-    Revalidate,
-    Revalidated,
-    Synced,
-    Wire,
-    encoded,
-    from_leader,
-    from_learner,
+    QuorumMessage,
+    ReceivedSnapshot,
+    RevalidateRequest,
+    RevalidateResponse,
+    SyncResponse,
+    decode_from_leader,
+    decode_from_learner,
+    encode_message,
 )
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.protocol.election import NOBODY
+from zabcheck.model.zookeeper.protocol.election import NULL_VOTE
 from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 
-TXN = Txn(Zxid(3, 7), Entry(-0x1234, 5, 1_700_000_000_000, 5, b"\0\0\0\2/a\0\0\0\1x\0\0\0\1"))
-FROM_LEADER: list[Wire] = [
+TXN = Txn(Zxid(3, 7), TxnEntry(-0x1234, 5, 1_700_000_000_000, 5, b"\0\0\0\2/a\0\0\0\1x\0\0\0\1"))
+FROM_LEADER: list[QuorumMessage] = [
     messages.LeaderInfo(4),
     messages.Diff(Zxid(3, 9)),
     messages.Trunc(Zxid(2, 1)),
@@ -40,54 +45,54 @@ FROM_LEADER: list[Wire] = [
     messages.NewLeader(4),
     messages.UpToDate(),
     Ping(Zxid(3, 7)),
-    Synced(),
-    Revalidated(-3, valid=True),
+    SyncResponse(),
+    RevalidateResponse(-3, valid=True),
 ]
-FROM_LEARNER: list[Wire] = [
+FROM_LEARNER: list[QuorumMessage] = [
     messages.AckEpoch(2, Zxid(3, 7)),
     messages.AckEpoch(None, Zxid(3, 7)),
     messages.Ack(Zxid(3, 7)),
     Ping(Zxid(3, 7), ((-3, 4000), (9, 5000))),
     Ping(Zxid(3, 7), ()),
     Request(-3, 17, 1, b"body", (("ip", "127.0.0.1"), ("digest", "a:b"))),
-    Revalidate(-3, 4000),
+    RevalidateRequest(-3, 4000),
 ]
 zxids = st.builds(Zxid, st.integers(0, 2**31 - 1), st.integers(0, 2**32 - 2))
 
 
-def parsed(data: bytes, size: int) -> list[Packet]:
+def parsed(data: bytes, size: int) -> list[QuorumPacket]:
     """The packets in some bytes that arrive in pieces."""
-    stream = QuorumDecoder(whole=True)
+    stream = QuorumDecoder(keep_payloads=True)
     return [raw for at in range(0, len(data), size) for raw in stream.feed(data[at : at + size])]
 
 
 @pytest.mark.parametrize("size", [1, 7, 10_000])
 def test_packets_of_a_leader_come_back(size: int) -> None:
-    data = b"".join(encoded(packet) for packet in FROM_LEADER)
-    assert [from_leader(raw) for raw in parsed(data, size)] == FROM_LEADER
+    data = b"".join(encode_message(packet) for packet in FROM_LEADER)
+    assert [decode_from_leader(raw) for raw in parsed(data, size)] == FROM_LEADER
 
 
 @pytest.mark.parametrize("size", [1, 7, 10_000])
 def test_packets_of_a_learner_come_back(size: int) -> None:
-    data = b"".join(encoded(packet) for packet in FROM_LEARNER)
-    assert [from_learner(raw) for raw in parsed(data, size)] == FROM_LEARNER
+    data = b"".join(encode_message(packet) for packet in FROM_LEARNER)
+    assert [decode_from_learner(raw) for raw in parsed(data, size)] == FROM_LEARNER
 
 
 @pytest.mark.parametrize("observer", [False, True])
 def test_a_learner_says_who_it_is(observer: bool) -> None:  # noqa: FBT001 - a column
-    (raw,) = parsed(encoded(messages.FollowerInfo(4), sid=3, observer=observer), 100)
-    assert from_learner(raw) == Joined(3, observer, messages.FollowerInfo(4))
+    (raw,) = parsed(encode_message(messages.FollowerInfo(4), sid=3, observer=observer), 100)
+    assert decode_from_learner(raw) == LearnerInfo(3, observer, messages.FollowerInfo(4))
 
 
 def test_a_reader_of_captures_reads_them_all() -> None:
-    data = b"".join(encoded(packet, config="version=0") for packet in FROM_LEADER + FROM_LEARNER)
-    seen = QuorumDecoder(whole=False).feed(data)
+    data = b"".join(encode_message(packet, config="version=0") for packet in FROM_LEADER + FROM_LEARNER)
+    seen = QuorumDecoder(keep_payloads=False).feed(data)
     assert [packet.type for packet in seen] == [
         *("LEADERINFO", "DIFF", "TRUNC", "PROPOSAL", "INFORM", "COMMIT", "NEWLEADER", "UPTODATE"),
         *("PING", "SYNC", "REVALIDATE", "ACKEPOCH", "ACKEPOCH", "ACK", "PING", "PING", "REQUEST"),
         "REVALIDATE",
     ]
-    assert seen[3].transaction == seen[4].transaction == entries.encoded(TXN)
+    assert seen[3].transaction == seen[4].transaction == entries.encode_entry(TXN)
     assert seen[3].zxid == 0x3_0000_0007
     assert [seen[11].epoch, seen[12].epoch] == [2, -1]
 
@@ -96,22 +101,22 @@ def test_a_reader_of_captures_reads_them_all() -> None:
 def test_a_database_comes_whole_behind_its_packet(size: int) -> None:
     node = b"\0\0\0\0" + b"\0\0\0\1x" + bytes(68)
     body = b"\0\0\0\1" + bytes(12) + b"\0\0\0\0" + node + b"\0\0\0\1/"
-    snap = messages.Snap(ReceivedTree(zxid=Zxid(3, 0)))
-    data = encoded(snap) + b"".join(signed([body])) + encoded(messages.NewLeader(4))
-    first, second = map(from_leader, parsed(data, size))
+    snap = messages.Snap(ReceivedSnapshot(zxid=Zxid(3, 0)))
+    data = encode_message(snap) + b"".join(append_signature([body])) + encode_message(messages.NewLeader(4))
+    first, second = map(decode_from_leader, parsed(data, size))
     assert isinstance(first, messages.Snap)
-    assert isinstance(first.tree, ReceivedTree)
+    assert isinstance(first.tree, ReceivedSnapshot)
     assert first.tree.zxid == Zxid(3, 0)
-    assert first.tree.body == b"".join(signed([body]))
+    assert first.tree.body == b"".join(append_signature([body]))
     assert second == messages.NewLeader(4)
-    assert [packet.type for packet in QuorumDecoder(whole=False).feed(data)] == ["SNAP", "NEWLEADER"]
+    assert [packet.type for packet in QuorumDecoder(keep_payloads=False).feed(data)] == ["SNAP", "NEWLEADER"]
 
 
 @given(st.binary(max_size=200))
 def test_any_bytes_are_packets_or_refused(data: bytes) -> None:
     try:
-        for raw in QuorumDecoder(whole=True).feed(data):
-            for read in (from_leader, from_learner):
+        for raw in QuorumDecoder(keep_payloads=True).feed(data):
+            for read in (decode_from_leader, decode_from_learner):
                 try:
                     read(raw)
                 except DecodeError:
@@ -123,25 +128,25 @@ def test_any_bytes_are_packets_or_refused(data: bytes) -> None:
 @given(
     st.builds(
         Notification,
-        st.builds(Vote, st.integers(0, 255), zxids, st.integers(0, 2**31 - 1)) | st.just(NOBODY),
+        st.builds(Vote, st.integers(0, 255), zxids, st.integers(0, 2**31 - 1)) | st.just(NULL_VOTE),
         st.integers(0, 2**62),
         st.sampled_from([Role.LOOKING, Role.FOLLOWING, Role.LEADING, Role.OBSERVING]),
     )
 )
 def test_notifications_come_back(notification: Notification) -> None:
-    data = notifications.encoded(notification, "server.1=127.0.0.1:1:2:participant\nversion=0")
-    (seen,) = ElectionDecoder(connected=False).feed(data)
+    data = notifications.encode_notification(notification, "server.1=127.0.0.1:1:2:participant\nversion=0")
+    (seen,) = ElectionDecoder(from_initiator=False).feed(data)
     assert isinstance(seen, VoteMessage)
-    assert notifications.decoded(seen) == notification
+    assert notifications.decode_notification(seen) == notification
 
 
 def test_a_server_says_hello() -> None:
-    (seen,) = ElectionDecoder(connected=True).feed(encode_hello(3, "::1", 3888))
-    assert seen == Hello(3, "[::1]:3888")
+    (seen,) = ElectionDecoder(from_initiator=True).feed(encode_initial_message(3, "::1", 3888))
+    assert seen == InitialMessage(3, "[::1]:3888")
 
 
 def test_a_vote_of_a_server_whose_database_was_lost_is_none() -> None:
     lost = Notification(Vote(1, Zxid(2**32 - 1, 2**32 - 1), 0), 1, Role.LOOKING)
-    (seen,) = ElectionDecoder(connected=False).feed(notifications.encoded(lost, ""))
+    (seen,) = ElectionDecoder(from_initiator=False).feed(notifications.encode_notification(lost, ""))
     assert isinstance(seen, VoteMessage)
-    assert notifications.decoded(seen) is None
+    assert notifications.decode_notification(seen) is None

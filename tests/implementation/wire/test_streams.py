@@ -44,7 +44,7 @@ async def ends(source: Source) -> AsyncIterator[tuple[QuorumConnection, asyncio.
         reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
         connection = await accepted.get()
         connection.send(b"first")
-        connection.stream(iter(source))
+        connection.send_stream(iter(source))
         connection.send(b"last")
         yield connection, reader
         connection.close()

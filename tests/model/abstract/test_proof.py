@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck.checker.exploration.problem import Stop
-from zabcheck.checker.proof.finite_model import play
-from zabcheck.checker.proof.prover import Effort, prove
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.proof.finite_model import run_script
+from zabcheck.checker.proof.prover import SolverLimits, prove
 from zabcheck.model.abstract import EVERYTHING, MUTANTS, THEORY, ensemble, individuals, start_of
 
 if TYPE_CHECKING:
-    from zabcheck.checker.proof.result import Judged
+    from zabcheck.checker.proof.result import ObligationResult
     from zabcheck.checker.proof.theory import Mutant
 
 UNSAFE = [m for m in MUTANTS.values() if m.refutes]
@@ -22,7 +22,7 @@ HARMLESS = [m for m in MUTANTS.values() if not m.refutes]
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 11])
 def test_every_obligation_is_proved(seed: int) -> None:
-    result = prove(THEORY, effort=Effort(seed=seed))
+    result = prove(THEORY, effort=SolverLimits(seed=seed))
     assert [f"{j.stage}/{j.claim}: {j.verdict}" for j in result.judged if j.verdict != "proved"] == []
     assert (result.verdict, result.counts["proved"]) == ("proved", 810)
     assert not result.is_subset
@@ -37,7 +37,7 @@ def test_the_cost_of_an_obligation_does_not_depend_on_earlier_ones() -> None:
 
 
 def test_a_run_takes_every_transition_within_the_invariant() -> None:
-    run = play(THEORY, ensemble(THEORY, observers=("O",)), EVERYTHING)
+    run = run_script(THEORY, ensemble(THEORY, observers=("O",)), EVERYTHING)
     assert {moment.step.transition.name for moment in run} == set(THEORY.transitions)
     assert [moment.violated for moment in run if moment.violated] == []
     for moment in run:
@@ -54,10 +54,10 @@ def changed_stages(mutant: Mutant) -> tuple[str, ...]:
     return tuple(stages) or ("newleader",)
 
 
-def first_refuted(judged: Judged) -> None:
+def first_refuted(judged: ObligationResult) -> None:
     """One conjunct that is refuted is enough."""
     if judged.verdict == "refuted":
-        raise Stop
+        raise StopSearch
 
 
 SLOWLY = {"zxid-before-epoch", "any-history", "epoch-only", "partial-history"}
@@ -71,9 +71,9 @@ SLOWLY = {"zxid-before-epoch", "any-history", "epoch-only", "partial-history"}
 )
 def test_an_unsafe_mutant_is_refuted_and_its_run_violates_what_it_says(mutant: Mutant) -> None:
     theory = mutant.apply(THEORY)
-    result = prove(theory, changed_stages(mutant), Effort(), first_refuted, individuals)
+    result = prove(theory, changed_stages(mutant), SolverLimits(), first_refuted, individuals)
     assert result.verdict == "refuted"
-    run = play(theory, start_of(theory, mutant), mutant.script)
+    run = run_script(theory, start_of(theory, mutant), mutant.script)
     assert mutant.refutes in run[-1].violated
     assert [moment.violated for moment in run[:-1] if moment.violated] == []
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.model.abstract.following import followed_counterexample, problem
-from zabcheck.checker.proof.refinement import check_refinement, walk_refinement
+from zabcheck.checker.proof.refinement import check_refinement, check_refinement_randomly
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.zab_refinement import ZabRefinement
 from zabcheck.model.zab import Scope, model
@@ -26,7 +26,7 @@ def test_a_limit_is_no_verdict() -> None:
 
 def test_random_walks() -> None:
     scope = Scope(servers=3, timeouts=3, transactions=2, epochs=3, restarts=2)
-    result = walk_refinement(problem(model, scope), THEORY, ZabRefinement(), 3000)
+    result = check_refinement_randomly(problem(model, scope), THEORY, ZabRefinement(), 3000)
     assert result.misstep is None
     assert set(result.taken) >= {"promise", "newleader", "commit", "deliver", "crash"}
 

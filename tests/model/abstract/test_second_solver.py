@@ -6,9 +6,9 @@ from collections import Counter
 
 import pytest
 
-from zabcheck.checker.proof.obligations import obligations
-from zabcheck.checker.proof.smtlib import script
-from zabcheck.checker.proof.solver import Language
+from zabcheck.checker.proof.obligations import generate_obligations
+from zabcheck.checker.proof.smtlib import format_script
+from zabcheck.checker.proof.solver import Z3Encoder
 from zabcheck.model.abstract import MUTANTS, THEORY
 
 pytestmark = pytest.mark.slow
@@ -30,8 +30,10 @@ def answer(text: str) -> str:
 
 
 def test_cvc5_confirms_what_it_can(capsys: pytest.CaptureFixture[str]) -> None:
-    language = Language(THEORY)
-    answers = Counter(answer(script(language, obligation)) for obligation in obligations(THEORY))
+    language = Z3Encoder(THEORY)
+    answers = Counter(
+        answer(format_script(language, obligation)) for obligation in generate_obligations(THEORY)
+    )
     with capsys.disabled():
         print(f"\ncvc5 confirms {answers['unsat']} of {answers.total()} obligations")  # noqa: T201 - the count is wanted
     assert answers["sat"] == 0
@@ -40,8 +42,8 @@ def test_cvc5_confirms_what_it_can(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_cvc5_does_not_confirm_a_mutant() -> None:
     theory = MUTANTS["truncated-still-counts"].apply(THEORY)
-    language = Language(theory)
-    (wrong,) = (o for o in obligations(theory) if o.name == "truncate/acked-kept")
-    assert answer(script(language, wrong)) != "unsat"
-    (right,) = (o for o in obligations(theory) if o.name == "crash/acked-kept")
-    assert answer(script(language, right)) == "unsat"
+    language = Z3Encoder(theory)
+    (wrong,) = (o for o in generate_obligations(theory) if o.name == "truncate/acked-kept")
+    assert answer(format_script(language, wrong)) != "unsat"
+    (right,) = (o for o in generate_obligations(theory) if o.name == "crash/acked-kept")
+    assert answer(format_script(language, right)) == "unsat"

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.model.abstract.following import followed_counterexample, followed_script, problem
-from zabcheck.checker.proof.refinement import check_refinement, walk_refinement
+from zabcheck.checker.proof.refinement import check_refinement, check_refinement_randomly
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.zookeeper_refinement import ZooKeeperRefinement
 from zabcheck.model.zookeeper import Scope, model
@@ -36,7 +36,7 @@ def test_every_step_of_two_servers() -> None:
 @pytest.mark.slow
 def test_random_walks_with_an_observer() -> None:
     scope = fixed(transactions=2, crashes=2, timeouts=2, partitions=1, observers=1)
-    result = walk_refinement(problem(model, scope), THEORY, ZooKeeperRefinement(), 1500)
+    result = check_refinement_randomly(problem(model, scope), THEORY, ZooKeeperRefinement(), 1500)
     assert result.misstep is None
     assert result.edges == 1500
 

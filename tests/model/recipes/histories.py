@@ -21,21 +21,27 @@ from kazoo.security import OPEN_ACL_UNSAFE
 
 from tests.implementation.raw_client import RawClient, Reply
 from zabcheck.checker import Answer, Id
-from zabcheck.formats.disk.transaction_log import Records
-from zabcheck.formats.streams.source import of_file
-from zabcheck.formats.transactions import CloseSession, CreateSession, Failed, decode
-from zabcheck.model.recipes.replica import Replica, Server, _after_reading, _progress, _read
+from zabcheck.formats.disk.transaction_log import TxnLogReader
+from zabcheck.formats.streams.source import source_from_file
+from zabcheck.formats.transactions import CloseSessionTxn, CreateSessionTxn, ErrorTxn, decode_txn
+from zabcheck.model.recipes.replica import (
+    Replica,
+    Server,
+    _advance_to_read,
+    _enumerate_reads,
+    _iterate_server_states,
+)
 from zabcheck.model.recipes.requests import Sync
 from zabcheck.model.recipes.service import Session
-from zabcheck.model.recipes.tree import Change, Tree, decided, without
-from zabcheck.testing.kazoo.connection import ERRORS, EVENTS, translated
+from zabcheck.model.recipes.tree import Change, Tree, close_session, prepare_write
+from zabcheck.testing.kazoo.connection import EVENT_TYPE_CODES, KAZOO_ERRORS, translate_request
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
     from random import Random
 
-    from zabcheck.formats.transactions import Transaction
+    from zabcheck.formats.transactions import DecodedTxn
 
 FOLDERS = ("/a", "/b")
 READS = (ask.GetData, ask.Exists, ask.GetChildren)
@@ -192,12 +198,12 @@ class Client(threading.Thread):
         self.told.append(told)
 
 
-def written(folder: Path) -> list[Transaction]:
+def written(folder: Path) -> list[DecodedTxn]:
     """The transactions in the logs of all servers below a folder, in their order."""
     found = {}
     for path in folder.glob("s*/data/version-2/log.*"):
-        for _, _, payload in Records(of_file(path)):
-            transaction = decode(payload, path.name)
+        for _, _, payload in TxnLogReader(source_from_file(path)):
+            transaction = decode_txn(payload, path.name)
             found[transaction.zxid] = transaction
     return [found[zxid] for zxid in sorted(found)]
 
@@ -205,7 +211,7 @@ def written(folder: Path) -> list[Transaction]:
 class Judge:
     """The model, led through what the leaders decided; then each client, led through what it was told."""
 
-    def __init__(self, histories: Sequence[Sequence[Told]], log: Sequence[Transaction]) -> None:
+    def __init__(self, histories: Sequence[Sequence[Told]], log: Sequence[DecodedTxn]) -> None:
         self._histories = histories
         self.sessions: dict[int, Session] = {}
         """by the number that a real server gave it"""
@@ -223,7 +229,7 @@ class Judge:
         self._shown_by = [0, *accumulate((zxid for _, zxid in every), max)]
         """the newest transaction that any client had been shown, after each of these times"""
 
-    def _decide(self, log: Sequence[Transaction]) -> None:
+    def _decide(self, log: Sequence[DecodedTxn]) -> None:
         asked = {
             (told.session, told.xid): told.request
             for history in self._histories
@@ -233,18 +239,20 @@ class Judge:
         tree = Tree(frozenset())
         for one in log:
             session = self.sessions.get(one.session)
-            if isinstance(one.body, CreateSession):
+            if isinstance(one.body, CreateSessionTxn):
                 self._begun[one.session] = one.zxid
                 continue
-            if isinstance(one.body, Failed) and one.body.error in OVER:
+            if isinstance(one.body, ErrorTxn) and one.body.error in OVER:
                 continue
-            if isinstance(one.body, CloseSession):
-                tree, change = without(tree, session)
+            if isinstance(one.body, CloseSessionTxn):
+                tree, change = close_session(tree, session)
                 if one.body.paths:  # the order in which a server deletes them is its own
                     assert set(one.body.paths) == set(change.effects)
                     change = replace(change, effects=one.body.paths)
             else:
-                tree, change = decided(tree, session, translated(asked[one.session, one.cxid])[0])
+                tree, change = prepare_write(
+                    tree, session, translate_request(asked[one.session, one.cxid])[0]
+                )
                 self._own[one.zxid] = one.session, one.cxid
             self._changes[one.zxid] = change
 
@@ -257,7 +265,7 @@ class Judge:
                     session = told.session
                     self._commit(server, fed, self._begun[session])
                     fed = max(fed, self._begun[session])
-                    server.begin()
+                    server.start_session()
                 committed = max(told.zxid, self._shown_by[bisect_left(self._times, told.begun)])
                 self._commit(server, fed, committed, told)
                 fed = max(fed, committed)
@@ -290,36 +298,36 @@ class Judge:
         """The events that a client may have heard before its connection was lost."""
         further = tuple(change for zxid, change in self._changes.items() if zxid > fed)
         ahead = replace(server.value, later=server.value.later + further)
-        every = [_events(events) for _, events in _progress(ahead, self.sessions[told.session])]
+        every = [_events(events) for _, events in _iterate_server_states(ahead, self.sessions[told.session])]
         return [(events[: len(told.events)], None) for events in every]
 
     def _read(self, server: Server, fed: int, told: Told) -> list[Any]:
         """The answer to a read in the state in which the real server was, if the model's may be so far behind."""
-        session, (request, reply) = self.sessions[told.session], translated(told.request)
+        session, (request, reply) = self.sessions[told.session], translate_request(told.request)
         behind = sum(change.matters for zxid, change in self._changes.items() if told.zxid < zxid <= fed)
-        readings = enumerate(_read(server.value, session, request))
+        readings = enumerate(_enumerate_reads(server.value, session, request))
         possible = [(which, found) for which, (after, found) in readings if len(after.later) >= behind]
         if not possible:
             return []
         which, (answer, events) = possible[-1]
-        server.apply(_after_reading, session, request, which)
+        server.apply(_advance_to_read, session, request, which)
         return [(_events(events), answered(told.request, answer, reply))]
 
     def _write(self, server: Server, fed: int, told: Told) -> list[Any]:
         """The answer to a write; a `Sync` brings all that anybody had been shown before."""
-        request, reply = translated(told.request)
+        request, reply = translate_request(told.request)
         if isinstance(request, Sync):
             if fed > told.zxid:
                 return []
-            server.commit(decided(Tree(frozenset()), None, request)[1])
-        answer, events = server.answer()
+            server.commit(prepare_write(Tree(frozenset()), None, request)[1])
+        answer, events = server.answer_write()
         return [(_events(events), answered(told.request, answer, reply))]
 
 
 def answered(told: Any, answer: Answer, reply: Callable[[Any], Any]) -> Any:
     """An answer of the model as kazoo has it; ``told`` is the request."""
     if answer.error and not isinstance(told, ask.Transaction):
-        return ERRORS[answer.error]
+        return KAZOO_ERRORS[answer.error]
     value = reply(answer)
     return NoNodeError if value is None else shown(value)
 
@@ -337,4 +345,4 @@ def shown(value: Any) -> Any:
 
 
 def _events(events: Any) -> tuple[tuple[int, str], ...]:
-    return tuple((EVENTS[event.kind], str(event.path)) for event in events)
+    return tuple((EVENT_TYPE_CODES[event.kind], str(event.path)) for event in events)

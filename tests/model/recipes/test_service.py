@@ -20,10 +20,10 @@ from tests.waiting import wait_until
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 from zabcheck.model.recipes import replica
-from zabcheck.model.recipes.replica import Replica, Server, _after_reading, _readings
+from zabcheck.model.recipes.replica import Replica, Server, _advance_to_read, _list_read_responses
 from zabcheck.model.recipes.requests import Create, Delete, Event, Exists, GetChildren, Multi, Node, SetData
-from zabcheck.model.recipes.tree import LAST, Tree, decided
-from zabcheck.testing.kazoo.connection import translated
+from zabcheck.model.recipes.tree import LAST, Tree, prepare_write
+from zabcheck.testing.kazoo.connection import translate_request
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -40,7 +40,7 @@ def seen(server: Server, request: Any) -> list[tuple[Any, list[str]]]:
     """All that a read may be answered, each with the events before it."""
     return [
         (answer.value, [str(event) for event in events])
-        for answer, events in server.view(_readings, None, request)
+        for answer, events in server.view(_list_read_responses, None, request)
     ]
 
 
@@ -57,19 +57,19 @@ def test_a_multi_tells_of_its_parts_in_order(
     there: tuple[Node, ...], parts: tuple[Any, ...], events: list[str]
 ) -> None:
     nodes = frozenset({Node("/a"), *there})
-    _, change = decided(Tree(nodes), None, Multi(parts))
+    _, change = prepare_write(Tree(nodes), None, Multi(parts))
     server = Server(Replica(nodes, (change,), watches=frozenset({("data", "/a/x"), ("children", "/a")})))
     assert seen(server, GetChildren("/a"))[-1][1] == events
 
 
 def test_the_next_server_has_the_last_answer_and_perhaps_not_the_last_event() -> None:
-    _, change = decided(Tree(frozenset({Node("/a")})), None, Create("/a/x"))
+    _, change = prepare_write(Tree(frozenset({Node("/a")})), None, Create("/a/x"))
     server = Server(Replica(frozenset({Node("/a")}), (change,), watches=frozenset({("data", "/a/x")})))
-    assert server.next_events(None) == (Event("created", "/a/x"),)
+    assert server.take_events(None) == (Event("created", "/a/x"),)
     assert seen(server, Exists("/a/x")) == [(Node("/a/x"), [])]
     server.disconnect()
     assert seen(server, Exists("/a/x")) == [(None, []), (Node("/a/x"), [])]
-    server.apply(_after_reading, None, Exists("/a/x"), 1)
+    server.apply(_advance_to_read, None, Exists("/a/x"), 1)
     server.disconnect()
     assert seen(server, Exists("/a/x")) == [(Node("/a/x"), [])]
 
@@ -79,16 +79,16 @@ def test_the_leader_decides_as_our_server(earlier: int) -> None:
     for seed in range(5):
         random, ours, tree = Random(seed), Database(), Tree(frozenset())
         results: list[Any] = []
-        ours.listener = lambda _zxid, _entry, result, results=results: results.append(result)
-        ours.lead()
+        ours.on_txn_applied = lambda _zxid, _entry, result, results=results: results.append(result)
+        ours.start_leading()
         ours.apply(1, ours.prepare(opening()))
         for zxid in range(2, 300):
             request = chosen(random)
             if isinstance(request, (*READS, Sync)):
                 continue
             ours.apply(zxid, ours.prepare(asked(request.type, bytes(request.serialize()))))
-            wanted, reply = translated(request)
-            tree, change = decided(tree, SESSION, wanted)
+            wanted, reply = translate_request(request)
+            tree, change = prepare_write(tree, SESSION, wanted)
             result = results[-1]
             code = 0 if isinstance(request, Transaction) else result.code  # its parts have their own
             told = EXCEPTIONS[code] if code else True
@@ -142,8 +142,10 @@ def test_real_clients_see_what_the_model_allows(
     judge = Judge([client.told for client in clients], written(tmp_path))
     assert list(judge.contradictions()) == []
     assert all(count_answers(client) > 50 for client in clients)
-    fired = replica.fired
-    monkeypatch.setattr(replica, "fired", lambda change, watches: (fired(change, watches)[0], watches))
+    fired = replica.trigger_watches
+    monkeypatch.setattr(
+        replica, "trigger_watches", lambda change, watches: (fired(change, watches)[0], watches)
+    )
     assert list(judge.contradictions()), "a model whose watches fire again and again is allowed too"
 
 

@@ -10,7 +10,7 @@ from zabcheck.checker import Options, check
 from zabcheck.model import models
 from zabcheck.model.zab import Scope, model
 from zabcheck.model.zab.properties.deadlock import at_rest
-from zabcheck.model.zab.state import NOTHING, Phase
+from zabcheck.model.zab.state import NOTHING_COMMITTED, Phase
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -69,13 +69,13 @@ def test_a_follower_is_told_that_the_epoch_is_established(ensemble: Callable[...
 
 def test_a_follower_delivers_what_its_leader_has(ensemble: Callable[..., Any]) -> None:
     zab = settled(ensemble)
-    zab[2].last_committed = NOTHING
+    zab[2].last_committed = NOTHING_COMMITTED
     assert str(at_rest(zab.state)) == "server 2 has not delivered all that its leader has"
 
 
 def test_a_leader_commits_what_all_have(ensemble: Callable[..., Any]) -> None:
     zab = settled(ensemble)
-    zab[1].last_committed = zab[2].last_committed = NOTHING
+    zab[1].last_committed = zab[2].last_committed = NOTHING_COMMITTED
     assert str(at_rest(zab.state)) == "server 1 has not committed all of its log"
 
 

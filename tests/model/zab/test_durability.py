@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zab import model
 from zabcheck.model.zab.ghosts import Commitment
@@ -19,7 +19,7 @@ FIRST = Txn(Zxid(1, 1), 0)
 
 
 def reached(zab: Any, name: str) -> bool:
-    goals = model.properties[name].instances(zab.state.scope)
+    goals = model.properties[name].instantiate(zab.state.scope)
     return any(goal.function(zab.state, *goal.arguments) for goal in goals)
 
 
@@ -164,5 +164,5 @@ def test_a_leader_that_broadcasts_without_a_quorum_breaks_no_promise(ensemble: C
     assert (zab[1].phase, zab[2].phase) == (Phase.BROADCAST, Phase.BROADCAST)
     assert (zab.log(1), zab.log(3), zab.log(2), zab.log(4)) == (["1.1=0"], ["1.1=0"], ["3.1=1"], ["3.1=1"])
     assert (zab[1].last_committed.index, zab[5].last_committed.index) == (0, 1)
-    invariants = [p.name for p in model.properties.values() if p.kind is Kind.INVARIANT]
+    invariants = [p.name for p in model.properties.values() if p.kind is PropertyKind.INVARIANT]
     assert [name for name in invariants if not zab.holds(name)] == []

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.checker import Model, play
-from zabcheck.checker.counterexample.builder import step as told
-from zabcheck.checker.stepping.stepper import Walk
+from zabcheck.checker.counterexample.builder import build_step as told
+from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model import zab, zookeeper
-from zabcheck.model.zookeeper.scenarios import EXAMPLES
+from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -44,17 +44,17 @@ NEVER_TAKEN = {"filter_nonexistent_message"}
 
 def walked(model: Model[Any], scope: Any, steps: int = 700, length: int = 80) -> Iterator[Step]:
     """The steps of random runs, which take what was taken least."""
-    walk, random, times = Walk(model, scope), Random(1), defaultdict[str, int](int)
+    walk, random, times = Stepper(model, scope), Random(1), defaultdict[str, int](int)
     state = walk.initial[0]
     for number in range(1, steps):
-        moves = walk.moves(state)
+        moves = walk.list_successors(state)
         if not moves or number % length == 0:
             state = walk.initial[0]
             continue
-        move = min(moves, key=lambda move: (times[move.taken.instance.name], random.random()))
-        times[move.taken.instance.name] += 1
-        yield told(walk.evaluator, move.taken, state, move.after)
-        state = move.after
+        move = min(moves, key=lambda move: (times[move.step.instance.name], random.random()))
+        times[move.step.instance.name] += 1
+        yield told(walk.evaluator, move.step, state, move.state)
+        state = move.state
 
 
 @pytest.mark.slow
@@ -62,7 +62,7 @@ def walked(model: Model[Any], scope: Any, steps: int = 700, length: int = 80) ->
 def test_every_transition_is_told_on_one_line(model: Model[Any]) -> None:
     steps = [step for scope in SCOPES[model.name] for step in walked(model, scope)]
     if model.name == "zookeeper":
-        acts = [act for example in EXAMPLES.values() for act in play(model, example).acts]
+        acts = [act for example in SCENARIOS.values() for act in play(model, example).acts]
         steps += [step for act in acts for step in act.steps]
     stories = defaultdict[str, set[str]](set)
     for taken in steps:

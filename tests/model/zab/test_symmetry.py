@@ -11,7 +11,7 @@ from zabcheck.checker import Options, check, native_available
 from zabcheck.checker.dsl.values import permute
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.model.zab import Scope, model
-from zabcheck.model.zab.scope import ids
+from zabcheck.model.zab.scope import server_ids
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -38,7 +38,7 @@ def graph(problem: Problem) -> dict[Any, set[Any]]:
 
 
 def mappings(scope: Scope) -> Iterator[Mapping[Id, Id]]:
-    servers = ids(scope)
+    servers = server_ids(scope)
     for image in permutations(servers):
         yield dict(zip(servers, image, strict=True))
 
@@ -48,7 +48,7 @@ def test_permuted_states_are_reachable_and_have_the_permuted_successors(scope: S
     problem = Problem(model, scope, Options(properties=("MessageLegal",)))
     successors = graph(problem)
     for mapping in mappings(scope):
-        target = problem.shape.permutation(mapping)
+        target = problem.schema.permute_fields(mapping)
 
         def image(state: Any, mapping: Mapping[Id, Id] = mapping, target: list[int] = target) -> Any:
             permuted: list[Any] = [None] * len(state)

@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from zabcheck.checker.dsl.primitives import NotEnabled, set_run
+from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zab.decisions import Rules
 from zabcheck.model.zab.history import History, LogEntry
 from zabcheck.model.zab.messages import Commit, Commitld, Newleader, Propose
-from zabcheck.model.zab.state import NOTHING, Phase, Received, Report, Reported, Role
+from zabcheck.model.zab.state import NOTHING_COMMITTED, Phase, Received, Report, Reported, Role
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -52,7 +52,7 @@ def test_a_restart_forgets_deliveries_and_nothing_else(ensemble: Callable[..., A
     zab.settle()
     zab.do("restart", 2)
     assert (zab[2].last_committed, zab.log(2), zab[2].accepted_epoch, zab[2].current_epoch) == (
-        NOTHING,
+        NOTHING_COMMITTED,
         ["1.1=0"],
         1,
         1,
@@ -193,7 +193,7 @@ def test_a_commit_with_nothing_pending_is_ignored(ensemble: Callable[..., Any]) 
     zab.establish(1, 2)
     zab.state.send(zab.id(1), zab.id(2), Commit(Zxid(1, 1)))
     zab.deliver(2, 1, "Commit")
-    assert zab[2].last_committed == NOTHING
+    assert zab[2].last_committed == NOTHING_COMMITTED
 
 
 def test_histories_that_tie_are_told_apart_by_contents_not_by_names(ensemble: Callable[..., Any]) -> None:
@@ -239,7 +239,7 @@ def test_a_leader_never_commits_on_ackld(ensemble: Callable[..., Any]) -> None:
     zab.settle()
     assert zab.log(1) == zab.log(3) == ["1.1=0"]
     assert len(zab[1].history.acks_at(1)) == 2
-    assert (zab[1].phase, zab[1].last_committed) == (Phase.BROADCAST, NOTHING)
+    assert (zab[1].phase, zab[1].last_committed) == (Phase.BROADCAST, NOTHING_COMMITTED)
     assert zab.holds("Deadlock")
 
 
@@ -259,9 +259,9 @@ class Failures:
 @pytest.fixture
 def failures() -> Any:
     run = Failures()
-    previous = set_run(run)
+    previous = set_step_context(run)
     yield run.names
-    set_run(previous)
+    set_step_context(previous)
 
 
 def test_a_message_for_another_role_is_dropped_and_noted(

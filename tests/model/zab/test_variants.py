@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.checker import Options, check, native_available
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.model.zab import Scope, model
 
 if TYPE_CHECKING:
@@ -168,9 +168,11 @@ def test_every_variant_names_what_catches_it() -> None:
 
 
 def test_every_property_catches_a_variant() -> None:
-    properties = {p.name for p in model.properties.values() if p.kind is not Kind.GOAL}
+    properties = {p.name for p in model.properties.values() if p.kind is not PropertyKind.GOAL}
     assert properties - {row.property for row in CAUGHT} == VACUOUS
-    assert {p.name for p in model.properties.values() if p.kind is Kind.GOAL} == {goal.name for goal in GOALS}
+    assert {p.name for p in model.properties.values() if p.kind is PropertyKind.GOAL} == {
+        goal.name for goal in GOALS
+    }
 
 
 def test_everything_has_a_sentence() -> None:

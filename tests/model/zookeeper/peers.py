@@ -16,7 +16,7 @@ from zabcheck.model.zookeeper.ensemble import new_server
 from zabcheck.model.zookeeper.protocol import election, leader, learner, threads
 from zabcheck.model.zookeeper.state.messages import End, Role
 from zabcheck.model.zookeeper.state.server import Phase, Stage
-from zabcheck.model.zookeeper.transitions.replication import receive
+from zabcheck.model.zookeeper.transitions.replication import handle_packet
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -144,8 +144,8 @@ class Peer:
         """True if it serves, and as leader has a quorum."""
         if self.me.phase is not Phase.BROADCAST:
             return False
-        followers = self.me.handled(*set(Stage) - {Stage.ABSENT})
-        return self.me.is_learning or self.me.is_quorum(frozenset({self.me.sid, *followers}))
+        followers = self.me.list_learners(*set(Stage) - {Stage.ABSENT})
+        return self.me.is_learner or self.me.is_quorum(frozenset({self.me.sid, *followers}))
 
     # The outbox of the server
 
@@ -180,7 +180,7 @@ class Peer:
         return self._network.inboxes[self.me.sid]
 
     async def _run(self) -> None:
-        election.look(self.me, self)
+        election.ensure_round_started(self.me, self)
         while True:
             for _ in range(self._network.random.randrange(self._pace)):
                 await asyncio.sleep(0)  # others go first
@@ -191,7 +191,7 @@ class Peer:
                 self._take(what)
             else:
                 self._network.random.choice(self._ready())()
-            election.look(self.me, self)
+            election.ensure_round_started(self.me, self)
             self._listen()
             self._network.steps += 1
 
@@ -209,7 +209,7 @@ class Peer:
             ready.append(partial(threads.apply_next, me, self))
         if me.orphans:
             ready.append(partial(threads.write_orphan, me))
-        ready += [partial(leader.send_newleader, me, sid, self) for sid in me.handled(Stage.SYNCED)]
+        ready += [partial(leader.send_newleader, me, sid, self) for sid in me.list_learners(Stage.SYNCED)]
         return ready
 
     def _listen(self) -> None:
@@ -238,7 +238,7 @@ class Peer:
         if self.me.is_leading:
             self._connections.setdefault(sender, connection)
         if self._connections.get(sender) is connection:
-            receive(self.me, sender, packet, self)
+            handle_packet(self.me, sender, packet, self)
         else:
             connection.is_open = False
             self._network.put(sender, Arrival(self.me.sid, connection, End()))
@@ -247,17 +247,17 @@ class Peer:
         if self._connections.get(sender) is not connection:
             return
         if self.me.is_leading:
-            leader.drop(self.me, sender, self)
+            leader.drop_learner(self.me, sender, self)
         else:
-            learner.leave(self.me, self)
+            learner.leave_leader(self.me, self)
 
     def _time_out(self) -> None:
         me = self.me
         self._waited = 0 if self.is_settled or me.role is Role.LOOKING else self._waited + 1
         if me.role is Role.LOOKING:
-            (election.finalize if me.finalizing else election.tell_all)(me, self)
+            (election.finalize if me.finalizing else election.send_notifications)(me, self)
         elif self._waited > PATIENCE:
             self._waited = 0
-            (leader.resign if me.is_leading else learner.leave)(me, self)
-        elif me.is_learning and not me.connected and threads.learned_from(me) in self._network.listening:
+            (leader.resign if me.is_leading else learner.leave_leader)(me, self)
+        elif me.is_learner and not me.connected and threads.get_leader(me) in self._network.listening:
             learner.connect(me, self)

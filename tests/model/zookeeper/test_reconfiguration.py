@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from zabcheck.checker import Options, check
-from zabcheck.model.configuration import KINDS
+from zabcheck.model.configuration import CHANGE_KINDS
 from zabcheck.model.zookeeper import model
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Mistake
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Defect
 
 SMALL = {"release": "fixed", "reconfigurations": 1, "transactions": 0, "crashes": 0}
 SMALL |= {"grain": "coarse", "discovery": "coarse"}
@@ -17,7 +17,9 @@ SMALL |= {"grain": "coarse", "discovery": "coarse"}
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "bounds", [*({"change": kind} for kind in KINDS), {"change": "remove", "change_by": "restart"}], ids=str
+    "bounds",
+    [*({"change": kind} for kind in CHANGE_KINDS), {"change": "remove", "change_by": "restart"}],
+    ids=str,
 )
 def test_each_kind_of_change_is_safe_and_happens(bounds: dict[str, Any]) -> None:
     result = check(model, SMALL | bounds, Options(workers=2))
@@ -42,6 +44,6 @@ def test_both_engines_agree() -> None:
     [row for row in BUGS + MUTANTS if row.needs.get("change", "replace") != "replace"],
     ids=lambda row: row.name,
 )
-def test_the_mistake_is_the_cause(row: Mistake) -> None:
+def test_the_mistake_is_the_cause(row: Defect) -> None:
     result = check(model, {"release": "fixed", **row.needs}, Options(row.caught_by, workers=2))
     assert result.verdict == "holds"

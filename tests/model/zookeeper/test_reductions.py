@@ -11,7 +11,7 @@ import pytest
 
 from zabcheck.checker import Options, check
 from zabcheck.checker.evaluation.evaluator import Evaluator
-from zabcheck.checker.evaluation.selection import select
+from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.model.zookeeper import Scope, model
 
 ALWAYS = ("accepted_epoch", "current_epoch", "disk", "tree", "role", "phase")
@@ -19,11 +19,11 @@ ALWAYS = ("accepted_epoch", "current_epoch", "disk", "tree", "role", "phase")
 
 def visible(scope: Scope, *, without: tuple[str, ...] = ()) -> set[tuple[Any, ...]]:
     """The visible part of every reachable state, by plain search."""
-    selection = select(model, scope, ("StateConsistent",))
+    selection = build_selection(model, scope, ("StateConsistent",))
     evaluator = Evaluator(model, scope, selection)
     shown = [
         index
-        for index, field in enumerate(evaluator.shape.fields)
+        for index, field in enumerate(evaluator.schema.fields)
         if (field.path[0] == "servers" and field.path[2] in ALWAYS and field.path[2] not in without)
         or (field.path[0] == "ghosts")
     ]

@@ -9,12 +9,12 @@ import pytest
 
 from zabcheck.checker import Act, Do, Let, Script, play
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.catalog.switches import NEWLEADER, VoteOrder
-from zabcheck.model.zookeeper.scenarios import EXAMPLES, PROVOKED
+from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, VoteOrder
+from zabcheck.model.zookeeper.scenarios import SCENARIOS, SCRIPTED_TRANSITIONS
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("example", EXAMPLES.values(), ids=EXAMPLES)
+@pytest.mark.parametrize("example", SCENARIOS.values(), ids=SCENARIOS)
 def test_all_claims_hold(example: Script) -> None:
     performance = play(model, example)
     assert performance.stopped == ""
@@ -23,7 +23,7 @@ def test_all_claims_hold(example: Script) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("example", EXAMPLES.values(), ids=EXAMPLES)
+@pytest.mark.parametrize("example", SCENARIOS.values(), ids=SCENARIOS)
 def test_every_remark_but_the_first_is_on_some_steps(example: Script) -> None:
     first, *others = play(model, example).acts
     assert all(act.steps for act in others)
@@ -31,7 +31,7 @@ def test_every_remark_but_the_first_is_on_some_steps(example: Script) -> None:
 
 
 def test_what_an_orphan_must_not_survive_is_a_trunc() -> None:
-    steps = [step for act in play(model, EXAMPLES["orphan-discarded"]).acts for step in act.steps]
+    steps = [step for act in play(model, SCENARIOS["orphan-discarded"]).acts for step in act.steps]
     (trunc,) = [step for step in steps if step.transition == "learner_process_trunc"]
     disk = next(change for change in trunc.changes if change.field == "servers[3].disk")
     assert (disk.before, disk.after) == ("⟨1.1=1, 1.2=2⟩", "⟨1.1=1⟩")
@@ -51,13 +51,13 @@ def changed(example: Script, **switches: Any) -> Scope:
         ("runtime-election-epoch", {"vote_order": VoteOrder.ZXID_SID}, "(3, 1) is not possible"),
         ("leader-dies-after-c2", {"fast_forwards": False}, "elect(1, (1, 2)) is not possible"),
         ("orphan-discarded", {"truncs": False}, "learner_process_trunc(3, 2) is not possible"),
-        ("orphan-survives", {"newleader": NEWLEADER["3.4.0"]}, "AckDurability is false"),
+        ("orphan-survives", {"newleader": NEWLEADER_STEPS["3.4.0"]}, "AckDurability is false"),
     ],
 )
 def test_where_a_decision_is_broken_the_example_goes_no_further(
     name: str, switches: dict[str, Any], stopped: str
 ) -> None:
-    performance = play(model, EXAMPLES[name], changed(EXAMPLES[name], **switches))
+    performance = play(model, SCENARIOS[name], changed(SCENARIOS[name], **switches))
     assert stopped in performance.stopped
     assert not performance.claims[0].holds
     assert not performance.holds
@@ -65,7 +65,9 @@ def test_where_a_decision_is_broken_the_example_goes_no_further(
 
 def freely(example: Script, *servers: int) -> Script:
     """The same after the leader has died, with nobody who says what happens next."""
-    return replace(example, acts=(*example.acts[:3], Act("", (Let(frozenset(servers), PROVOKED),))))
+    return replace(
+        example, acts=(*example.acts[:3], Act("", (Let(frozenset(servers), SCRIPTED_TRANSITIONS),)))
+    )
 
 
 @pytest.mark.slow
@@ -74,7 +76,7 @@ def freely(example: Script, *servers: int) -> Script:
     [("runtime-election", VoteOrder.SID), ("runtime-election-epoch", VoteOrder.ZXID_SID)],
 )
 def test_votes_that_compare_otherwise_elect_another(name: str, order: VoteOrder) -> None:
-    example = freely(EXAMPLES[name], 1, 3)
+    example = freely(SCENARIOS[name], 1, 3)
     example = replace(example, scope=replace(example.scope, phases="election"))
     assert play(model, example).holds
     other = play(model, example, changed(example, vote_order=order))
@@ -83,8 +85,8 @@ def test_votes_that_compare_otherwise_elect_another(name: str, order: VoteOrder)
 
 
 def test_an_orphan_is_kept_where_the_new_leader_has_later_proposals_and_cuts_nothing() -> None:
-    example = EXAMPLES["orphan-discarded"]
-    everybody = Let(frozenset({1, 2, 3}), PROVOKED)
+    example = SCENARIOS["orphan-discarded"]
+    everybody = Let(frozenset({1, 2, 3}), SCRIPTED_TRANSITIONS)
     writes = Act("2 writes before 3 returns.", (Do("leader_process_request", (2,)), everybody))
     returns = Act("3 returns.", (Do("restart", (3,)), Do("join", (3, 2)), everybody))
     example = replace(example, acts=(*example.acts[:4], writes, returns))
@@ -95,7 +97,7 @@ def test_an_orphan_is_kept_where_the_new_leader_has_later_proposals_and_cuts_not
 
 
 def test_p3_survives_where_one_of_the_others_has_logged_it() -> None:
-    example = EXAMPLES["leader-dies-after-c2"]
+    example = SCENARIOS["leader-dies-after-c2"]
     logs = Act(
         "1 gets C1 and logs P3.",
         (Do("learner_process_commit", (1, 3)), Do("learner_process_proposal", (1, 3))),

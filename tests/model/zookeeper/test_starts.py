@@ -6,11 +6,11 @@ from dataclasses import dataclass, replace
 import pytest
 
 from zabcheck.checker import Options, UsageError, check
-from zabcheck.checker.evaluation.memoized import Remembering
+from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.catalog.versions import LATEST
-from zabcheck.model.zookeeper.properties.liveness import recovered
+from zabcheck.model.zookeeper.catalog.versions import LATEST_PATCH
+from zabcheck.model.zookeeper.properties.liveness import is_recovered
 from zabcheck.model.zookeeper.starts import list_starts
 
 QUIET = Scope(release="fixed", transactions=0, crashes=0, rounds=1, grain="coarse")
@@ -23,19 +23,19 @@ def make_evaluator(scope):
 
 
 def project(evaluator, state):
-    fields = zip(evaluator.shape.fields, state, strict=True)
+    fields = zip(evaluator.schema.fields, state, strict=True)
     return tuple((field.label, value) for field, value in fields if not field.label.endswith(FIRST_QUORUM))
 
 
 def collect_idle_states(scope, walks):
     """Walk at random from every initial state, and return the serving states in which no step is left."""
     evaluator, rng, idle = make_evaluator(scope), random.Random(0), set()
-    stepper = Remembering(evaluator)
+    stepper = MemoizedEvaluator(evaluator)
     for root in evaluator.initial * walks:
-        ids = stepper.ids_of(root)
+        ids = stepper.intern_state(root)
         for _ in range(300):
-            if not (steps := list(stepper.steps(ids))):
-                if recovered(evaluator.view(state := stepper.state_of(ids))):
+            if not (steps := list(stepper.successors(ids))):
+                if is_recovered(evaluator.view(state := stepper.decode_state(ids))):
                     idle.add(state)
                 break
             ids = rng.choice(steps)[1]
@@ -94,7 +94,7 @@ def test_an_empty_ensemble_reaches_all_divergent_disks():
         ({"history": 3, "window": 2, "storage": "fine"}, [1, 2, 3]),
         ({"reconfigurations": 1}, [1, 2, 3]),
         ({"reconfigurations": 1, "change_by": "restart"}, [1, 2, 3]),
-        *(({"release": f"{line}.0"}, [1, 2, 3]) for line in LATEST),
+        *(({"release": f"{line}.0"}, [1, 2, 3]) for line in LATEST_PATCH),
     ],
     ids=str,
 )

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from zabcheck.checker import Options, check
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.catalog.switches import SETTINGS
+from zabcheck.model.zookeeper.catalog.switches import SWITCH_SETTINGS
 
 
 @dataclass(frozen=True)
@@ -179,11 +179,11 @@ def test_every_bug_and_mutant_is_in_the_table() -> None:
 
 
 def test_every_property_catches_something() -> None:
-    expected = {p.name for p in model.properties.values() if p.kind is not Kind.GOAL}
+    expected = {p.name for p in model.properties.values() if p.kind is not PropertyKind.GOAL}
     assert expected == {row.property for row in CAUGHT}
 
 
-@pytest.mark.parametrize("name", SETTINGS)
+@pytest.mark.parametrize("name", SWITCH_SETTINGS)
 def test_a_switch_alone_changes_that_switch(name: str) -> None:
     scope = Scope(release="fixed")
     changed = model.variants[name].apply(scope)

@@ -9,7 +9,7 @@ from urllib.parse import unquote
 from tests.reports.ci_formats.test_junit import HOSTILE
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.ci_formats.writers import github_annotations
+from zabcheck.reports.ci_formats.writers import render_github_annotations
 
 
 def read(text: str) -> list[tuple[str, dict[str, str], str]]:
@@ -25,7 +25,7 @@ def read(text: str) -> list[tuple[str, dict[str, str], str]]:
 def test_a_place_below_the_working_directory() -> None:
     locations = (Location("/usr/lib/elsewhere.py", 1), Location(str(Path("a,b:c%.py").absolute()), 7))
     ((level, attributes, message),) = read(
-        github_annotations(
+        render_github_annotations(
             [Suite("zab", (Case("P1s", "failed", "one\ntwo 100%", locations=locations), Case("Q", "passed")))]
         )
     )
@@ -35,4 +35,6 @@ def test_a_place_below_the_working_directory() -> None:
 
 def test_nothing_can_be_injected() -> None:
     case = Case(HOSTILE, "undecided", HOSTILE, locations=(Location(HOSTILE, 1),))
-    assert [level for level, _, _ in read(github_annotations([Suite(HOSTILE, (case,))]))] == ["warning"]
+    assert [level for level, _, _ in read(render_github_annotations([Suite(HOSTILE, (case,))]))] == [
+        "warning"
+    ]

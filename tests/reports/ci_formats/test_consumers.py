@@ -8,14 +8,14 @@ import pytest
 
 from tests.reports.conftest import HOLDS, INCOMPLETE, VIOLATED
 from tests.reports.consumers import LEVELS, of_annotations, of_junit, of_markdown, of_sarif
-from zabcheck.reports.ci_formats.junit import junit
-from zabcheck.reports.ci_formats.markdown import markdown
-from zabcheck.reports.ci_formats.sarif import sarif
+from zabcheck.reports.ci_formats.junit import render_junit
+from zabcheck.reports.ci_formats.markdown import render_markdown
+from zabcheck.reports.ci_formats.sarif import render_sarif
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.ci_formats.writers import github_annotations
-from zabcheck.reports.commands.check_suite import check_suite
-from zabcheck.reports.text.sanitize import legible
+from zabcheck.reports.ci_formats.writers import render_github_annotations
+from zabcheck.reports.commands.check_suite import build_check_suite
+from zabcheck.reports.text.sanitize import replace_controls
 
 if TYPE_CHECKING:
     from typing import Any
@@ -53,34 +53,36 @@ HOSTILE = [
 @pytest.mark.parametrize(
     "suites",
     [
-        *([check_suite(result, "zab")] for result in (HOLDS, VIOLATED, INCOMPLETE)),
-        [check_suite(VIOLATED, "zab"), check_suite(HOLDS, "another")],
+        *([build_check_suite(result, "zab")] for result in (HOLDS, VIOLATED, INCOMPLETE)),
+        [build_check_suite(VIOLATED, "zab"), build_check_suite(HOLDS, "another")],
         [],
         *([suite] for suite in HOSTILE),
         HOSTILE,
     ],
 )
 def test_each_format_says_what_was_found(suites: list[Suite]) -> None:
-    cases: Found = [(legible(case.name), case.status) for suite in suites for case in suite.cases]
+    cases: Found = [(replace_controls(case.name), case.status) for suite in suites for case in suite.cases]
     problems = [(name, LEVELS[status]) for name, status in cases if status in LEVELS]
-    assert [(legible(name), status) for name, status in of_junit(junit(suites))] == cases
-    assert [(legible(name), status) for name, status in of_sarif(sarif(suites))] == problems
-    assert sorted((name.strip(), status) for name, status in of_markdown(markdown(suites))) == sorted(
+    assert [(replace_controls(name), status) for name, status in of_junit(render_junit(suites))] == cases
+    assert [(replace_controls(name), status) for name, status in of_sarif(render_sarif(suites))] == problems
+    assert sorted((name.strip(), status) for name, status in of_markdown(render_markdown(suites))) == sorted(
         (name.strip(), status) for name, status in cases
     )
-    assert [(legible(name), s) for name, s in of_annotations(github_annotations(suites))] == problems
+    assert [
+        (replace_controls(name), s) for name, s in of_annotations(render_github_annotations(suites))
+    ] == problems
 
 
 @pytest.mark.parametrize(
     ("read", "made"),
     [
-        (of_junit, junit(HOSTILE[:1]).replace(b'failures="1"', b'failures="0"')),
-        (of_junit, junit(HOSTILE[:1]).replace(b"</testsuites>", b"")),
-        (of_sarif, sarif(HOSTILE[:1]).replace(b'"message"', b'"massage"')),
-        (of_sarif, sarif(HOSTILE[:1]).replace(b'"startLine": 3', b'"startLine": 0')),
-        (of_sarif, sarif(HOSTILE[:1]).replace(b'"level": "error"', b'"level": "bad"')),
-        (of_sarif, sarif(HOSTILE[:1]).replace(b'"ruleIndex": 0', b'"ruleIndex": "0"')),
-        (of_markdown, markdown(HOSTILE[:1]) + b"\n<b>x</b>\n"),
+        (of_junit, render_junit(HOSTILE[:1]).replace(b'failures="1"', b'failures="0"')),
+        (of_junit, render_junit(HOSTILE[:1]).replace(b"</testsuites>", b"")),
+        (of_sarif, render_sarif(HOSTILE[:1]).replace(b'"message"', b'"massage"')),
+        (of_sarif, render_sarif(HOSTILE[:1]).replace(b'"startLine": 3', b'"startLine": 0')),
+        (of_sarif, render_sarif(HOSTILE[:1]).replace(b'"level": "error"', b'"level": "bad"')),
+        (of_sarif, render_sarif(HOSTILE[:1]).replace(b'"ruleIndex": 0', b'"ruleIndex": "0"')),
+        (of_markdown, render_markdown(HOSTILE[:1]) + b"\n<b>x</b>\n"),
         (of_annotations, "::error title=a::b\n::error line=1::b,\nfree text\n"),
     ],
 )

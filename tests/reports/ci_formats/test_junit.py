@@ -7,11 +7,11 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
-from zabcheck.reports.ci_formats.junit import junit
+from zabcheck.reports.ci_formats.junit import render_junit
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.commands.check_suite import check_suite
-from zabcheck.reports.commands.check_summary import claim_of
+from zabcheck.reports.commands.check_suite import build_check_suite
+from zabcheck.reports.commands.check_summary import describe_verdict
 
 if TYPE_CHECKING:
     from tests.reports.conftest import Samples
@@ -20,7 +20,7 @@ HOSTILE = "<script>]]>&\"'\x00\x1b[31m\ud800\ufffe\u202e\n::error::x"
 
 
 def test_a_check(samples: Samples) -> None:
-    root = ET.fromstring(junit([check_suite(samples.violated, "zab")]))  # noqa: S314 - our own
+    root = ET.fromstring(render_junit([build_check_suite(samples.violated, "zab")]))  # noqa: S314 - our own
     assert {k: root.get(k) for k in ("tests", "failures", "errors", "skipped")} == {
         "tests": "5",
         "failures": "1",
@@ -29,19 +29,19 @@ def test_a_check(samples: Samples) -> None:
     }
     failure = root.find(".//failure")
     assert failure is not None
-    assert failure.get("message") == claim_of(samples.violated)
+    assert failure.get("message") == describe_verdict(samples.violated)
     assert samples.trace.clause in (failure.text or "")
     assert "1. elect(s1)" in (failure.text or "")
 
 
 def test_a_limit_is_one_error(samples: Samples) -> None:
-    cases = {case.name: case.status for case in check_suite(samples.incomplete, "zab").cases}
+    cases = {case.name: case.status for case in build_check_suite(samples.incomplete, "zab").cases}
     assert [name for name, status in cases.items() if status == "undecided"] == ["search"]
     assert cases["Agreement"] == cases["Monotone"] == "skipped"
 
 
 def test_no_title_becomes_a_package(samples: Samples) -> None:
-    made = junit([check_suite(samples.holds, "zookeeper --release 3.9.4 --variant X")])
+    made = render_junit([build_check_suite(samples.holds, "zookeeper --release 3.9.4 --variant X")])
     classes = {case.get("classname") for case in ET.fromstring(made).iter("testcase")}  # noqa: S314 - our own
     assert classes == {"zabcheck.zookeeper --release 3_9_4 --variant X"}
 
@@ -49,7 +49,7 @@ def test_no_title_becomes_a_package(samples: Samples) -> None:
 @pytest.mark.parametrize("status", ["failed", "undecided", "skipped"])
 def test_nothing_can_be_injected(status: str) -> None:
     case = Case(HOSTILE, status, HOSTILE, HOSTILE * 1_000_000, (Location(HOSTILE, 1),))  # type: ignore[arg-type]
-    made = junit([Suite(HOSTILE, (case,))])
+    made = render_junit([Suite(HOSTILE, (case,))])
     assert len(made) < 100_000
     root = ET.fromstring(made)  # noqa: S314 - our own
     assert [e.tag for e in root.iter()][:3] == ["testsuites", "testsuite", "testcase"]

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.ci_formats.junit import junit
-from zabcheck.reports.ci_formats.markdown import markdown
+from zabcheck.reports.ci_formats.junit import render_junit
+from zabcheck.reports.ci_formats.markdown import render_markdown
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.commands.check_suite import check_suite
+from zabcheck.reports.commands.check_suite import build_check_suite
 
 if TYPE_CHECKING:
     from tests.reports.conftest import Samples
@@ -22,7 +22,7 @@ def rows(made: bytes) -> list[str]:
 
 
 def test_a_check(samples: Samples) -> None:
-    made = markdown([check_suite(samples.violated, "zab")])
+    made = render_markdown([build_check_suite(samples.violated, "zab")])
     assert [(row.split(" | ")[0], row.split(" | ")[1]) for row in rows(made)] == [
         ("| ✗ failed", "Agreement"),
         ("| ✓", "Elected"),
@@ -33,7 +33,7 @@ def test_a_check(samples: Samples) -> None:
 
 
 def test_nothing_can_be_injected() -> None:
-    made = markdown([Suite(HOSTILE, (Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000),))])
+    made = render_markdown([Suite(HOSTILE, (Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000),))])
     assert len(made) < 100_000
     (row,) = rows(made)
     assert row.replace("\\|", "").count("|") == 4
@@ -44,6 +44,6 @@ def test_nothing_can_be_injected() -> None:
 
 def test_remarks_come_before_the_cases() -> None:
     suites = [Suite("a", (Case("held", "passed"),), ("known, outside these bounds",))]
-    text = markdown(suites).decode()
+    text = render_markdown(suites).decode()
     assert text.index("known, outside these bounds") < text.index("held")
-    assert b"<system-out>known, outside these bounds</system-out>" in junit(suites)
+    assert b"<system-out>known, outside these bounds</system-out>" in render_junit(suites)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck.reports.ci_formats.sarif_fingerprint import fingerprint, of_line
+from zabcheck.reports.ci_formats.sarif_fingerprint import fingerprint_file_line, fingerprint_text_line
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     ],
 )
 def test_as_github(text: str, line: int, known: str | None) -> None:
-    assert of_line(text, line) == known
+    assert fingerprint_text_line(text, line) == known
 
 
 def test_what_is_no_file_has_none(tmp_path: Path) -> None:
-    assert fingerprint(tmp_path, 1) is None
-    assert fingerprint(tmp_path / "nothing", 1) is None
+    assert fingerprint_file_line(tmp_path, 1) is None
+    assert fingerprint_file_line(tmp_path / "nothing", 1) is None

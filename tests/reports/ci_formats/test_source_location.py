@@ -6,35 +6,41 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import zabcheck
-from zabcheck.reports.ci_formats.source_location import Location, in_checkout, location
+from zabcheck.reports.ci_formats.source_location import Location, parse_location, relative_to_checkout
 
 if TYPE_CHECKING:
     import pytest
 
 
 def test_what_names_a_line() -> None:
-    assert location("s1/zookeeper.log:12") == (Location("s1/zookeeper.log", 12),)
-    assert location("") == location("a:b") == location("walk 3, step 2") == location("x:0") == ()
+    assert parse_location("s1/zookeeper.log:12") == (Location("s1/zookeeper.log", 12),)
+    assert (
+        parse_location("")
+        == parse_location("a:b")
+        == parse_location("walk 3, step 2")
+        == parse_location("x:0")
+        == ()
+    )
 
 
 def test_a_binary_file_has_one_line(tmp_path: Path) -> None:
-    assert location("a, b.pcap, frame 229") == (Location("a, b.pcap", 1),)
-    assert location("log.100000001 at byte 12") == (Location("log.100000001", 1),)
-    assert location("trace.log.gz:626") == (Location("trace.log.gz", 1),)
+    assert parse_location("a, b.pcap, frame 229") == (Location("a, b.pcap", 1),)
+    assert parse_location("log.100000001 at byte 12") == (Location("log.100000001", 1),)
+    assert parse_location("trace.log.gz:626") == (Location("trace.log.gz", 1),)
     archive = tmp_path / "all.zip"
     archive.touch()
-    assert location(f"{archive}/s1/zookeeper.log:7") == (Location(str(archive), 1),)
+    assert parse_location(f"{archive}/s1/zookeeper.log:7") == (Location(str(archive), 1),)
 
 
 def test_models_that_come_with_zabcheck_are_no_place() -> None:
-    assert location(f"{Path(zabcheck.__file__).parent / 'model' / 'zab' / 'steps.py'}:3") == ()
+    assert parse_location(f"{Path(zabcheck.__file__).parent / 'model' / 'zab' / 'steps.py'}:3") == ()
 
 
 def test_files_are_named_from_the_top_of_a_checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "ci").mkdir()
     monkeypatch.chdir(tmp_path / "ci")
-    assert in_checkout(Location("a.py")) == Path("a.py")
-    assert in_checkout(Location("../a.py")) == tmp_path.resolve() / "a.py"
+    assert relative_to_checkout(Location("a.py")) == Path("a.py")
+    assert relative_to_checkout(Location("../a.py")) == tmp_path.resolve() / "a.py"
     (tmp_path / ".git").mkdir()
-    assert in_checkout(Location("a.py")) == Path("ci/a.py")
-    assert in_checkout(Location("../a.py")) == Path("a.py")
+    assert relative_to_checkout(Location("a.py")) == Path("ci/a.py")
+    assert relative_to_checkout(Location("../a.py")) == Path("a.py")

@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from rich.text import Text
 
-from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
+from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
 from zabcheck.checker.result import KnownBug, PropertyResult
-from zabcheck.reports.commands.check_summary import brief_of
+from zabcheck.reports.commands.check_summary import summarize_check
 from zabcheck.reports.commands.check_verbose import show_result
-from zabcheck.reports.tty.console import console_for, say
-from zabcheck.reports.tty.summary import show_brief
+from zabcheck.reports.tty.console import create_console, print_wrapped
+from zabcheck.reports.tty.summary import print_summary
 
 if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 
 def shown(result: CheckResult, width: int = 80, walks: str = "") -> str:
     stream = io.StringIO()
-    show_result(console_for(stream, width), result, walks=walks)
+    show_result(create_console(stream, width), result, walks=walks)
     return stream.getvalue()
 
 
 def briefly(result: CheckResult, width: int = 80, walks: str = "") -> str:
     stream = io.StringIO()
-    show_brief(console_for(stream, width), brief_of(result, walks))
+    print_summary(create_console(stream, width), summarize_check(result, walks))
     return stream.getvalue()
 
 
@@ -63,8 +63,11 @@ def test_violated_in_brief(samples: Any) -> None:
 
 
 def test_what_became_of_a_transaction_is_the_story(samples: Any) -> None:
-    moments = (Moment(0, "", (Standing("leads epoch 1"),)), Moment(3, "s1 crashes", (Standing(down=True),)))
-    trace = dataclasses.replace(samples.trace, followed=Followed("transaction 2.1", ("s1",), moments))
+    moments = (
+        LifecycleEvent(0, "", (Standing("leads epoch 1"),)),
+        LifecycleEvent(3, "s1 crashes", (Standing(down=True),)),
+    )
+    trace = dataclasses.replace(samples.trace, followed=Lifecycle("transaction 2.1", ("s1",), moments))
     bug = KnownBug("ZOOKEEPER-1", "not fixed yet")
     known = dataclasses.replace(
         samples.violated, counterexample=trace, remarks=("the bounds are narrow", str(bug)), known_bugs=(bug,)
@@ -80,7 +83,7 @@ def test_what_became_of_a_transaction_is_the_story(samples: Any) -> None:
 
 
 def test_the_mistake_is_marked_where_nothing_can_be_followed(samples: Any) -> None:
-    course = Followed("", ("s1",), (), turning_point=4, reason="it was late", expected="s1 waits")
+    course = Lifecycle("", ("s1",), (), turning_point=4, reason="it was late", expected="s1 waits")
     told = dataclasses.replace(
         samples.violated, counterexample=dataclasses.replace(samples.trace, followed=course)
     )
@@ -102,8 +105,9 @@ def test_the_fault_in_words(samples: Any) -> None:
 def test_commands_are_never_wrapped(samples: Any) -> None:
     command = "zabcheck check zab --servers 3 --html 'a file.html' " + "--verbose " * 12
     stream = io.StringIO()
-    show_brief(
-        console_for(stream, 40), dataclasses.replace(brief_of(samples.holds), next=(("more", command),))
+    print_summary(
+        create_console(stream, 40),
+        dataclasses.replace(summarize_check(samples.holds), next_commands=(("more", command),)),
     )
     assert stream.getvalue().endswith(f"  more:  {command}\n")
 
@@ -286,7 +290,7 @@ def test_colour_only_on_a_terminal_that_wants_it(samples: Any, monkeypatch: pyte
 
     def written() -> str:
         stream = Terminal()
-        show_result(console_for(stream, 80), samples.holds)
+        show_result(create_console(stream, 80), samples.holds)
         return stream.getvalue()
 
     for name in ("NO_COLOR", "FORCE_COLOR", "TTY_COMPATIBLE"):
@@ -302,5 +306,5 @@ def test_colour_only_on_a_terminal_that_wants_it(samples: Any, monkeypatch: pyte
 def test_no_terminal_is_too_narrow_to_say_it(monkeypatch: pytest.MonkeyPatch, columns: str) -> None:
     monkeypatch.setenv("COLUMNS", columns)
     stream = io.StringIO()
-    say(console_for(stream), Text("a committed transaction is lost"))
+    print_wrapped(create_console(stream), Text("a committed transaction is lost"))
     assert " ".join(stream.getvalue().split()) == "a committed transaction is lost"

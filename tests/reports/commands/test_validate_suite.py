@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from zabcheck import validate
-from zabcheck.reports.commands.validate_suite import validation_suite
+from zabcheck.reports.commands.validate_suite import build_validation_suite
 
 RECORDINGS = Path(__file__).parents[3] / "src/zabcheck/recordings"
 LOST = Path("lost-write.zip")
@@ -16,7 +16,7 @@ def test_one_cause_is_one_finding(monkeypatch) -> None:
     outcome = validate(LOST)
     violated = {judged.property.name for judged in outcome.properties if judged.verdict == "violated"}
     assert len(violated) > 1
-    suite = validation_suite(outcome, (str(LOST),), "zabcheck validate lost-write.zip")
+    suite = build_validation_suite(outcome, (str(LOST),), "zabcheck validate lost-write.zip")
     (failed,) = (case for case in suite.cases if case.status == "failed")
     for name in violated - {failed.name}:
         assert f"\n{name}: " in failed.details

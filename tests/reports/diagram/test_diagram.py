@@ -17,10 +17,10 @@ from zabcheck.format_versions import EXPORT
 from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper import scenarios
 from zabcheck.reports.diagram import export, svg
-from zabcheck.reports.diagram.from_recording import of_outcome
-from zabcheck.reports.diagram.from_trace import of_performance, of_trace
-from zabcheck.reports.diagram.terminal import show_diagram
-from zabcheck.reports.text.sanitize import bounded, legible
+from zabcheck.reports.diagram.from_recording import build_outcome_diagram
+from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
+from zabcheck.reports.diagram.terminal import print_diagram
+from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
 from zabcheck.reports.tty.console import PlainConsole
 from zabcheck.traces.event import Activated, Hex, NotificationSent, Notified
 from zabcheck.traces.readers import itf as itf_reader
@@ -36,7 +36,7 @@ HOSTILE = "</title><script>x</script>\x1b[31m\u202e\x00\ud800;%%{init}%%\nend"
 
 @pytest.fixture(scope="module")
 def orphan() -> Diagram:
-    return of_performance(play(zookeeper, scenarios.EXAMPLES["orphan-discarded"]))
+    return build_scenario_diagram(play(zookeeper, scenarios.SCENARIOS["orphan-discarded"]))
 
 
 def run(samples: Samples, text: str = "hello") -> Diagram:
@@ -55,23 +55,27 @@ def run(samples: Samples, text: str = "hello") -> Diagram:
         Message("s1", "s2", "gone", "c", 1, 3),
         Message("s2", "s1", "late", "c", 2),
     )
-    return of_trace(dataclasses.replace(samples.trace, lanes=("s1", "s2"), steps=steps, messages=messages))
+    return build_trace_diagram(
+        dataclasses.replace(samples.trace, lanes=("s1", "s2"), steps=steps, messages=messages)
+    )
 
 
 def drawn(diagram: Diagram, width: int = 80) -> list[str]:
     stream = io.StringIO()
-    show_diagram(PlainConsole(stream, width), diagram)
+    print_diagram(PlainConsole(stream, width), diagram)
     return stream.getvalue().splitlines()
 
 
 def test_a_picture_is_xml_with_a_row_for_each_step(orphan: Diagram) -> None:
-    picture = ET.fromstring(svg.drawn(orphan))  # noqa: S314 - our own
+    picture = ET.fromstring(svg.render_sequence_svg(orphan))  # noqa: S314 - our own
     assert len(picture.findall(f".//{SVG}g[@class='row']")) == len(orphan.rows) == 34
     arrows = picture.findall(f".//{SVG}g[@class='message']")
     assert [(a.get("data-sent"), a.get("data-ended")) for a in arrows] == [
         (str(a.sent), str(a.ended)) for a in orphan.arrows
     ]
-    assert len(picture.findall(f".//{SVG}g[@class='write']")) == sum(bool(row.writes) for row in orphan.rows)
+    assert len(picture.findall(f".//{SVG}g[@class='write']")) == sum(
+        bool(row.durable_writes) for row in orphan.rows
+    )
 
 
 def test_the_terminal_shows_arrows_crashes_and_losses(samples: Samples) -> None:
@@ -100,16 +104,16 @@ def test_the_reason_of_a_mistake_is_whole(orphan: Diagram) -> None:
 
 def test_a_lasso_shows_its_loop(samples: Samples) -> None:
     lasso = dataclasses.replace(run(samples), cycle_from=2)
-    assert "repeated for ever" in svg.drawn(lasso)
+    assert "repeated for ever" in svg.render_sequence_svg(lasso)
     assert drawn(lasso)[5].strip() == "then for ever:"
-    assert "    loop for ever" in export.mermaid(lasso)
+    assert "    loop for ever" in export.render_mermaid(lasso)
     stops = dataclasses.replace(lasso, cycle_from=4)
-    assert "nothing more has to happen" in svg.drawn(stops)
-    assert json.loads(export.itf(lasso))["loop"] == 2
+    assert "nothing more has to happen" in svg.render_sequence_svg(stops)
+    assert json.loads(export.render_itf(lasso))["loop"] == 2
 
 
 def test_mermaid(samples: Samples) -> None:
-    assert export.mermaid(run(samples)).splitlines()[:10] == [
+    assert export.render_mermaid(run(samples)).splitlines()[:10] == [
         "sequenceDiagram",
         f"    %% {EXPORT.comment}",
         "    participant p0 as s1",
@@ -124,8 +128,8 @@ def test_mermaid(samples: Samples) -> None:
 
 
 def test_shiviz_clocks_follow_the_messages(samples: Samples) -> None:
-    lines = export.shiviz(run(samples)).splitlines()
-    assert lines[:2] == [export.PARSER, ""]
+    lines = export.render_shiviz(run(samples)).splitlines()
+    assert lines[:2] == [export.SHIVIZ_PATTERN, ""]
     assert lines[2:6] == [
         's1 {"s1": 1}',
         "1 elect leader = s1",
@@ -136,26 +140,31 @@ def test_shiviz_clocks_follow_the_messages(samples: Samples) -> None:
 
 
 def test_itf_is_what_our_reader_reads(samples: Samples) -> None:
-    steps = list(itf_reader.read(export.itf(run(samples)).encode(), "x.itf.json"))
+    steps = list(itf_reader.read_itf_trace(export.render_itf(run(samples)).encode(), "x.itf.json"))
     assert [step.transition for step in steps][:2] == ["init", "elect(leader = s1)"]
     assert steps[1].seen["s1.role"] == "LEADING"
 
 
 def test_hostile_text_cannot_get_out(samples: Samples) -> None:
     diagram = run(samples, HOSTILE)
-    picture = svg.drawn(diagram)
+    picture = svg.render_sequence_svg(diagram)
     tags = {element.tag for element in ET.fromstring(picture).iter()}  # noqa: S314 - that is the question
     assert f"{SVG}script" not in tags
-    for made in (picture, export.mermaid(diagram), export.shiviz(diagram), "\n".join(drawn(diagram))):
+    for made in (
+        picture,
+        export.render_mermaid(diagram),
+        export.render_shiviz(diagram),
+        "\n".join(drawn(diagram)),
+    ):
         assert not {"\x1b", "\x00", "\u202e", "\ud800"} & set(made)
         made.encode()
-    assert "<script>" not in export.mermaid(diagram)
-    assert "%%" not in export.mermaid(diagram).replace(f"%% {EXPORT.comment}\n", "", 1)
+    assert "<script>" not in export.render_mermaid(diagram)
+    assert "%%" not in export.render_mermaid(diagram).replace(f"%% {EXPORT.comment}\n", "", 1)
 
 
 def test_legible_keeps_lengths_and_shows_everything() -> None:
-    assert legible("a\x1b\n\u202e\u200b\ud800é⟨→") == "a␛␊\ufffd\ufffd\ufffdé⟨→"
-    assert bounded("x" * 3000) == "x" * 2000 + "… (3,000 characters)"
+    assert replace_controls("a\x1b\n\u202e\u200b\ud800é⟨→") == "a␛␊\ufffd\ufffd\ufffdé⟨→"
+    assert sanitize_line("x" * 3000) == "x" * 2000 + "… (3,000 characters)"
 
 
 def test_a_finding_has_its_votes_as_arrows_and_its_place_marked() -> None:
@@ -164,7 +173,7 @@ def test_a_finding_has_its_votes_as_arrows_and_its_place_marked() -> None:
     got = Notified(track="s2/log", seq=7, server=2, sender=1, state="looking", **vote)
     place = Activated(track="s2/log", seq=8, server=2, epoch=Hex(2))
     finding = Finding("P", 2, "seen", "allowed", "guard", (got, place))
-    diagram = of_outcome(rejected(finding, (sent, got, place)))
+    diagram = build_outcome_diagram(rejected(finding, (sent, got, place)))
     assert diagram.lanes == ("s1", "s2")
     assert [(row.kind, row.fault) for row in diagram.rows] == [
         ("context", False),

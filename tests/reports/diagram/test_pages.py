@@ -11,14 +11,14 @@ import pytest
 from tests.reports.courses import LOST
 from zabcheck import check
 from zabcheck.checker import Options, play
-from zabcheck.checker.counterexample.lifecycle import Followed, Moment, Standing
+from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
 from zabcheck.checker.result import CheckResult, Message
 from zabcheck.model import models
 from zabcheck.model.zookeeper import model as zookeeper
 from zabcheck.model.zookeeper import scenarios
-from zabcheck.reports.diagram.page import document
-from zabcheck.reports.html import page_of, page_of_performance
-from zabcheck.reports.json import document as json_document
+from zabcheck.reports.diagram.page import render_page
+from zabcheck.reports.html import build_check_page, build_scenario_page
+from zabcheck.reports.json import serialize_check_result as json_document
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -55,7 +55,7 @@ def whole(page: Page, file: Path, data: bytes) -> Any:
 
 
 def test_the_arrows_are_the_messages_of_the_json(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, document(page_of(violated)))
+    tab = whole(page, file, render_page(build_check_page(violated)))
     drawn = tab.eval_on_selector_all(
         ".diagram .message", "all => all.map(m => [m.dataset.sent, m.dataset.ended, m.dataset.fate])"
     )
@@ -73,7 +73,7 @@ def test_the_arrows_are_the_messages_of_the_json(page: Page, file: Path, violate
 
 
 def test_the_keyboard_leads_through_the_run(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, document(page_of(violated)))
+    tab = whole(page, file, render_page(build_check_page(violated)))
     chosen = tab.locator("[aria-current=step] .number")
     assert violated.counterexample
     assert violated.counterexample.followed
@@ -96,7 +96,7 @@ def test_the_keyboard_leads_through_the_run(page: Page, file: Path, violated: Ch
 
 
 def test_the_state_at_the_end_is_that_of_the_json(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, document(page_of(violated)))
+    tab = whole(page, file, render_page(build_check_page(violated)))
     tab.keyboard.press("End")
     trace = violated.counterexample
     assert trace is not None
@@ -118,7 +118,9 @@ def test_the_state_at_the_end_is_that_of_the_json(page: Page, file: Path, violat
 
 def test_the_first_screen_is_the_story(page: Page, file: Path, samples: Samples) -> None:
     trace = dataclasses.replace(samples.trace, steps=samples.trace.steps * 8, followed=LOST)
-    tab = shown(page, file, document(page_of(dataclasses.replace(samples.violated, counterexample=trace))))
+    tab = shown(
+        page, file, render_page(build_check_page(dataclasses.replace(samples.violated, counterexample=trace)))
+    )
     assert [story.is_visible() for story in tab.locator(".story").all()] == [True, False]
     assert "here it goes wrong" in (tab.locator(".story").first.text_content() or "")
     assert not tab.locator(".step").first.is_visible()
@@ -128,7 +130,7 @@ def test_the_first_screen_is_the_story(page: Page, file: Path, samples: Samples)
 
 
 def test_stretches_between_the_moments_are_folded(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = shown(page, file, document(page_of(violated)))
+    tab = shown(page, file, render_page(build_check_page(violated)))
     tab.locator(".run summary").click()
     seen = tab.locator(".step:visible").count()
     folded = [int(text.split()[1]) for text in tab.locator(".more").all_inner_texts()]
@@ -141,7 +143,7 @@ def test_stretches_between_the_moments_are_folded(page: Page, file: Path, violat
 
 
 def test_a_field_is_watched_along_the_run(page: Page, file: Path, violated: CheckResult) -> None:
-    tab = whole(page, file, document(page_of(violated)))
+    tab = whole(page, file, render_page(build_check_page(violated)))
     tab.fill(".watch", "role")
     tab.keyboard.press("Enter")
     assert set(tab.locator(".column-heads button").all_inner_texts()) >= {"s1.role", "s2.role", "s3.role"}
@@ -160,8 +162,8 @@ def test_a_field_is_watched_along_the_run(page: Page, file: Path, violated: Chec
 
 
 def test_filters(page: Page, file: Path) -> None:
-    performance = play(zookeeper, scenarios.EXAMPLES["orphan-discarded"])
-    tab = whole(page, file, document(page_of_performance(performance)))
+    performance = play(zookeeper, scenarios.SCENARIOS["orphan-discarded"])
+    tab = whole(page, file, render_page(build_scenario_page(performance)))
     tab.select_option(".kind-filter", "fault")
     assert tab.locator(".count").inner_text() == "1 of 34 steps"
     tab.select_option(".kind-filter", "")
@@ -179,13 +181,13 @@ def test_filters(page: Page, file: Path) -> None:
 def test_it_is_accessible(page: Page, file: Path, violated: CheckResult, scheme: Any, width: int) -> None:
     page.tab.emulate_media(color_scheme=scheme)
     page.tab.set_viewport_size({"width": width, "height": 800})
-    tab = shown(page, file, document(page_of(violated)))
+    tab = shown(page, file, render_page(build_check_page(violated)))
     assert page.axe() == []
     assert tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
 def test_nothing_is_injected(page: Page, file: Path, samples: Samples) -> None:
-    begin = Moment(0, "", (Standing(HOSTILE, HOSTILE), Standing()))
+    begin = LifecycleEvent(0, "", (Standing(HOSTILE, HOSTILE), Standing()))
     trace = dataclasses.replace(
         samples.trace,
         clause=HOSTILE,
@@ -200,8 +202,8 @@ def test_nothing_is_injected(page: Page, file: Path, samples: Samples) -> None:
             Message(HOSTILE, "s2", HOSTILE, "c", 1, 2, received=True),
             Message("s2", HOSTILE, HOSTILE, "c", 1),
         ),
-        followed=Followed(
-            HOSTILE, (HOSTILE, "s2"), (begin, Moment(2, HOSTILE, begin.standings[::-1], HOSTILE))
+        followed=Lifecycle(
+            HOSTILE, (HOSTILE, "s2"), (begin, LifecycleEvent(2, HOSTILE, begin.standings[::-1], HOSTILE))
         ),
     )
     result = dataclasses.replace(
@@ -210,7 +212,7 @@ def test_nothing_is_injected(page: Page, file: Path, samples: Samples) -> None:
         counterexample=trace,
         properties={HOSTILE: samples.violated.properties["Agreement"]},
     )
-    data = document(page_of(result))
+    data = render_page(build_check_page(result))
     assert len(data) < 200_000
     assert not {0x1B, 0x00} & set(data)
     assert "\u202e".encode() not in data
@@ -230,7 +232,9 @@ def test_three_hundred_steps(page: Page, file: Path, samples: Samples, width: in
         Message("s1", "s2", f"m{i}", "c", i, min(i + 40, 300), received=True) for i in range(1, 260)
     )
     trace = dataclasses.replace(samples.trace, lanes=("s1", "s2", "s3"), steps=steps, messages=messages)
-    tab = shown(page, file, document(page_of(dataclasses.replace(samples.violated, counterexample=trace))))
+    tab = shown(
+        page, file, render_page(build_check_page(dataclasses.replace(samples.violated, counterexample=trace)))
+    )
     assert tab.locator(".step").count() == 300
     assert tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
     assert tab.locator("[aria-current=step]").is_visible()
@@ -238,7 +242,7 @@ def test_three_hundred_steps(page: Page, file: Path, samples: Samples, width: in
 
 
 def test_a_search_without_a_run_has_a_page_too(page: Page, file: Path, samples: Samples) -> None:
-    tab = shown(page, file, document(page_of(samples.holds)))
+    tab = shown(page, file, render_page(build_check_page(samples.holds)))
     assert "every reachable state" in tab.locator("header").inner_text()
     assert tab.locator(".charts section:first-child .bar").count() == 3
     assert tab.locator(".charts h2").count() == 4

@@ -8,11 +8,11 @@ from io import StringIO
 import pytest
 
 from tests.reports.conftest import TRACE
-from zabcheck.checker.result import ActResult, ClaimResult, Performance
-from zabcheck.reports.tty.console import console_for
-from zabcheck.reports.tty.trace import show_performance
+from zabcheck.checker.result import ActResult, ClaimResult, ScenarioResult
+from zabcheck.reports.tty.console import create_console
+from zabcheck.reports.tty.trace import print_scenario
 
-PLAYED = Performance(
+PLAYED = ScenarioResult(
     name="two-primaries",
     sentence="Two servers deliver different transactions.",
     initial=TRACE.initial,
@@ -26,9 +26,9 @@ PLAYED = Performance(
 )
 
 
-def shown(performance: Performance, width: int = 100) -> str:
+def shown(performance: ScenarioResult, width: int = 100) -> str:
     stream = StringIO()
-    show_performance(console_for(stream, width), performance)
+    print_scenario(create_console(stream, width), performance)
     return stream.getvalue()
 
 

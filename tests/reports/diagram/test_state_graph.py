@@ -10,8 +10,8 @@ import networkx as nx
 import pytest
 
 from zabcheck.checker import UsageError
-from zabcheck.checker.exploration.state_graph import state_graph
-from zabcheck.checker.result import Edge, Node, StateGraph
+from zabcheck.checker.exploration.state_graph import build_state_graph
+from zabcheck.checker.result import GraphEdge, GraphNode, StateGraph
 from zabcheck.model import models
 from zabcheck.reports.diagram import state_graph as formats
 
@@ -22,7 +22,7 @@ SMALL = ZAB.scope(servers=2, timeouts=1, transactions=1, epochs=1, restarts=0, g
 
 @pytest.fixture(scope="module")
 def graph() -> StateGraph:
-    return state_graph(ZAB, SMALL)
+    return build_state_graph(ZAB, SMALL)
 
 
 def test_it_has_every_state(graph: StateGraph) -> None:
@@ -32,7 +32,7 @@ def test_it_has_every_state(graph: StateGraph) -> None:
 
 
 def test_states_that_agree_are_one(graph: StateGraph) -> None:
-    collapsed = state_graph(ZAB, SMALL, ["servers[*].role"])
+    collapsed = build_state_graph(ZAB, SMALL, ["servers[*].role"])
     assert sum(node.states for node in collapsed.nodes) == 293
     roles = {tuple(dict(node.fields)[f"servers[{s}].role"] for s in ("s1", "s2")) for node in graph.nodes}
     assert {tuple(value for _, value in node.fields) for node in collapsed.nodes} == roles
@@ -41,27 +41,27 @@ def test_states_that_agree_are_one(graph: StateGraph) -> None:
 @pytest.mark.slow
 def test_what_is_too_large_is_refused() -> None:
     with pytest.raises(UsageError, match="more than 2,000 nodes"):
-        state_graph(ZAB, ZAB.scope())
+        build_state_graph(ZAB, ZAB.scope())
     with pytest.raises(UsageError, match="no field matches nothing"):
-        state_graph(ZAB, SMALL, ["nothing"])
+        build_state_graph(ZAB, SMALL, ["nothing"])
 
 
 def test_graphml_and_json_are_read_back(graph: StateGraph) -> None:
-    read = nx.parse_graphml(formats.graphml(graph), force_multigraph=True)
+    read = nx.parse_graphml(formats.render_graphml(graph), force_multigraph=True)
     assert (len(read), read.number_of_edges()) == (293, len(graph.edges))
-    document = json.loads(formats.as_json(graph))
+    document = json.loads(formats.render_json(graph))
     assert (len(document["nodes"]), len(document["edges"])) == (293, len(graph.edges))
 
 
 def test_hostile_text_stays_text() -> None:
     bad = StateGraph(
         HOSTILE,
-        (Node(1, ((HOSTILE, HOSTILE),), 1, (HOSTILE,)), Node(2, (("a", "b"),), 1, ())),
-        (Edge(0, 1, HOSTILE, fault=True), Edge(1, 0, "back", fault=False)),
+        (GraphNode(1, ((HOSTILE, HOSTILE),), 1, (HOSTILE,)), GraphNode(2, (("a", "b"),), 1, ())),
+        (GraphEdge(0, 1, HOSTILE, fault=True), GraphEdge(1, 0, "back", fault=False)),
     )
-    tags = {element.tag for element in ET.fromstring(formats.svg(bad)).iter()}  # noqa: S314 - the question
+    tags = {element.tag for element in ET.fromstring(formats.render_svg(bad)).iter()}  # noqa: S314 - the question
     assert not any(tag.endswith("script") for tag in tags)
-    assert nx.parse_graphml(formats.graphml(bad), force_multigraph=True).number_of_edges() == 2
-    quotes = [re.sub(r"\\.", "", line).count('"') for line in formats.dot(bad).splitlines()]
+    assert nx.parse_graphml(formats.render_graphml(bad), force_multigraph=True).number_of_edges() == 2
+    quotes = [re.sub(r"\\.", "", line).count('"') for line in formats.render_dot(bad).splitlines()]
     assert set(quotes) <= {0, 2, 4}
-    assert "\x1b" not in formats.dot(bad)
+    assert "\x1b" not in formats.render_dot(bad)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck.reports.files.atomic_directory import Folder
+from zabcheck.reports.files.atomic_directory import OutputDirectory
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -19,8 +19,8 @@ def content(folder: Path) -> dict[str, bytes]:
 
 
 def test_it_is_replaced_as_a_whole(tmp_path: Path) -> None:
-    folder = Folder(str(tmp_path / "new" / "evidence"))
-    folder.check()
+    folder = OutputDirectory(str(tmp_path / "new" / "evidence"))
+    folder.check_writable()
     folder.write({"a/b.txt": b"1", "c.txt": b"2"})
     folder.write({"c.txt": b"3"})
     assert content(tmp_path) == {"new/evidence/c.txt": b"3"}
@@ -29,7 +29,7 @@ def test_it_is_replaced_as_a_whole(tmp_path: Path) -> None:
 
 
 def test_what_cannot_be_written_leaves_the_old(tmp_path: Path) -> None:
-    folder = Folder(str(tmp_path / "evidence"))
+    folder = OutputDirectory(str(tmp_path / "evidence"))
     folder.write({"a": b"1"})
     with pytest.raises(OSError, match="a"):
         folder.write({"a": b"2", "a/b": b"3"})
@@ -38,13 +38,13 @@ def test_what_cannot_be_written_leaves_the_old(tmp_path: Path) -> None:
 
 def test_somebody_elses_folder_is_left(tmp_path: Path) -> None:
     (tmp_path / "mine.txt").write_text("mine")
-    folder = Folder(str(tmp_path))
+    folder = OutputDirectory(str(tmp_path))
     folder.remove()
     with pytest.raises(FileExistsError):
-        folder.check()
+        folder.check_writable()
     assert (tmp_path / "mine.txt").exists()
 
 
 def test_git_does_not_see_it(tmp_path: Path) -> None:
-    Folder(str(tmp_path / "evidence")).write({"a": b"1"})
+    OutputDirectory(str(tmp_path / "evidence")).write({"a": b"1"})
     assert "*" in (tmp_path / "evidence" / ".gitignore").read_text().splitlines()

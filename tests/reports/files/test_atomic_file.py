@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck.reports.files.atomic_file import Destination
+from zabcheck.reports.files.atomic_file import OutputFile
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -18,8 +18,8 @@ def test_replaces_what_a_link_points_to(tmp_path: Path) -> None:
     target, link = tmp_path / "target", tmp_path / "link"
     target.write_text("old")
     link.symlink_to(target)
-    Destination(str(link)).check()
-    Destination(str(link)).write(b"new")
+    OutputFile(str(link)).check_writable()
+    OutputFile(str(link)).write(b"new")
     assert link.is_symlink()
     assert target.read_text() == "new"
 
@@ -30,7 +30,7 @@ def test_permissions(tmp_path: Path) -> None:
     os.umask(0o027)
     try:
         for path in (old, new):
-            Destination(str(path)).write(b"x")
+            OutputFile(str(path)).write(b"x")
     finally:
         os.umask(0o022)
     assert old.stat().st_mode & 0o777 == 0o600
@@ -38,7 +38,7 @@ def test_permissions(tmp_path: Path) -> None:
 
 
 def test_check_leaves_no_trace(tmp_path: Path) -> None:
-    Destination(str(tmp_path / "new")).check()
+    OutputFile(str(tmp_path / "new")).check_writable()
     assert list(tmp_path.iterdir()) == []
 
 
@@ -48,8 +48,8 @@ def test_pipe(tmp_path: Path) -> None:
     read: list[bytes] = []
     reader = threading.Thread(target=lambda: read.append(path.read_bytes()))
     reader.start()
-    destination = Destination(str(path))
-    destination.check()
+    destination = OutputFile(str(path))
+    destination.check_writable()
     destination.write(b"new")
     reader.join()
     assert read == [b"new"]
@@ -59,7 +59,7 @@ def test_pipe(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", ["", "/", "/no/such/folder/file", "/dev/no-such-device/x", "/etc/passwd/x"])
 def test_refused_at_once(name: str) -> None:
     with pytest.raises(OSError, match=r"."):
-        Destination(name).check()
+        OutputFile(name).check_writable()
 
 
 def test_failure_leaves_the_old_content(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -70,6 +70,6 @@ def test_failure_leaves_the_old_content(tmp_path: Path, monkeypatch: pytest.Monk
     path.write_text("old")
     monkeypatch.setattr(os, "fsync", full)
     with pytest.raises(OSError, match="No space"):
-        Destination(str(path)).write(b"new")
+        OutputFile(str(path)).write(b"new")
     assert path.read_text() == "old"
     assert list(tmp_path.iterdir()) == [path]

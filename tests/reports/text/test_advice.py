@@ -10,7 +10,7 @@ from tests.traces.layouts import entries, relaid
 from tests.traces.rules.test_reported_incidents import REPORTS, save
 from zabcheck import validate
 from zabcheck.cli.main import main
-from zabcheck.reports.text.incident import answer
+from zabcheck.reports.text.incident import describe_incident
 
 HARMFUL = re.compile(r"trust\.empty|version-2 (away|in place)|start all|restore the newest")
 FRAMES = "\n\tat org.apache.zookeeper.Example.run(Example.java:1)" * 12
@@ -35,7 +35,7 @@ def fail_to_start(logs, exception):
 
 
 def explain(logs, tmp_path):
-    return "\n".join(answer(validate(outages.save(logs, tmp_path / "logs"))))
+    return "\n".join(describe_incident(validate(outages.save(logs, tmp_path / "logs"))))
 
 
 @pytest.mark.parametrize("before", [outages.healthy, outages.no_quorum])
@@ -93,6 +93,6 @@ def test_innermost_error_is_found_in_other_log_layouts(layout, prefix, tmp_path,
 @pytest.mark.parametrize("report", [report for report in REPORTS if report.status], ids=lambda r: r.source)
 def test_no_reported_outage_gets_destructive_advice(report, tmp_path):
     save(report, tmp_path)
-    text = "\n".join(answer(validate(tmp_path)))
+    text = "\n".join(describe_incident(validate(tmp_path)))
     assert text
     assert not HARMFUL.search(text)

@@ -7,12 +7,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zabcheck.reports.text.value_diff import (
-    CLOSING,
-    OPENING,
-    Compound,
-    difference,
-    parse,
-    shorten,
+    CLOSING_BRACKETS,
+    OPENING_BRACKETS,
+    BracketedValue,
+    abbreviate,
+    format_diff,
+    parse_bracketed,
 )
 
 
@@ -42,7 +42,7 @@ from zabcheck.reports.text.value_diff import (
     ],
 )
 def test_difference(before: str, after: str, shown: str) -> None:
-    assert difference(before, after) == shown
+    assert format_diff(before, after) == shown
 
 
 @pytest.mark.parametrize(
@@ -57,28 +57,28 @@ def test_difference(before: str, after: str, shown: str) -> None:
     ],
 )
 def test_shorten(text: str, width: int, shown: str) -> None:
-    assert shorten(text, width) == shown
+    assert abbreviate(text, width) == shown
 
 
 def test_parse() -> None:
-    assert parse("V(a=⟨1, 2⟩, b=)") == Compound("V", "()", ("a=⟨1, 2⟩", "b="))
-    assert parse("⟨⟩") == Compound("", "⟨⟩", ())
-    assert parse("plain") is None
-    assert parse("⟨a⟩, ⟨b⟩") is None
-    assert parse("⟨a") is None
+    assert parse_bracketed("V(a=⟨1, 2⟩, b=)") == BracketedValue("V", "()", ("a=⟨1, 2⟩", "b="))
+    assert parse_bracketed("⟨⟩") == BracketedValue("", "⟨⟩", ())
+    assert parse_bracketed("plain") is None
+    assert parse_bracketed("⟨a⟩, ⟨b⟩") is None
+    assert parse_bracketed("⟨a") is None
 
 
-texts = st.text(alphabet=[*OPENING, *CLOSING, *"ab=, →"], max_size=30)
+texts = st.text(alphabet=[*OPENING_BRACKETS, *CLOSING_BRACKETS, *"ab=, →"], max_size=30)
 
 
 @given(texts, texts)
 def test_any_text_will_do(before: str, after: str) -> None:
-    assert difference(before, after)
+    assert format_diff(before, after)
 
 
 @given(texts, st.integers(1, 40))
 def test_shortened_text_fits(text: str, width: int) -> None:
-    assert len(shorten(text, width)) <= width
+    assert len(abbreviate(text, width)) <= width
 
 
 items = st.lists(st.sampled_from("abc"), max_size=5)
@@ -91,7 +91,7 @@ def test_queue_changes_can_be_undone(before: list[str], after: list[str]) -> Non
     def written(values: list[str]) -> str:
         return f"⟨{', '.join(values)}⟩"
 
-    shown = difference(written(before), written(after))
+    shown = format_diff(written(before), written(after))
     if shown[0] in "+-" and before != after:
         rebuilt = list(before)
         for word in shown.replace("⟨", "").replace(", ", ",").split("⟩"):

@@ -9,14 +9,14 @@ from typing import TextIO
 import pytest
 
 from zabcheck.checker.result import Progress
-from zabcheck.reports.tty.progress import INTERVAL as REAL_INTERVAL
-from zabcheck.reports.tty.progress import LiveDisplay, LogLines, Silent, reporter_for
+from zabcheck.reports.tty.progress import LOG_INTERVAL_SECONDS as REAL_INTERVAL
+from zabcheck.reports.tty.progress import LiveReporter, LogReporter, ProgressReporter, create_reporter
 
 
 @pytest.fixture(autouse=True)
 def real_interval(monkeypatch):
     """Undo `tests.environment`, which turns progress lines off."""
-    monkeypatch.setattr("zabcheck.reports.tty.progress.INTERVAL", REAL_INTERVAL)
+    monkeypatch.setattr("zabcheck.reports.tty.progress.LOG_INTERVAL_SECONDS", REAL_INTERVAL)
 
 
 class Terminal(io.StringIO):
@@ -53,7 +53,7 @@ def search() -> list[Progress]:
 
 
 def played(stream: TextIO, *, quiet: bool = False) -> None:
-    with reporter_for(stream, "zab --servers 3", quiet=quiet) as reporter:
+    with create_reporter(stream, "zab --servers 3", quiet=quiet) as reporter:
         for progress in search():
             reporter(progress)
 
@@ -93,31 +93,31 @@ def test_redrawn_on_a_terminal() -> None:
 @pytest.mark.parametrize("width", [40, 60, 80, 120])
 def test_display_fits(width: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", str(width))
-    display = reporter_for(Terminal(), "zab " + "--servers 3 " * 20)
-    assert isinstance(display, LiveDisplay)
+    display = create_reporter(Terminal(), "zab " + "--servers 3 " * 20)
+    assert isinstance(display, LiveReporter)
     for progress in search():
         display(progress)
-        assert max(line.cell_len for line in display.drawn(progress).split("\n")) <= width
+        assert max(line.cell_len for line in display.render(progress).split("\n")) <= width
 
 
 def test_random_walks_have_steps_only() -> None:
     walked = Progress(seconds=6.0, generated_states=600, memory_bytes=2**20)
     log = io.StringIO()
-    LogLines(log)(walked)
+    LogReporter(log)(walked)
     assert log.getvalue() == "6.0 s  600 steps  100 steps/s\n"
-    display = reporter_for(Terminal(), "zab")
-    assert isinstance(display, LiveDisplay)
-    assert display.drawn(walked).plain == "zab\n  6.0 s · 600 steps · 100 steps/s"
+    display = create_reporter(Terminal(), "zab")
+    assert isinstance(display, LiveReporter)
+    assert display.render(walked).plain == "zab\n  6.0 s · 600 steps · 100 steps/s"
 
 
 def test_what_comes_after_the_search() -> None:
     after = dataclasses.replace(search()[-1], phase="building the graph")
     log = io.StringIO()
-    LogLines(log)(after)
+    LogReporter(log)(after)
     assert log.getvalue() == "1:00  6,000,000 states  building the graph  60.0 MiB\n"
-    display = reporter_for(Terminal(), "zab")
-    assert isinstance(display, LiveDisplay)
-    assert display.drawn(after).plain.splitlines()[1:] == [
+    display = create_reporter(Terminal(), "zab")
+    assert isinstance(display, LiveReporter)
+    assert display.render(after).plain.splitlines()[1:] == [
         "  1:00 · 6,000,000 states · building the graph · 60.0 MiB"
     ]
 
@@ -129,17 +129,17 @@ def test_nothing_when_quiet() -> None:
 
 
 def test_nothing_without_a_stream() -> None:
-    assert isinstance(reporter_for(None, ""), Silent)
+    assert isinstance(create_reporter(None, ""), ProgressReporter)
     closed = io.StringIO()
     closed.close()
-    assert isinstance(reporter_for(closed, ""), Silent)
+    assert isinstance(create_reporter(closed, ""), ProgressReporter)
 
 
 def test_dumb_terminal_gets_lines(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TERM", "dumb")
-    assert isinstance(reporter_for(Terminal(), ""), LogLines)
+    assert isinstance(create_reporter(Terminal(), ""), LogReporter)
 
 
 def test_terminal_that_goes_away() -> None:
     played(Broken())
-    LogLines(Broken())(search()[-1])
+    LogReporter(Broken())(search()[-1])

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from zabcheck.reports.tty.size_estimate import SLOW, states_left
+from zabcheck.reports.tty.size_estimate import SLOW_GROWTH, estimate_remaining_states
 
 ZAB = (
     "1 3 8 12 8 18 38 66 90 120 164 220 308 408 532 662 848 1080 1318 1624 2016 2454 2922 3228 3270 3008 "
@@ -18,7 +18,7 @@ def test_within_a_factor_once_the_levels_shrink(levels: str) -> None:
     sizes = list(map(int, levels.split()))
     peak = sizes.index(max(sizes))
     for known in range(1, len(sizes)):
-        estimate, truth = states_left(sizes[:known]), sum(sizes[known:])
+        estimate, truth = estimate_remaining_states(sizes[:known]), sum(sizes[known:])
         if known <= peak + 1:
             assert estimate is None
         elif known > peak + 2 and truth > 50:
@@ -28,20 +28,20 @@ def test_within_a_factor_once_the_levels_shrink(levels: str) -> None:
 
 @pytest.mark.parametrize("levels", [[], [1], [5] * 20, [1, 2, 4, 8, 16, 32, 64, 128], [9, 8, 7, 0, 5, 4, 3]])
 def test_unknown(levels: list[int]) -> None:
-    assert states_left(levels) is None
+    assert estimate_remaining_states(levels) is None
 
 
 def test_slow_decay_ends() -> None:
     levels = [int(1e9 * 0.999**i) for i in range(20)]
-    estimate = states_left(levels)
+    estimate = estimate_remaining_states(levels)
     assert estimate is None or estimate > 1e9
 
 
 def test_the_whole_within_a_factor_while_the_levels_grow_slowly() -> None:
     sizes = list(map(int, ZAB.split()))
     peak = sizes.index(max(sizes))
-    assert states_left(sizes[: peak - 2], SLOW) is None
-    left = states_left(sizes[: peak + 1], SLOW)
+    assert estimate_remaining_states(sizes[: peak - 2], SLOW_GROWTH) is None
+    left = estimate_remaining_states(sizes[: peak + 1], SLOW_GROWTH)
     assert left is not None
     assert sum(sizes) / 2 < sum(sizes[: peak + 1]) + left < 2 * sum(sizes)
-    assert states_left([round(1000 * 1.1**n) for n in range(30)], SLOW) is None
+    assert estimate_remaining_states([round(1000 * 1.1**n) for n in range(30)], SLOW_GROWTH) is None

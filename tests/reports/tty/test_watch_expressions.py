@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.reports.tty.watch_expressions import Expression
+from zabcheck.reports.tty.watch_expressions import WatchExpression
 
 if TYPE_CHECKING:
     from tests.browser import Page
@@ -64,13 +64,13 @@ REFUSED = (
 
 @pytest.mark.parametrize(("text", "value"), VALUES.items())
 def test_values(text: str, value: str) -> None:
-    assert Expression(text, [*STATE]).value(STATE) == value
+    assert WatchExpression(text, [*STATE]).evaluate(STATE) == value
 
 
 @pytest.mark.parametrize("text", REFUSED)
 def test_refusals(text: str) -> None:
     with pytest.raises(UsageError, match="cannot watch"):
-        Expression(text, [*STATE])
+        WatchExpression(text, [*STATE])
 
 
 def test_a_page_reads_them_likewise(page: Page) -> None:

@@ -14,10 +14,10 @@ import pytest
 
 import zabcheck
 from zabcheck import ContractError, Limits, Options, UsageError
-from zabcheck.model_loader import load
+from zabcheck.model_loader import load_model
 from zabcheck.testing import exclusive
-from zabcheck.testing.kazoo.model import model_of
-from zabcheck.testing.kazoo.process import Code
+from zabcheck.testing.kazoo.model import build_kazoo_model
+from zabcheck.testing.kazoo.process import KazooProcess
 
 if TYPE_CHECKING:
     from zabcheck.checker import Answer, Id, Task
@@ -252,9 +252,9 @@ def test_after_is_given_whatever_data_was_returned(tmp_path: Path) -> None:
 def test_one_function_of_several(tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text("def one(client, me):\n    pass\ndef two(client, me):\n    client.create('/x')\n")
-    assert load(f"{file}:two").name == "two"
+    assert load_model(f"{file}:two").name == "two"
     with pytest.raises(UsageError, match="no function tow"):
-        load(f"{file}:tow")
+        load_model(f"{file}:tow")
 
 
 @pytest.mark.slow
@@ -262,16 +262,16 @@ def test_two_runs_with_one_picture_go_on_alike(monkeypatch: pytest.MonkeyPatch) 
     """However a client has got somewhere, what it does next depends on the picture of it alone."""
     ways: dict[Any, dict[Any, Task]] = defaultdict(dict)
     answers: dict[Any, set[Answer]] = defaultdict(set)
-    resume = Code.resume
+    resume = KazooProcess.resume
 
-    def noted(self: Code, task: Task, answer: Answer, *arguments: Id) -> Task:
+    def noted(self: KazooProcess, task: Task, answer: Answer, *arguments: Id) -> Task:
         after = resume(self, task, answer, *arguments)
         if not after.ended:
             ways[self, arguments, after.place][after.answers] = after
         answers[self, arguments, task.place].add(answer)
         return after
 
-    monkeypatch.setattr(Code, "resume", noted)
+    monkeypatch.setattr(KazooProcess, "resume", noted)
     for file in ("locking_queue", "double_barrier", "data_watch"):
         scope = {"losses": 1, "expiries": 1}
         zabcheck.check(FILES / f"{file}.py", scope, Options(limits=Limits(states=1500)))
@@ -289,9 +289,9 @@ def test_two_runs_with_one_picture_go_on_alike(monkeypatch: pytest.MonkeyPatch) 
 @pytest.mark.parametrize("work", [lost_wakeup, two_threads, impatient])
 def test_without_pictures_there_are_only_more_states(work: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     scope = {"losses": 0, "expiries": 0}
-    seen = zabcheck.check(model_of(work), scope)
-    monkeypatch.setattr("zabcheck.testing.kazoo.state_hash.KNOWN", False)
-    unseen = zabcheck.check(model_of(work), scope)
+    seen = zabcheck.check(build_kazoo_model(work), scope)
+    monkeypatch.setattr("zabcheck.testing.kazoo.state_hash.CAN_READ_FRAMES", False)
+    unseen = zabcheck.check(build_kazoo_model(work), scope)
     assert unseen.verdict == seen.verdict
     assert unseen.distinct_states >= seen.distinct_states
     if seen.counterexample and unseen.counterexample:

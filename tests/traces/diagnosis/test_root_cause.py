@@ -9,12 +9,12 @@ import pytest
 from msgspec.structs import replace
 
 from tests.traces.story import ONE, legal, vote
-from zabcheck.reports.diagram.from_recording import of_outcome
+from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.traces import jsonl
-from zabcheck.traces.diagnosis.root_cause import with_events
+from zabcheck.traces.diagnosis.root_cause import add_finding_events
 from zabcheck.traces.event import Claim, Hex, Loaded, Operation, Recording, SyncReceived
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.validate import judge
+from zabcheck.traces.validate import validate_recording
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -27,7 +27,7 @@ RECORDINGS = "src/zabcheck/recordings"
 @pytest.fixture(scope="module")
 def lost() -> Outcome:
     """A write that a client was told of, and that one crash lost."""
-    return judge(open_recording([f"{RECORDINGS}/lost-write.zip"]))
+    return validate_recording(open_recording([f"{RECORDINGS}/lost-write.zip"]))
 
 
 def test_a_lost_write(lost: Outcome) -> None:
@@ -57,13 +57,13 @@ def test_the_cause_comes_first(lost: Outcome) -> None:
 
 def test_a_page_without_the_story(lost: Outcome) -> None:
     """Of a recording that was not read to its end, the events of the findings are left to show."""
-    outcome = with_events(replace_fields(lost, followed=None, shown=()))
-    rows = [row.sentence for row in of_outcome(outcome).rows]
+    outcome = add_finding_events(replace_fields(lost, followed=None, shown=()))
+    rows = [row.sentence for row in build_outcome_diagram(outcome).rows]
     assert set(rows) == {event.at for finding in lost.findings for event in finding.events}
 
 
 def test_nothing_is_told_of_what_conforms() -> None:
-    assert judge(open_recording([f"{RECORDINGS}/discarded-write.zip"])).followed is None
+    assert validate_recording(open_recording([f"{RECORDINGS}/discarded-write.zip"])).followed is None
 
 
 def test_a_violation_without_a_transaction(tmp_path: Path) -> None:
@@ -73,7 +73,7 @@ def test_a_violation_without_a_transaction(tmp_path: Path) -> None:
     path = tmp_path / "events.jsonl"
     header = Recording(track="recording", seq=0, voters=(1, 2, 3))
     path.write_bytes(jsonl.lines([header, *story.events()]))
-    outcome = judge(open_recording([str(path)]))
+    outcome = validate_recording(open_recording([str(path)]))
     followed = outcome.followed
     assert followed is not None
     assert followed.subject == ""
@@ -98,15 +98,15 @@ def test_every_event_has_a_name_of_its_own(tmp_path: Path) -> None:
     for name, lines in (("zookeeper.log", 1), ("zookeeper_trace.log", 2)):
         (tmp_path / name).write_text(line * lines, encoding="utf-8")
     whole = open_recording([str(tmp_path)])
-    kept = list(whole.kept())
+    kept = list(whole.export_events())
     assert len({(event.track, event.seq) for event in kept}) == len(kept)
     path = tmp_path / "kept" / "events.jsonl"
     path.parent.mkdir()
     path.write_bytes(jsonl.lines(kept))
     again = open_recording([str(path)])
-    assert again.views == whole.views == 2
+    assert again.view_count == whole.view_count == 2
     for view in range(2):
-        assert list(again.events(view))[1:] == list(whole.events(view))
+        assert list(again.read_events(view))[1:] == list(whole.read_events(view))
 
 
 def test_a_snapshot_that_outlives_trunc() -> None:
@@ -133,7 +133,7 @@ def test_a_lock_that_two_hold(tmp_path: Path) -> None:
     path = tmp_path / "events.jsonl"
     header = Recording(track="recording", seq=0, voters=(1, 2, 3))
     path.write_bytes(jsonl.lines([header, claims[0], later, claims[1]]))
-    outcome = judge(open_recording([str(path)]))
+    outcome = validate_recording(open_recording([str(path)]))
     assert outcome.violates("MutualExclusion")
     followed = outcome.followed
     assert followed is not None
@@ -149,6 +149,6 @@ def test_times_that_no_calendar_has(wall: float | None, tmp_path: Path) -> None:
     header = Recording(track="recording", seq=0, voters=(1, 2, 3))
     path = tmp_path / "events.jsonl"
     path.write_bytes(jsonl.lines([header, *(replace(event, wall=wall) for event in story.events())]))
-    followed = judge(open_recording([str(path)])).followed
+    followed = validate_recording(open_recording([str(path)])).followed
     assert followed is not None
     assert {moment.time for moment in followed.moments} == {""}

@@ -10,11 +10,11 @@ import pytest
 from msgspec.structs import replace
 
 from tests.traces.story import legal
-from zabcheck.reports.text.events import clock
+from zabcheck.reports.text.events import format_time_of_day
 from zabcheck.reports.tty.console import PlainConsole
-from zabcheck.reports.tty.timeline import show_timeline
+from zabcheck.reports.tty.timeline import print_timeline
 from zabcheck.traces import jsonl
-from zabcheck.traces.diagnosis.happens_before import Causes, clock_of
+from zabcheck.traces.diagnosis.happens_before import HappensBefore, get_clock_name
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import ElectionBegan, Looking, Notified, Recording, SyncReceived, SyncSent
 from zabcheck.traces.ingest.recording import open_recording
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 def genuine() -> list[Base]:
     """The events of a recording of real servers, on one machine."""
     whole = open_recording(["tests/data/recordings/zxid-rollover.tar.gz"])
-    return [whole.header(), *whole.events()]
+    return [whole.build_header(), *whole.read_events()]
 
 
 def kept(events: list[Base], path: Path, skews: dict[str, float]) -> Timeline:
@@ -40,20 +40,20 @@ def kept(events: list[Base], path: Path, skews: dict[str, float]) -> Timeline:
             (
                 event
                 if event.wall is None
-                else replace(event, wall=event.wall + skews.get(clock_of(event.track), 0))
+                else replace(event, wall=event.wall + skews.get(get_clock_name(event.track), 0))
                 for event in events
             ),
             stream,
         )
-    return Timeline.of(open_recording([str(path)]))
+    return Timeline.from_recording(open_recording([str(path)]))
 
 
 def test_clocks_that_agree(genuine: list[Base], tmp_path: Path) -> None:
     timeline = kept(genuine, tmp_path / "events.jsonl", {})
-    assert not any(timeline.causes.skews.values())
+    assert not any(timeline.happens_before.skews.values())
     entries = list(timeline)
     assert {(e.event.track, e.event.seq) for e in entries} == {(e.track, e.seq) for e in genuine[1:]}
-    times = [clock(entry.time) for entry in entries if not entry.event.track.endswith("/disk")]
+    times = [format_time_of_day(entry.time) for entry in entries if not entry.event.track.endswith("/disk")]
     assert times == sorted(times)
 
 
@@ -62,7 +62,7 @@ def test_a_clock_that_is_wrong(genuine: list[Base], tmp_path: Path, seed: int) -
     random = Random(seed)
     server, wrong = random.choice((1, 2, 3)), random.choice((-1, 1)) * random.uniform(0.5, 5000)
     timeline = kept(genuine, tmp_path / "events.jsonl", {f"s{server}": wrong})
-    skews = timeline.causes.skews
+    skews = timeline.happens_before.skews
     assert skews[f"s{server}"] == pytest.approx(-wrong, abs=0.1)
     assert not any(skew for clock, skew in skews.items() if clock != f"s{server}")
     events = [entry.event for entry in timeline]
@@ -90,7 +90,7 @@ def test_threads_that_write_late(tmp_path: Path) -> None:
 
 def test_without_clocks_tracks_stay_whole() -> None:
     events = list(legal().events())
-    assert not Causes(events).before
+    assert not HappensBefore(events).ordering_constraints
 
 
 @pytest.mark.slow
@@ -99,7 +99,12 @@ def test_what_is_printed(genuine: list[Base], tmp_path: Path) -> None:
 
     def printed(skews: dict[str, float]) -> str:
         timeline, stream = kept(genuine, tmp_path / "events.jsonl", skews), io.StringIO()
-        show_timeline(PlainConsole(stream, 80), timeline, timeline.causes.zone, timeline.causes.wrong)
+        print_timeline(
+            PlainConsole(stream, 80),
+            timeline,
+            timeline.happens_before.utc_offset,
+            timeline.happens_before.significant_skews,
+        )
         return stream.getvalue()
 
     first = [line.split()[0] for line in printed({}).splitlines()]

@@ -30,8 +30,8 @@ def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def validate(folder: Path) -> Outcome:
     whole = open_recording([str(folder)])
     validator = Validator(whole.members, list(whole.notes))
-    validator.feed(whole.events())
-    return validator.outcome()
+    validator.feed(whole.read_events())
+    return validator.build_outcome()
 
 
 def written(path: Path, events: Iterable[Base]) -> None:
@@ -59,7 +59,7 @@ def test_artefacts_and_their_events(kept: Callable[[str], bool], recorded: Path,
     folder = tmp_path / "both"
     shutil.copytree(recorded, folder)
     whole = open_recording([str(recorded)])
-    written(folder / "told.jsonl", (event for event in whole.events() if kept(event.track)))
+    written(folder / "told.jsonl", (event for event in whole.read_events() if kept(event.track)))
     outcome = validate(folder)
     assert (outcome.verdict, outcome.findings) == ("conforms", ()), outcome.reason
     assert any("is not used, since" in note and "told.jsonl" in note for note in outcome.notes)
@@ -70,7 +70,7 @@ def test_the_earlier_half_of_a_log_beside_the_whole_is_an_incomplete_log(
 ) -> None:
     folder = tmp_path / "half"
     shutil.copytree(recorded, folder)
-    events = [e for e in open_recording([str(recorded)]).events() if e.track == "s3/log"]
+    events = [e for e in open_recording([str(recorded)]).read_events() if e.track == "s3/log"]
     written(folder / "half.jsonl", events[: len(events) // 2])
     assert validate(folder).verdict != "violates"
 
@@ -91,4 +91,4 @@ def test_files_that_go_on_are_one_recording(tmp_path: Path) -> None:
     written(tmp_path / "r" / "events-1.jsonl", events[:9])
     written(tmp_path / "r" / "events-2.jsonl", events[9:])
     whole = open_recording([str(tmp_path)])
-    assert list(whole.events()) == events
+    assert list(whole.read_events()) == events

@@ -19,10 +19,10 @@ from tests.traces.layouts import relaid
 from tests.traces.readers.logs.test_layouts import recorded
 from zabcheck.checker import UsageError
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.snappy import unpacked
-from zabcheck.formats.streams.source import of_bytes
+from zabcheck.formats.streams.snappy import decompress_source
+from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.validate import judge
+from zabcheck.traces.validate import validate_recording
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -46,7 +46,7 @@ def folder(tmp_path: Path) -> Path:
 
 
 def validate(*paths: Path | str) -> Outcome:
-    return judge(open_recording([str(path) for path in paths]))
+    return validate_recording(open_recording([str(path) for path in paths]))
 
 
 def cut_log(folder: Path) -> str:
@@ -175,8 +175,8 @@ def test_servers_with_one_id(tmp_path: Path) -> None:
 def test_what_is_given_twice_is_read_once(folder: Path) -> None:
     alone = open_recording([str(folder)])
     twice = open_recording([str(folder), str(folder), *map(str, folder.iterdir())])
-    assert twice.changed == alone.changed
-    assert len(list(twice.events())) == len(list(alone.events()))
+    assert twice.membership_conflict == alone.membership_conflict
+    assert len(list(twice.read_events())) == len(list(alone.read_events()))
 
 
 def test_a_folder_version_2_finds_the_id_beside_it(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -207,8 +207,11 @@ def test_snappy() -> None:
     for block in blocks:
         made = bytes(cramjam.snappy.compress_raw(block))
         packed += pack(">i", len(made)) + made
-    with unpacked(of_bytes("x", packed)).open() as stream:
+    with decompress_source(source_from_bytes("x", packed)).open() as stream:
         assert stream.read() == b"".join(blocks)
     for wrong in (packed[:-1], packed[:30], packed[:18], b"ZKSN" + packed, packed[:20] + b"\xff" * 40):
-        with pytest.raises(UnreadableError, match=r"^x"), unpacked(of_bytes("x", wrong)).open() as stream:
+        with (
+            pytest.raises(UnreadableError, match=r"^x"),
+            decompress_source(source_from_bytes("x", wrong)).open() as stream,
+        ):
             stream.read()

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from zabcheck.formats.transactions import body_of
+from zabcheck.formats.transactions import fingerprint_bytes
 from zabcheck.traces.event import Alarm, Hex, Operation, Record
-from zabcheck.traces.ingest.redaction import Names, redacted_message
+from zabcheck.traces.ingest.redaction import Redactor, redact_error_message
 
 
 @pytest.mark.parametrize(
@@ -42,45 +42,50 @@ from zabcheck.traces.ingest.redaction import Names, redacted_message
     ],
 )
 def test_a_sentence_keeps_all_that_does_not_identify(text: str, shown: str) -> None:
-    assert Names().sentence(text) == shown
+    assert Redactor().redact_text(text) == shown
 
 
 def test_the_same_thing_has_one_name() -> None:
-    names = Names()
-    assert names.sentence("zk1.example.com/10.0.0.1:2888 left") == "host-1:2888 left"
-    assert names.address("10.0.0.1:3888") == "host-1:3888"
-    assert names.address("ZK1.example.com:2181") == "host-1:2181"
-    assert names.sentence("where is zk1.example.com?") == "where is host-1?"
-    assert names.sentence("/10.0.0.2:2888, which is zk2/10.0.0.2:2888") == "host-2:2888, which is host-2:2888"
-    assert names.sentence("where is zk2?") == "where is host-2?"
+    names = Redactor()
+    assert names.redact_text("zk1.example.com/10.0.0.1:2888 left") == "host-1:2888 left"
+    assert names.redact_address("10.0.0.1:3888") == "host-1:3888"
+    assert names.redact_address("ZK1.example.com:2181") == "host-1:2181"
+    assert names.redact_text("where is zk1.example.com?") == "where is host-1?"
+    assert (
+        names.redact_text("/10.0.0.2:2888, which is zk2/10.0.0.2:2888") == "host-2:2888, which is host-2:2888"
+    )
+    assert names.redact_text("where is zk2?") == "where is host-2?"
 
 
 def test_nodes_keep_their_places_and_numbers() -> None:
-    names = Names()
+    names = Redactor()
     first, second = "/locks/printer/alice-0000000007", "/locks/printer/alice-0000000012"
-    assert names.node(first) == "/path-1/path-2/path-3-0000000007"
-    assert names.node(second) == "/path-1/path-2/path-3-0000000012"
-    assert names.node("/locks") == "/path-1"
-    assert [names.node(path) for path in ("/", "/zookeeper/config")] == ["/", "/zookeeper/config"]
+    assert names.redact_znode_path(first) == "/path-1/path-2/path-3-0000000007"
+    assert names.redact_znode_path(second) == "/path-1/path-2/path-3-0000000012"
+    assert names.redact_znode_path("/locks") == "/path-1"
+    assert [names.redact_znode_path(path) for path in ("/", "/zookeeper/config")] == [
+        "/",
+        "/zookeeper/config",
+    ]
 
 
 def test_files_keep_what_is_zookeepers_own_and_the_line() -> None:
-    names = Names()
+    names = Redactor()
     assert (
-        names.place("/home/alice/prod/version-2/log.100000001 at byte 77")
+        names.redact_location("/home/alice/prod/version-2/log.100000001 at byte 77")
         == "folder-1/log.100000001 at byte 77"
     )
-    assert names.place("/home/alice/prod/zookeeper-alice.log:626") == "folder-2/file-1.log:626"
-    assert names.place("standard input:12") == "standard input:12"
+    assert names.redact_location("/home/alice/prod/zookeeper-alice.log:626") == "folder-2/file-1.log:626"
+    assert names.redact_location("standard input:12") == "standard input:12"
 
 
 def test_values_can_still_be_compared() -> None:
     """A transaction log has the checksum of what a client says that it wrote."""
     written, read = (
         Operation(track="client/alice", seq=0, client="alice", op="set", path="/a", value="pin 1234"),
-        Record(track="s1/disk", seq=0, zxid=Hex(1), body=Hex(1), value=Hex(body_of(b"pin 1234"))),
+        Record(track="s1/disk", seq=0, zxid=Hex(1), body=Hex(1), value=Hex(fingerprint_bytes(b"pin 1234"))),
     )
-    one, other = Names().events([written, read])
+    one, other = Redactor().redact_events([written, read])
     assert isinstance(one, Operation)
     assert isinstance(other, Record)
     assert one.value
@@ -90,16 +95,18 @@ def test_values_can_still_be_compared() -> None:
         "/path-1",
         "value-1",
     )
-    assert other.value == body_of(one.value.encode())
+    assert other.value == fingerprint_bytes(one.value.encode())
     assert written.value == "pin 1234"
 
 
 def test_a_field_that_is_new_is_a_sentence() -> None:
-    (alarm,) = Names().events([Alarm(track="s1/log", seq=0, what="replay failed", text="from 10.0.0.1")])
+    (alarm,) = Redactor().redact_events(
+        [Alarm(track="s1/log", seq=0, what="replay failed", text="from 10.0.0.1")]
+    )
     assert isinstance(alarm, Alarm)
     assert (alarm.what, alarm.text) == ("replay failed", "from host-1")
 
 
 def test_mistakes_name_no_files() -> None:
-    said = redacted_message("/home/alice/x.log: no such file", ["/home/alice/x.log", "--redact"])
+    said = redact_error_message("/home/alice/x.log: no such file", ["/home/alice/x.log", "--redact"])
     assert said == "folder-1/file-1.log: no such file"

@@ -9,8 +9,8 @@ from zabcheck.model.configuration import Configuration
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import Zxid
 from zabcheck.traces.event import ElectionBegan, Hex, SyncInputs
-from zabcheck.traces.membership.config_history import Succession
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.membership.config_history import ConfigHistory
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.rule_engine import Validator
 
 OLD = Configuration(Majority(frozenset({1, 2, 3})), version=Zxid(1, 0))
@@ -29,7 +29,7 @@ NEW = Configuration(Majority(frozenset({2, 3, 4})), version=Zxid(1, 5))
 )
 def test_quorums(zxid: Zxid, *, is_committed: bool, old_suffices: bool, new_suffices: bool) -> None:
     committed = frozenset({OLD.version, (NEW if is_committed else OLD).version})
-    quorums = Succession((OLD, NEW), committed).quorums_for(zxid)
+    quorums = ConfigHistory((OLD, NEW), committed).get_quorum_for(zxid)
     assert (quorums.contains_quorum({1, 2}), quorums.contains_quorum({3, 4})) == (old_suffices, new_suffices)
     assert quorums.contains_quorum({2, 3})
     assert not quorums.contains_quorum({1, 4})
@@ -43,6 +43,10 @@ def test_a_change_excuses_only_a_learner_that_took_a_role_without_an_election(*,
     inputs["peer_last"] = Hex(ONE + 1)
     if not has_voted:
         story.drop(f"s{inputs['learner']}/log", ElectionBegan, 1)
-    validator = Validator(members(OLD.voters, release="3.8.0").through(Succession((OLD, later), frozenset())))
+    validator = Validator(
+        build_recorded_ensemble(OLD.voters, release="3.8.0").with_config_history(
+            ConfigHistory((OLD, later), frozenset())
+        )
+    )
     validator.feed(story.events())
-    assert any("began an election with" in f.guard for f in validator.outcome().findings) == has_voted
+    assert any("began an election with" in f.guard for f in validator.build_outcome().findings) == has_voted

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import Operation, SessionState
-from zabcheck.traces.readers.client_history import read
+from zabcheck.traces.readers.client_history import read_client_history
 
 LINES = [
     b'{"client": "a", "server": 2, "op": "state", "state": "CONNECTED", "end": 1.5, "session": "0x2000"}',
@@ -26,7 +26,7 @@ LINES = [
 
 def test_operations_and_states() -> None:
     unknown: Counter[str] = Counter()
-    state, create, get = read(LINES, "x.jsonl", unknown)
+    state, create, get = read_client_history(LINES, "x.jsonl", unknown)
     assert isinstance(state, SessionState)
     assert (state.track, state.seq, state.server, state.state) == ("client/a", 0, 2, "CONNECTED")
     assert (state.session, state.wall) == (0x2000, 1.5)
@@ -57,11 +57,11 @@ def test_operations_and_states() -> None:
 )
 def test_a_bad_line_is_named(line: bytes) -> None:
     with pytest.raises(UnreadableError, match=r"^x.jsonl, line 2: "):
-        list(read([LINES[0], line], "x.jsonl"))
+        list(read_client_history([LINES[0], line], "x.jsonl"))
 
 
 @given(st.binary(max_size=80), st.integers(0, len(LINES[2])))
 def test_any_bytes(noise: bytes, at: int) -> None:
     for line in (noise, LINES[2][:at] + noise + LINES[2][at + len(noise) :]):
         with suppress(UnreadableError):
-            list(read([line], "x"))
+            list(read_client_history([line], "x"))

@@ -6,10 +6,10 @@ import pytest
 
 from tests.traces.zookeeper_files import kinds, log_of, snapshot
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import of_bytes
+from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.event import Base, Epochs, Image, LogFile, Record, Snapshot
-from zabcheck.traces.ingest.discovery import find
-from zabcheck.traces.readers.data_dir import read
+from zabcheck.traces.ingest.discovery import discover_files
+from zabcheck.traces.readers.data_dir import read_data_dir
 from zabcheck.traces.track import Track
 
 FILES = {
@@ -26,7 +26,12 @@ FILES = {
 
 def reading(files: dict[str, bytes], server: int | None = 1, **options: bool) -> list[Base]:
     found = list(
-        read([of_bytes(name, data) for name, data in files.items()], Track("s1/disk", server), "i", **options)
+        read_data_dir(
+            [source_from_bytes(name, data) for name, data in files.items()],
+            Track("s1/disk", server),
+            "i",
+            **options,
+        )
     )
     assert [event.seq for event in found] == list(range(len(found)))
     return list(found)
@@ -78,8 +83,11 @@ def test_files_are_known_by_their_zxid_and_beginning() -> None:
     """As a server reads names; a log of words that was rotated and packed is no transaction log."""
     names = {"log.1.gz": log_of(1), "log.1A": log_of(26), "log.30": b"", "snapshot.1A": snapshot()}
     words = "s1/log.2.gz"
-    found = find(
-        [*(of_bytes(f"s1/version-2/{name}", data) for name, data in names.items()), of_bytes(words, b"Hi")]
+    found = discover_files(
+        [
+            *(source_from_bytes(f"s1/version-2/{name}", data) for name, data in names.items()),
+            source_from_bytes(words, b"Hi"),
+        ]
     )
-    assert {source.base for source in found.disks[1]["s1/version-2"]} == set(names)
-    assert found.others == [words]
+    assert {source.basename for source in found.disks[1]["s1/version-2"]} == set(names)
+    assert found.unrecognized == [words]

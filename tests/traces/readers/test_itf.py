@@ -10,12 +10,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.traces.readers.itf import read
+from zabcheck.traces.readers.itf import read_itf_trace
 
 
 def steps(*states: Any) -> list[Any]:
     return list(
-        read(json.dumps({"#meta": {"format": "ITF"}, "vars": ["x"], "states": states}).encode(), "t.itf.json")
+        read_itf_trace(
+            json.dumps({"#meta": {"format": "ITF"}, "vars": ["x"], "states": states}).encode(), "t.itf.json"
+        )
     )
 
 
@@ -91,7 +93,7 @@ def test_values_as_text(value: Any, expected: str) -> None:
 )
 def test_what_is_no_trace(raw: bytes) -> None:
     with pytest.raises(UnreadableError, match=r"^t: |^t, state 0: "):
-        list(read(raw, "t"))
+        list(read_itf_trace(raw, "t"))
 
 
 VALUES = st.recursive(

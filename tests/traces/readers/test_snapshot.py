@@ -22,9 +22,9 @@ from tests.traces.zookeeper_files import (
     snapshot,
     vector,
 )
-from zabcheck.formats.disk.snapshot import Ending, Nodes, Stat, StoredNode
+from zabcheck.formats.disk.snapshot import SnapshotNode, SnapshotReader, SnapshotTrailer, StatPersisted
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import of_bytes, walk
+from zabcheck.formats.streams.source import source_from_bytes, walk_sources
 from zabcheck.traces.event import Snapshot, Unrecognised
 from zabcheck.traces.readers.data_dir import read_snapshot
 from zabcheck.traces.track import Track
@@ -36,11 +36,13 @@ NAME = "snapshot.5"
 
 
 def test_nodes_and_sessions() -> None:
-    nodes = Nodes(of_bytes(NAME, snapshot(node("", b""), node("/a", None, 7, SESSION), last_zxid=11)))
-    assert list(nodes)[1] == StoredNode("/a", None, -1, Stat(7, 8, 5, 6, 1, 2, 3, SESSION, 9))
+    nodes = SnapshotReader(
+        source_from_bytes(NAME, snapshot(node("", b""), node("/a", None, 7, SESSION), last_zxid=11))
+    )
+    assert list(nodes)[1] == SnapshotNode("/a", None, -1, StatPersisted(7, 8, 5, 6, 1, 2, 3, SESSION, 9))
     assert nodes.sessions == {SESSION: 4000}
-    assert nodes.ending == Ending(9, -77, 11)
-    assert [found.data for found in Nodes(of_bytes(NAME, snapshot()))] == [b"", b"value"]
+    assert nodes.trailer == SnapshotTrailer(9, -77, 11)
+    assert [found.data for found in SnapshotReader(source_from_bytes(NAME, snapshot()))] == [b"", b"value"]
 
 
 @pytest.mark.parametrize("digest_zxid", [None, 0, 9])
@@ -90,7 +92,7 @@ def test_every_changed_byte_of_a_tree_is_noticed() -> None:
 
 def test_compressed_ones(tmp_path: Path) -> None:
     (tmp_path / "snapshot.5.gz").write_bytes(gzip.compress(snapshot()))
-    (source,) = walk(tmp_path)
+    (source,) = walk_sources(tmp_path)
     (found,) = read_snapshot(source, Track("s"))
     assert isinstance(found, Snapshot)
     assert found.valid

@@ -24,12 +24,12 @@ from tests.traces.zookeeper_files import (
     record,
     zxids,
 )
-from zabcheck.formats.disk.transaction_log import Records
+from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import of_bytes
-from zabcheck.formats.transactions import body_of
+from zabcheck.formats.streams.source import source_from_bytes
+from zabcheck.formats.transactions import fingerprint_bytes
 from zabcheck.traces.event import Base, LogFile, Record, Torn
-from zabcheck.traces.readers.data_dir import read_log
+from zabcheck.traces.readers.data_dir import read_transaction_log
 from zabcheck.traces.track import Track
 
 NAME = "log.100000001"
@@ -37,7 +37,7 @@ FIRST = 0x100000001
 
 
 def reading(data: bytes, *, detail: bool = False) -> list[Base]:
-    return events(partial(read_log, detail=detail), NAME, data)
+    return events(partial(read_transaction_log, detail=detail), NAME, data)
 
 
 def test_a_record_is_read_in_all_its_fields() -> None:
@@ -46,9 +46,9 @@ def test_a_record_is_read_in_all_its_fields() -> None:
     assert first == LogFile(track="s1/disk", seq=0, server=1, at=NAME, zxid=first.zxid)  # type: ignore[attr-defined]
     assert isinstance(found, Record)
     assert found.zxid == FIRST
-    assert found.body == adler32(content) << 32 | len(content) == body_of(content)
+    assert found.body == adler32(content) << 32 | len(content) == fingerprint_bytes(content)
     assert (found.type, found.session, found.cxid, found.digest) == (5, SESSION, 3, -77)
-    assert (found.path, found.value) == ("/a", body_of(b"value"))
+    assert (found.path, found.value) == ("/a", fingerprint_bytes(b"value"))
     assert (found.wall, found.at) == (1_700_000_000.5, f"{NAME} at byte 16")
 
 
@@ -134,7 +134,7 @@ def test_other_files_are_refused() -> None:
     with pytest.raises(UnreadableError, match="no transaction log"):
         reading(b"ZKSN" + bytes(100))
     with pytest.raises(UnreadableError, match="is called"):
-        events(read_log, "log.txt", log())
+        events(read_transaction_log, "log.txt", log())
     with pytest.raises(UnreadableError, match="has no header"):
         reading(log(record(b"short")))
 
@@ -158,7 +158,7 @@ def test_memory_does_not_grow_with_the_file_nor_with_a_length() -> None:
     data = log(*[record(payload(FIRST + i)) for i in range(10000)])
 
     def run() -> None:
-        for _ in read_log(of_bytes(NAME, data), Track("s")):
+        for _ in read_transaction_log(source_from_bytes(NAME, data), Track("s")):
             pass
 
     assert memory_of(run) < 4 * 2**20 + len(data)  # the copy that a stream of bytes in memory makes
@@ -178,6 +178,6 @@ def test_anything_is_read_or_refused(data: bytes) -> None:
 
 def test_the_bytes_of_each_record() -> None:
     contents = [payload(FIRST), payload(FIRST + 1, -1, b"\0\0\0\1", b"")]
-    records = Records(of_bytes(NAME, log(*map(record, contents))))
+    records = TxnLogReader(source_from_bytes(NAME, log(*map(record, contents))))
     assert [content for _, _, content in records] == contents
-    assert (records.torn, records.strange) == (None, None)
+    assert (records.torn_offset, records.garbage_offset) == (None, None)

@@ -20,7 +20,7 @@ from tests.traces.rules.packets.test_packet_rules import (
 )
 from tests.traces.story import Story
 from zabcheck.traces import event as e
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:
@@ -139,9 +139,9 @@ def test_a_log_of_a_leader(name: str) -> None:
     begin: Steps = [(e.Started, {}), (e.Proposed, {"zxid": LAST})]
     for kind, fields in [*begin, *steps]:
         story.add(f"s{L}/log", kind, **fields)
-    validator = Validator(members(frozenset({1, 2, 3}), frozenset({4})))
+    validator = Validator(build_recorded_ensemble(frozenset({1, 2, 3}), frozenset({4})))
     validator.feed(story.events())
-    outcome = validator.outcome()
+    outcome = validator.build_outcome()
     assert verdict([f for f in outcome.findings if f.property == "CommitSupport"]) == expected
     assert [remark.endswith("shows") for remark in outcome.remarks] == [True] * (expected == "violated")
 
@@ -151,9 +151,9 @@ def test_what_became_of_it(lost: bool) -> None:  # noqa: FBT001 - a parameter of
     lines = [*BEFORE, *CAPTURES["TRUNC"][0]]
     end = E1 + 2 if lost else LAST
     lines += joining(6, A, "DIFF", end, end, B, accepted=1, epoch=2) + joined(6, A, 2, B)
-    validator = Validator(members(frozenset({1, 2, 3})))
+    validator = Validator(build_recorded_ensemble(frozenset({1, 2, 3})))
     validator.feed(events(lines))
-    (remark,) = validator.outcome().remarks
+    (remark,) = validator.build_outcome().remarks
     assert remark.startswith(ONE_COPY)
     assert ("it is gone" in remark, "nothing is lost yet" in remark) == (lost, not lost)
 
@@ -169,8 +169,8 @@ def test_a_loss_leaves_no_doubt() -> None:
     for kind, fields in returns(E1 + 2, B):
         story.add(f"s{A}/log", kind, **fields)
     story.add(f"s{A}/log", e.Activated, epoch=2, supporters=(A, B))
-    validator = Validator(members(frozenset({1, 2, 3})))
+    validator = Validator(build_recorded_ensemble(frozenset({1, 2, 3})))
     validator.feed(story.events())
-    outcome = validator.outcome()
+    outcome = validator.build_outcome()
     assert outcome.violates("P1s")
     assert outcome.remarks[0].endswith("it is gone")

@@ -13,7 +13,7 @@ import pytest
 from tests.traces.model_runs import random_run, scheduled_run
 from zabcheck.checker import Options, check
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.catalog.releases import RELEASES
+from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 
 WALKS = 10
 """Runs of each release with each kind of fault, in the campaign."""
@@ -42,12 +42,12 @@ def agree(release: str, faults: str, seed: int) -> None:
 
 @pytest.mark.parametrize("number", range(len(FAULTS)), ids=list(FAULTS))
 def test_a_sample(number: int) -> None:
-    release = list(RELEASES)[-1 - 2 * number]
+    release = list(RELEASE_SWITCHES)[-1 - 2 * number]
     agree(release, list(FAULTS)[number], 0)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", RELEASE_SWITCHES)
 @pytest.mark.parametrize("faults", FAULTS)
 def test_every_release_with_every_fault(release: str, faults: str) -> None:
     for seed in range(WALKS):

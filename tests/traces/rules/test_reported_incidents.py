@@ -24,8 +24,8 @@ from tests.traces.outages import (
 from tests.traces.zookeeper_files import log_of
 from zabcheck import validate
 from zabcheck.cli.main import main
-from zabcheck.cli.validation.validate import status_of
-from zabcheck.reports.text.incident import answer
+from zabcheck.cli.validation.validate import compute_exit_status
+from zabcheck.reports.text.incident import describe_incident
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -319,6 +319,6 @@ def test_any_form(seed: int, tmp_path: Path) -> None:
         (tmp_path / folder).mkdir()
         save(made, tmp_path / folder)
         outcome = validate(tmp_path / folder)
-        said = "\n".join(answer(outcome)).replace(str(tmp_path / folder), "")
-        answers.append((status_of(outcome), outcome.verdict, said))
+        said = "\n".join(describe_incident(outcome)).replace(str(tmp_path / folder), "")
+        answers.append((compute_exit_status(outcome), outcome.verdict, said))
     assert answers[0] == answers[1], (report.source, layout, front, form)

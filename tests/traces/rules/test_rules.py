@@ -9,9 +9,9 @@ import pytest
 from tests.traces.story import ONE, TWO, Story, asks, broadcasts, elects, has, legal, synchronizes, vote
 from zabcheck.traces import event as e
 from zabcheck.traces.event import Hex
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.rule_engine import Validator
-from zabcheck.traces.rules.logs.synchronization import matching
+from zabcheck.traces.rules.logs.synchronization import find_maximum_matching
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -237,10 +237,10 @@ def test_legal_oddities(name: str) -> None:
 
 def test_what_lost_events_would_have_shown_is_not_judged() -> None:
     """Without the votes of server 1 its leader would have no support; but that they are missing shows."""
-    validator = Validator(members(frozenset({1, 2, 3})))
+    validator = Validator(build_recorded_ensemble(frozenset({1, 2, 3})))
     made = [event for event in legal().events() if event.track == "s3/log"]
     validator.feed(event for event in made if not (isinstance(event, e.Notified) and event.sender == 1))
-    outcome = validator.outcome()
+    outcome = validator.build_outcome()
     assert outcome.findings == ()
     assert [note for note in outcome.notes if "2 events are missing" in note]
     (decisions,) = (j for j in outcome.properties if j.property.name == "DecisionSupport")
@@ -327,10 +327,10 @@ def test_a_vote_of_a_later_round_may_come_too_late(next_round: int, findings: li
 
 def test_each_sync_is_matched_with_a_decision_of_its_own() -> None:
     """The first may be of either decision, the second of one alone: taking that for the first would leave nothing."""
-    assert matching([[0, 1], [0]]) == {0: 1, 1: 0}
-    assert matching([[0], [1]]) == {0: 0, 1: 1}
-    assert len(matching([[0], [0], [0, 1]])) == 2
-    assert matching([[]]) == matching([]) == {}
+    assert find_maximum_matching([[0, 1], [0]]) == {0: 1, 1: 0}
+    assert find_maximum_matching([[0], [1]]) == {0: 0, 1: 1}
+    assert len(find_maximum_matching([[0], [0], [0, 1]])) == 2
+    assert find_maximum_matching([[]]) == find_maximum_matching([]) == {}
 
 
 def test_a_violated_property_is_found_by_its_old_name() -> None:

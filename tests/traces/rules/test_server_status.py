@@ -10,11 +10,11 @@ from tests.traces.layouts import entries, relaid
 from tests.traces.outages import CASES, ServerLog, save, serving, write
 from tests.traces.zookeeper_files import log_of
 from zabcheck import validate
-from zabcheck.cli.exit_status import Status
+from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.main import main
-from zabcheck.cli.validation.validate import status_of
-from zabcheck.reports.commands.validate_suite import validation_suite
-from zabcheck.reports.text.incident import answer
+from zabcheck.cli.validation.validate import compute_exit_status
+from zabcheck.reports.commands.validate_suite import build_validation_suite
+from zabcheck.reports.text.incident import describe_incident
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -135,7 +135,8 @@ def test_a_backup_is_no_fault_of_the_protocol(tmp_path: Path) -> None:
     outcome = _changed(tmp_path, "healthy", restore)
     assert outcome.findings == ()
     assert any(
-        "Server 1 came back with an older disk at 2026-03-01 04:02:00" in said for said in answer(outcome)
+        "Server 1 came back with an older disk at 2026-03-01 04:02:00" in said
+        for said in describe_incident(outcome)
     )
 
 
@@ -162,31 +163,33 @@ def test_a_server_that_cannot_listen(tmp_path: Path) -> None:
     outcome = _changed(
         tmp_path, "no-quorum", lambda log: log.say("QuorumCnxManager", "Exception while listening", why)
     )
-    said = answer(outcome)
+    said = describe_incident(outcome)
     assert "Server 1 cannot listen for elections: Cannot assign requested address (at 04:00:08)." in said
     assert said[-1].startswith("Next: see that the address in the line server.1")
-    assert status_of(outcome) == Status.OUTAGE
+    assert compute_exit_status(outcome) == ExitStatus.OUTAGE
 
 
 def test_a_way_that_is_blocked_in_one_direction(tmp_path: Path) -> None:
     folder = write("firewall", tmp_path)
     log = folder / "s2" / "zookeeper.log"
     log.write_text(log.read_text().replace("channel to 1 at", "channel to 3 at"))
-    assert "Server 2 does reach server 1: the way from 1 to 2 is blocked." in answer(validate(folder))
+    assert "Server 2 does reach server 1: the way from 1 to 2 is blocked." in describe_incident(
+        validate(folder)
+    )
 
 
 def test_groups_without_a_majority(tmp_path: Path) -> None:
     folder = write("no-quorum", tmp_path)
     with (folder / "zoo.cfg").open("a") as file:
         file.write("group.1=1\ngroup.2=2\ngroup.3=3\n")
-    said = answer(validate(folder))
+    said = describe_incident(validate(folder))
     assert "Server 1 may be up: no quorum, which is a majority in each of most groups." in said
 
 
 def test_an_outage_without_times(tmp_path: Path) -> None:
     log = write("no-quorum", tmp_path) / "s1" / "zookeeper.log"
     log.write_text("\n".join(relaid(entries(log.read_text()), "no time")) + "\n")
-    said = answer(validate(tmp_path))
+    said = describe_incident(validate(tmp_path))
     assert said[:2] == (
         "No leader; nothing is known to be lost.",
         "Server 1 cannot reach 2 and 3: Connection refused (16 times).",
@@ -197,7 +200,7 @@ def test_lists_that_differ(tmp_path: Path) -> None:
     folder = write("no-quorum", tmp_path)
     lines = (folder / "zoo.cfg").read_text().splitlines(keepends=True)
     (folder / "s1" / "zoo.cfg").write_text("".join(lines[:2]))
-    assert any("give all servers the same list" in said for said in answer(validate(folder)))
+    assert any("give all servers the same list" in said for said in describe_incident(validate(folder)))
 
 
 def test_ten_lines_are_enough_for_five_servers(
@@ -233,13 +236,13 @@ def test_what_a_damaged_disk_had_is_looked_for_on_the_others(tmp_path: Path) -> 
         disk = folder / f"s{sid}" / "version-2"
         disk.mkdir()
         (disk / f"log.{first:x}").write_bytes(data)
-    said = answer(validate(folder))
+    said = describe_incident(validate(folder))
     assert "Server 1 has all that can be read there, up to 0x100000002." in said
     assert any(sentence.startswith("Server 2 does not start: log.100000001 at byte ") for sentence in said)
 
 
 def test_a_loss_fails_in_ci_too(tmp_path: Path) -> None:
-    cases = validation_suite(validate(write("emptied", tmp_path)), ["emptied"]).cases
+    cases = build_validation_suite(validate(write("emptied", tmp_path)), ["emptied"]).cases
     assert [(case.name, case.status) for case in cases if case.status not in ("passed", "skipped")] == [
         ("data", "failed")
     ]
@@ -261,7 +264,7 @@ def test_a_follower_that_the_leader_lost(lost: dict[int, int], said: str, tmp_pa
         logs[3].second = second
         where = f"/10.0.0.{sid}:5"
         logs[3].say("LearnerHandler", f"******* GOODBYE {where} ********", thread=f"LearnerHandler-{where}")
-    sentences = answer(validate(save(logs, tmp_path / "lost")))
+    sentences = describe_incident(validate(save(logs, tmp_path / "lost")))
     assert sentences[1] == said
     gone = "Server 2 followed it until 2026-03-01 04:01:00, and did not come back."
     assert (gone in sentences) == said.startswith("Server 1 ")

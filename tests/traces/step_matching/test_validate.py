@@ -14,14 +14,14 @@ from hypothesis import strategies as st
 
 from zabcheck.checker import Limits, Model, UsageError, choose, require
 from zabcheck.checker.evaluation.evaluator import Evaluator
-from zabcheck.checker.evaluation.memoized import Remembering
-from zabcheck.checker.evaluation.selection import select
+from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
+from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.model.zab import Scope as ZabScope
 from zabcheck.model.zab import model as zab
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Activated, Hex, Missing, Recording, Step
-from zabcheck.traces.step_matching.recorder import StepWriter, hide, record_walk, track_of
+from zabcheck.traces.step_matching.recorder import StepRecorder, get_step_track, hide_steps, record_walk
 from zabcheck.traces.step_matching.validate import StepOutcome, validate_steps
 
 FAULTS: dict[str, Any] = {"crashes": 2, "partitions": 1, "transactions": 2, "epochs": 5}
@@ -69,7 +69,7 @@ def test_walks_are_accepted(name: str) -> None:
 def test_walks_with_steps_missing_are_never_rejected(name: str, seed: int, data: st.DataObject) -> None:
     walk = record_walk(*SCOPES[name], seed, 40, server_fields if seed % 2 else lambda _: False)
     missing = data.draw(st.sets(st.integers(0, len(walk) - 1), max_size=len(walk) // 3))
-    outcome = judged(name, hide(walk, missing))
+    outcome = judged(name, hide_steps(walk, missing))
     assert outcome.verdict in ("conforms", "inconclusive"), outcome.reason
     if outcome.verdict == "conforms":
         assert sum(outcome.tracks.values()) == len(walk) == len(outcome.path)
@@ -83,17 +83,17 @@ def test_few_walks_with_a_tenth_missing_remain_undecided(name: str) -> None:
         walk = record_walk(*SCOPES[name], seed, 40, server_fields)
         random = Random(seed)
         missing = {n for n in range(len(walk)) if random.random() < 0.1}
-        verdicts[judged(name, hide(walk, missing)).verdict] += 1
+        verdicts[judged(name, hide_steps(walk, missing)).verdict] += 1
     assert verdicts["rejected"] == 0
     assert verdicts["inconclusive"] <= 1
 
 
 def test_the_run_found_agrees_with_the_recording() -> None:
     walk = record_walk(*SCOPES["fine"], 5, 40)
-    outcome = judged("fine", hide(walk, {3, 9, 20}))
+    outcome = judged("fine", hide_steps(walk, {3, 9, 20}))
     assert outcome.verdict == "conforms"
     for track in outcome.tracks:
-        taken = [t.instance for t in outcome.path if track_of(model, t.instance) == track]
+        taken = [t.instance for t in outcome.path if get_step_track(model, t.instance) == track]
         for event in walk:
             if event.track == track and walk.index(event) not in {3, 9, 20}:
                 assert taken[event.seq].name == event.transition
@@ -111,7 +111,7 @@ def test_a_recording_names_its_bounds() -> None:
     walk = record_walk(model, wide, 2, 60)
     narrow = Scope(crashes=0)
     assert validate_steps(model, narrow, walk, QUICK).verdict == "rejected"
-    head = StepWriter(model).recording(wide)
+    head = StepRecorder(model).build_header(wide)
     assert validate_steps(model, narrow, [head, *walk], QUICK, properties=False).verdict == "conforms"
 
 
@@ -142,7 +142,7 @@ def test_a_transaction_beyond_the_bounds_is_never_accepted(seed: int, share: flo
     # Every client write is counted, so one more than the bound is proposed in no run whatsoever.
     walk = record_walk(*SCOPES["coarse"], seed, 40)
     random = Random(seed)
-    events = hide(walk, {n for n in range(len(walk)) if random.random() < share})
+    events = hide_steps(walk, {n for n in range(len(walk)) if random.random() < share})
     end = at_end(walk, "s2/steps")
     for n in range(3):
         events.append(event_of("leader_process_request", "s2/steps", end + n, leader="2"))
@@ -157,7 +157,7 @@ def test_a_value_that_no_state_has_is_never_accepted(seed: int, share: float) ->
     random = Random(seed)
     wrong = random.randrange(len(walk))
     walk[wrong] = msgspec.structs.replace(walk[wrong], seen={"servers[1].current_epoch": "77"})
-    events = hide(walk, {n for n in range(len(walk)) if n != wrong and random.random() < share})
+    events = hide_steps(walk, {n for n in range(len(walk)) if n != wrong and random.random() < share})
     assert judged("coarse", events).verdict in ("rejected", "inconclusive")
 
 
@@ -190,7 +190,7 @@ def test_a_step_without_its_cause_is_rejected(event: Step, guard: str) -> None:
     assert outcome.rejection is not None
     blocked = outcome.rejection.blocked[0]
     assert blocked.event == event
-    assert not blocked.elsewhere
+    assert not blocked.enabled_elsewhere
     assert blocked.candidates[0].guard is not None
     assert guard in blocked.candidates[0].guard.source
 
@@ -219,7 +219,7 @@ def test_a_rejection_says_why() -> None:
     ]
     outcome = validate_steps(*SCOPES["fine"], walk, QUICK)
     assert outcome.rejection is not None
-    text = "\n".join(outcome.rejection.lines())
+    text = "\n".join(outcome.rejection.format_lines())
     assert "the furthest consistent cut: s1/steps 0 of 1, s3/steps 1 of 2" in text
     assert "server-1.jsonl, line 7" in text
     assert "connect(1, 3) leads to servers[1].connected = True, but False was observed" in text
@@ -272,7 +272,7 @@ def damaged(walk: list[Step], data: st.DataObject) -> list[Step]:
         gone = events[data.draw(places)]
         events = [e for e in events if e.track != gone.track or e.seq < gone.seq] or events
     hidden = data.draw(st.sets(st.integers(0, len(events) - 1), max_size=2))
-    return hide(sorted(events, key=lambda event: event.seq), hidden)
+    return hide_steps(sorted(events, key=lambda event: event.seq), hidden)
 
 
 def test_independent_steps_are_not_tried_in_all_orders() -> None:
@@ -405,7 +405,7 @@ def test_arguments_outside_of_the_scope_are_rejected() -> None:
     outcome = validate_steps(*SCOPES["fine"], [event_of("connect", "s1/steps", 0, learner="1", leader="9")])
     assert outcome.verdict == "rejected"
     assert outcome.rejection is not None
-    assert "    the scope has no such step" in outcome.rejection.lines()
+    assert "    the scope has no such step" in outcome.rejection.format_lines()
 
 
 # -- what is remembered is what is so --
@@ -415,24 +415,24 @@ def test_arguments_outside_of_the_scope_are_rejected() -> None:
 @pytest.mark.parametrize("name", SCOPES)
 def test_remembered_answers_are_those_of_the_functions(name: str) -> None:
     declared, scope = SCOPES[name]
-    evaluator = Evaluator(declared, scope, select(declared, scope))
-    bare = Evaluator(declared, scope, select(declared, scope, ("Deadlock",)))
-    remembering, random = Remembering(bare), Random(7)
+    evaluator = Evaluator(declared, scope, build_selection(declared, scope))
+    bare = Evaluator(declared, scope, build_selection(declared, scope, ("Deadlock",)))
+    remembering, random = MemoizedEvaluator(bare), Random(7)
     for _ in range(6):
         state = bare.initial[0]
         for _ in range(25):
-            ids = remembering.ids_of(state)
+            ids = remembering.intern_state(state)
             ways = []
             for instance in bare.selection.transitions:
                 expected = list(bare.successors(state, instance))
-                got = remembering.answer(instance, ids).ways
+                got = remembering.get_effects(instance, ids).branches
                 assert [
-                    (way.choices, remembering.state_of(remembering.after(ids, way))) for way in got
+                    (way.choices, remembering.decode_state(remembering.apply_branch(ids, way))) for way in got
                 ] == expected
                 ways += expected
             for prop, instance in evaluator.selection.predicates:
-                assert bool(remembering.holds(prop, instance, ids)) == bool(
-                    evaluator.holds(state, prop, instance)
+                assert bool(remembering.evaluate(prop, instance, ids)) == bool(
+                    evaluator.evaluate(state, prop, instance)
                 )
             if not ways:
                 break

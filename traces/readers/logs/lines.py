@@ -13,33 +13,33 @@ from datetime import UTC, datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from zabcheck.traces.readers.logs.json_layout import infer_json
-from zabcheck.traces.readers.logs.layout import UPSTREAM, Parts, infer, origin_of
+from zabcheck.traces.readers.logs.json_layout import infer_json_layout
+from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, LineFields, extract_origin, infer_layout
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
 
-    from zabcheck.traces.readers.logs.layout import Layout
+    from zabcheck.traces.readers.logs.layout import LogLayout
 
-LONGEST = 1 << 16
+MAX_LINE_BYTES = 1 << 16
 """Bytes of a line that are read; the rest of it is passed over, so that no line costs more memory than this."""
 
-FOLLOWING_LINES = 6
+MAX_CONTINUATION_LINES = 6
 """Lines of a stack trace that are kept with their log line; the first two name the exception and its place."""
 
 CAUSED_BY = "Caused by: "
 """Prefix of a nested exception in a Java stack trace. The last one is the innermost."""
 
-MOST_CLASSES = 1000
+MAX_CACHED_CLASSES = 1000
 """Names of classes that are remembered."""
 
-MOST_LAYOUTS = 8
+MAX_LAYOUTS = 8
 """Layouts of one file that are remembered."""
 
-COLOURS = re.compile(rb"\x1b\[[\d;]{0,20}[mK]")
+ANSI_ESCAPE_PATTERN = re.compile(rb"\x1b\[[\d;]{0,20}[mK]")
 
 
-class Line(NamedTuple):
+class LogLine(NamedTuple):
     """A line of a log, taken apart."""
 
     file: str
@@ -56,82 +56,82 @@ class Line(NamedTuple):
     """content of the layout's ``[myid:N]``; often empty"""
     origin: str = ""
     """the container, pod or host that a collector named in front"""
-    more: tuple[str, ...] = ()
+    continuation: tuple[str, ...] = ()
     """the first continuation lines, usually of a stack trace, and its innermost cause"""
 
     @property
-    def outer(self) -> str:
+    def outer_class(self) -> str:
         """The class without what is nested in it."""
         return self.class_name.partition("$")[0]
 
     @property
-    def at(self) -> str:
+    def location(self) -> str:
         """The place, as events name it."""
         return f"{self.file}:{self.number}"
 
 
 @dataclass(slots=True)
-class Tally:
+class ParseStats:
     """Numbers of lines that a log has, and that were understood."""
 
     lines: int = 0
-    heads: int = 0
+    with_header: int = 0
     """lines that begin as log lines do"""
-    foreign: int = 0
+    without_header: int = 0
     """lines that do not: stack traces, and what is no log at all"""
-    cut: int = 0
+    truncated: int = 0
     """lines longer than `LONGEST`"""
     recognised: int = 0
     """lines whose meaning is known, see `log_table`"""
 
 
-EXHAUSTED = b"java.lang.OutOfMemoryError"
+OUT_OF_MEMORY_ERROR = b"java.lang.OutOfMemoryError"
 """The one exception that is a line of its own: Java prints it behind any line, or none."""
 
 
-class Readable(Protocol):
+class LineReader(Protocol):
     """A file, or what reads one from its end."""
 
     def readline(self, limit: int, /) -> bytes:
         """The next line, or the beginning of one that is longer."""
 
 
-class Layouts:
+class LayoutCache:
     """The layouts of one file: the one that its lines have now, and those that they had before."""
 
     def __init__(self) -> None:
-        self.known: list[Layout] = [UPSTREAM]
+        self.recent: list[LogLayout] = [DEFAULT_LAYOUT]
 
     @property
-    def current(self) -> Layout:
+    def current(self) -> LogLayout:
         """The layout of the last line that had one."""
-        return self.known[0]
+        return self.recent[0]
 
-    def other(self, raw: bytes) -> Any:
+    def match_other_layout(self, raw: bytes) -> Any:
         """The parts of a line that does not have the current layout; if it has another one, that is the current now."""
-        if raw[:1] in b"\t\n" or EXHAUSTED in raw:
+        if raw[:1] in b"\t\n" or OUT_OF_MEMORY_ERROR in raw:
             return None
-        for place, layout in enumerate(self.known[1:], 1):
+        for place, layout in enumerate(self.recent[1:], 1):
             if match := layout.match(raw):
-                self.known.insert(0, self.known.pop(place))
+                self.recent.insert(0, self.recent.pop(place))
                 return match
-        found: Layout | None = (infer_json(raw) if b'{"' in raw else None) or infer(raw)
+        found: LogLayout | None = (infer_json_layout(raw) if b'{"' in raw else None) or infer_layout(raw)
         match = found.match(raw) if found else None
         if found and match:
-            self.known = [found, *self.known[: MOST_LAYOUTS - 1]]
+            self.recent = [found, *self.recent[: MAX_LAYOUTS - 1]]
         return match
 
 
-def log_lines(
-    stream: Readable,
+def read_log_lines(
+    stream: LineReader,
     file: str = "",
-    tally: Tally | None = None,
+    tally: ParseStats | None = None,
     classes: Container[bytes] | None = None,
     origin: str | None = None,
     last: int | None = None,
     before: int = 0,
-    layouts: Layouts | None = None,
-) -> Iterator[Line]:
+    layouts: LayoutCache | None = None,
+) -> Iterator[LogLine]:
     """The log lines of ``stream`` in order, only those of these ``classes`` and this ``origin`` if they are given.
 
     ``last`` is the number of the first line, in a file that is read from its end. Of a file that is read on, there were
@@ -140,65 +140,65 @@ def log_lines(
     A class is named without package and without nested classes. Asking for a few classes is much faster on a log at
     a low level, where most lines are of no interest. A line that the file ends in is foreign: half a number is another.
     """
-    tally = Tally() if tally is None else tally
+    tally = ParseStats() if tally is None else tally
     held: tuple[str, int, float | None, str, str, str, str, str, str] | None = None
     more: list[str] = []
     number, step = (before, 1) if last is None else (last + 1, -1)
-    layouts, stamped = layouts or Layouts(), None
+    layouts, stamped = layouts or LayoutCache(), None
     layout = layouts.current
-    match, class_name = layout.match, layout.groups[Parts._fields.index("class_name")]
+    match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
     wanted: dict[bytes | None, str | None] = {}
     coloured = False
-    while raw := stream.readline(LONGEST):
+    while raw := stream.readline(MAX_LINE_BYTES):
         number += step
         tally.lines += 1
         whole = raw[-1:] == b"\n"
-        if not whole and len(raw) == LONGEST:
-            _pass_over(stream)
-            tally.cut += 1
+        if not whole and len(raw) == MAX_LINE_BYTES:
+            _skip_rest_of_line(stream)
+            tally.truncated += 1
             whole = True
         if coloured:
-            raw = COLOURS.sub(b"", raw)
+            raw = ANSI_ESCAPE_PATTERN.sub(b"", raw)
         found = match(raw) if whole else None
         if found is None and whole and not coloured and b"\x1b" in raw:
-            coloured, raw = True, COLOURS.sub(b"", raw)
+            coloured, raw = True, ANSI_ESCAPE_PATTERN.sub(b"", raw)
             found = match(raw)
-        if found is None and whole and (found := layouts.other(raw)):
+        if found is None and whole and (found := layouts.match_other_layout(raw)):
             layout = layouts.current
-            match, class_name = layout.match, layout.groups[Parts._fields.index("class_name")]
+            match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
         if found is None:
-            front, raw = layout.bare(raw)
-            whose = (origin or "") if front is None else origin_of(front)
+            front, raw = layout.strip_prefix(raw)
+            whose = (origin or "") if front is None else extract_origin(front)
             ours = origin is None or whose == origin
-            if whole and (thrown := raw.find(EXHAUSTED)) >= 0:
-                tally.heads += 1
+            if whole and (thrown := raw.find(OUT_OF_MEMORY_ERROR)) >= 0:
+                tally.with_header += 1
                 if ours:
                     if held:
-                        yield Line(*held, tuple(more))
-                    wall = _wall(*stamped.group(*layout.groups)[:3]) if stamped else None
-                    held, more = (file, number, wall, "", "", "", _text(raw[thrown:]), "", whose), []
+                        yield LogLine(*held, tuple(more))
+                    wall = _parse_wall_time(*stamped.group(*layout.groups)[:3]) if stamped else None
+                    held, more = (file, number, wall, "", "", "", _decode_text(raw[thrown:]), "", whose), []
                 continue
-            tally.foreign += 1
+            tally.without_header += 1
             if held and whole and ours:
                 # A collector's prefix absorbs the tab that marks the cause of a suppressed exception.
                 is_indented = front is not None and front.endswith((b" \t", b"\t\t"))
                 _keep_continuation(more, b"\t" + raw if is_indented else raw)
             continue
-        tally.heads += 1
+        tally.with_header += 1
         stamped = found
         if (
             origin is not None
-            and origin_of(found[layout.groups[Parts._fields.index("origin")]] or b"") != origin
+            and extract_origin(found[layout.groups[LineFields._fields.index("origin")]] or b"") != origin
         ):
             continue
         if held:
-            yield Line(*held, tuple(more))
+            yield LogLine(*held, tuple(more))
             held = None
         printed_by = found[class_name]
         if printed_by not in wanted:
-            if len(wanted) == MOST_CLASSES:
+            if len(wanted) == MAX_CACHED_CLASSES:
                 wanted.clear()
-            wanted[printed_by] = _simple(printed_by, classes)
+            wanted[printed_by] = _filter_class_name(printed_by, classes)
         if (name := wanted[printed_by]) is None:
             continue
         minute, second, fraction, level, thread, _, myid, front, text = found.group(*layout.groups)
@@ -212,25 +212,25 @@ def log_lines(
         held = (
             file,
             number,
-            _wall(minute, second, fraction),
+            _parse_wall_time(minute, second, fraction),
             level.decode() if level else "",
             thread.decode(errors="replace") if thread else "",
             name,
-            _text(text),
+            _decode_text(text),
             myid.decode(errors="replace") if myid else "",
-            origin_of(front) if front else "",
+            extract_origin(front) if front else "",
         )
     if held:
-        yield Line(*held, tuple(more))
+        yield LogLine(*held, tuple(more))
 
 
 def _keep_continuation(more: list[str], raw: bytes) -> None:
     """Append a continuation line. Beyond `FOLLOWING_LINES`, keep only the latest cause."""
-    if len(more) < FOLLOWING_LINES or raw.startswith(CAUSED_BY.encode()):
-        more[FOLLOWING_LINES:] = [_text(raw[:500])]
+    if len(more) < MAX_CONTINUATION_LINES or raw.startswith(CAUSED_BY.encode()):
+        more[MAX_CONTINUATION_LINES:] = [_decode_text(raw[:500])]
 
 
-def _simple(name: bytes | None, classes: Container[bytes] | None) -> str | None:
+def _filter_class_name(name: bytes | None, classes: Container[bytes] | None) -> str | None:
     """The name of a class without its package, or nothing if it is not one of ``classes``."""
     short = name[name.rfind(b".") + 1 :] if name else b""
     if classes is not None and short and short.partition(b"$")[0] not in classes:
@@ -238,39 +238,39 @@ def _simple(name: bytes | None, classes: Container[bytes] | None) -> str | None:
     return short.decode(errors="replace")
 
 
-def _pass_over(stream: Readable) -> None:
+def _skip_rest_of_line(stream: LineReader) -> None:
     """Skip what is left of a line."""
-    while part := stream.readline(LONGEST):
+    while part := stream.readline(MAX_LINE_BYTES):
         if part[-1:] == b"\n":
             break
 
 
-def _text(raw: bytes) -> str:
+def _decode_text(raw: bytes) -> str:
     return raw.rstrip().decode(errors="replace")
 
 
-def _wall(minute: bytes | None, second: bytes, fraction: bytes | None) -> float | None:
-    if minute is None or (start := _minute(minute)) is None:
+def _parse_wall_time(minute: bytes | None, second: bytes, fraction: bytes | None) -> float | None:
+    if minute is None or (start := _parse_minute(minute)) is None:
         return None
-    return start + int(second) + (int(fraction) / _UNITS[len(fraction)] if fraction else 0)
+    return start + int(second) + (int(fraction) / _POWERS_OF_TEN[len(fraction)] if fraction else 0)
 
 
-_UNITS = tuple(10**digits for digits in range(10))
+_POWERS_OF_TEN = tuple(10**digits for digits in range(10))
 
-STAMPS = (
+TIMESTAMP_FORMATS = (
     "%Y %m %d %H %M", "%y %m %d %H %M", "%m %d %Y %H %M", "%d %m %Y %H %M", "%d %b %Y %H %M", "%b %d %Y %H %M"
 )  # fmt: skip
 
 
 @lru_cache(maxsize=256)
-def _minute(written: bytes) -> float | None:
+def _parse_minute(written: bytes) -> float | None:
     """Seconds until this minute; most lines share it with the line before. Without a year: in 2000, a leap year."""
     words = re.sub(r"(?<=\d)T|\W+", " ", written.decode())
     if words.count(" ") == 1:
         words = f"1970 1 1 {words}"
     elif words.count(" ") == 3:
         words = re.sub(r" (\d+) ", r" \1 2000 ", words, count=1)
-    for stamp in STAMPS:
+    for stamp in TIMESTAMP_FORMATS:
         try:
             return datetime.strptime(words, stamp).replace(tzinfo=UTC).timestamp()
         except ValueError:

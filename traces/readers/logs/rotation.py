@@ -13,21 +13,21 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-COMPRESSED = re.compile(r"\.(?:gz|bz2|xz|zst|zip)$")
-DATED = re.compile(r"(\d{4})[-_]?([01]\d)[-_]?([0-3]\d)(?!\d)")
-NUMBERED = re.compile(r"\.(\d{1,9})(?:\.log)?$")
+COMPRESSED_SUFFIX_PATTERN = re.compile(r"\.(?:gz|bz2|xz|zst|zip)$")
+DATE_PATTERN = re.compile(r"(\d{4})[-_]?([01]\d)[-_]?([0-3]\d)(?!\d)")
+INDEX_SUFFIX_PATTERN = re.compile(r"\.(\d{1,9})(?:\.log)?$")
 
 
-def order_rotated(names: Iterable[str]) -> list[str]:
+def sort_rotated_files(names: Iterable[str]) -> list[str]:
     """These names of files, those written first at the beginning and the current one at the end."""
-    return sorted(names, key=_age)
+    return sorted(names, key=_compute_sort_key)
 
 
-def _age(path: str) -> tuple[int, tuple[int, ...], str]:
-    name = COMPRESSED.sub("", path.replace("\\", "/").rpartition("/")[2])
-    if dated := DATED.search(name):
+def _compute_sort_key(path: str) -> tuple[int, tuple[int, ...], str]:
+    name = COMPRESSED_SUFFIX_PATTERN.sub("", path.replace("\\", "/").rpartition("/")[2])
+    if dated := DATE_PATTERN.search(name):
         within_day = re.findall(r"\d{1,18}", name[dated.end() :])
         return 0, tuple(map(int, (*dated.groups(), *within_day))), path
-    if numbered := NUMBERED.search(name):
+    if numbered := INDEX_SUFFIX_PATTERN.search(name):
         return 1, (-int(numbered[1]),), path
     return 2, (), path

@@ -10,124 +10,124 @@ from threading import Thread
 from typing import TYPE_CHECKING, BinaryIO
 
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.streams.source import PIECE
-from zabcheck.traces.readers.logs.lines import Layouts, log_lines
-from zabcheck.traces.readers.logs.patterns import CLASSES
+from zabcheck.formats.streams.source import CHUNK_SIZE
+from zabcheck.traces.readers.logs.lines import LayoutCache, read_log_lines
+from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from zabcheck.traces.readers.logs.files import ServerLog
-    from zabcheck.traces.readers.logs.lines import Line
+    from zabcheck.traces.readers.logs.lines import LogLine
 
-PREFIX = "zabcheck-standard-input-"
-AT_ONCE = 10_000
+SPOOL_FILE_PREFIX = "zabcheck-standard-input-"
+LINES_PER_POLL = 10_000
 """Lines of one file that are read before others have their turn."""
 
 
-class Spool:
+class StdinSpool:
     """A copy of standard input on the disk, which grows: what a server wrote before is read more than once."""
 
     def __init__(self, stream: BinaryIO) -> None:
         self._stream = stream
-        self._copy = tempfile.NamedTemporaryFile(prefix=PREFIX)  # noqa: SIM115 - lives as long
-        self._last = time.monotonic()
-        self._thread = Thread(target=self._write, daemon=True)
+        self._file = tempfile.NamedTemporaryFile(prefix=SPOOL_FILE_PREFIX)  # noqa: SIM115 - lives as long
+        self._last_write_time = time.monotonic()
+        self._thread = Thread(target=self._copy_stream, daemon=True)
         self._thread.start()
 
-    def _write(self) -> None:
+    def _copy_stream(self) -> None:
         read = getattr(self._stream, "read1", self._stream.read)
         with suppress(ValueError, OSError):  # it was closed
-            while piece := read(PIECE):
-                self._copy.write(piece)
-                self._copy.flush()
-                self._last = time.monotonic()
+            while piece := read(CHUNK_SIZE):
+                self._file.write(piece)
+                self._file.flush()
+                self._last_write_time = time.monotonic()
 
     @property
     def name(self) -> str:
         """The path of the copy."""
-        return self._copy.name
+        return self._file.name
 
     @property
     def has_ended(self) -> bool:
         """True if nothing more comes."""
         return not self._thread.is_alive()
 
-    def wait(self, quiet: float, longest: float) -> None:
+    def wait_until_idle(self, quiet: float, longest: float) -> None:
         """Return when the stream has ended or was quiet for so many seconds, after the ``longest`` time anyway."""
         begun = time.monotonic()
-        while not self.has_ended and time.monotonic() - max(self._last, begun) < quiet:
+        while not self.has_ended and time.monotonic() - max(self._last_write_time, begun) < quiet:
             self._thread.join(quiet / 4)
             if time.monotonic() - begun >= longest:
                 return
 
 
-class Growing:
+class LogTailer:
     """The lines of a server in a file that is written. When the file is replaced or emptied, its successor follows."""
 
     def __init__(self, log: ServerLog) -> None:
         self._log = log
-        self._shown = "standard input" if PREFIX in log.name else log.name
+        self._shown = "standard input" if SPOOL_FILE_PREFIX in log.name else log.name
         self._stream = log.open()
-        self._file = identity(log.name)
-        self._layouts = Layouts()
-        self._part = b""
-        self._number = 0
-        self._left: float = 0
+        self._file_id = get_file_id(log.name)
+        self._layouts = LayoutCache()
+        self._partial_line = b""
+        self._line_number = 0
+        self._remaining_lines: float = 0
 
-    def lines(self, at_once: float = AT_ONCE) -> Iterator[Line]:
+    def read_new_lines(self, at_once: float = LINES_PER_POLL) -> Iterator[LogLine]:
         """The lines that came since the last time, so many at most."""
         while True:
-            self._left = at_once
-            yield from log_lines(
+            self._remaining_lines = at_once
+            yield from read_log_lines(
                 self,
                 self._log.name,
                 None,
-                CLASSES,
+                LOGGER_CLASSES,
                 self._log.origin,
-                before=self._number,
+                before=self._line_number,
                 layouts=self._layouts,
             )
-            if self._left <= 0 or not self._is_replaced():
+            if self._remaining_lines <= 0 or not self._was_rotated():
                 return
             self._stream.close()
-            self._stream, self._file = self._log.open(), identity(self._log.name)
-            self._part, self._number = b"", 0
+            self._stream, self._file_id = self._log.open(), get_file_id(self._log.name)
+            self._partial_line, self._line_number = b"", 0
 
     @property
-    def is_dry(self) -> bool:
+    def is_caught_up(self) -> bool:
         """True if the last lines were all that there are."""
-        return self._left > 0
+        return self._remaining_lines > 0
 
-    def has_read(self, name: str) -> bool:
+    def is_reading(self, name: str) -> bool:
         """True if this file is the one that is read."""
-        return identity(name) == self._file
+        return get_file_id(name) == self._file_id
 
     def readline(self, limit: int) -> bytes:
         """The next line, if it is whole."""
-        if self._left <= 0:
+        if self._remaining_lines <= 0:
             return b""
-        line = self._part + self._stream.readline(limit - len(self._part))
+        line = self._partial_line + self._stream.readline(limit - len(self._partial_line))
         if line[-1:] != b"\n" and len(line) < limit:
-            self._part = line
+            self._partial_line = line
             return b""
-        self._part = b""
-        self._left -= 1
-        self._number += line[-1:] == b"\n"
+        self._partial_line = b""
+        self._remaining_lines -= 1
+        self._line_number += line[-1:] == b"\n"
         return line
 
-    def _is_replaced(self) -> bool:
+    def _was_rotated(self) -> bool:
         """True if its name stands for another file now, or for one that was emptied."""
-        now = identity(self._log.name)
+        now = get_file_id(self._log.name)
         if now is None:
             return False  # between two names
         try:
-            return now != self._file or os.path.getsize(self._log.name) < self._stream.tell()  # noqa: PTH202 - a name
+            return now != self._file_id or os.path.getsize(self._log.name) < self._stream.tell()  # noqa: PTH202 - a name
         except (OSError, UnreadableError):
             return False
 
 
-def identity(name: str) -> tuple[int, int] | None:
+def get_file_id(name: str) -> tuple[int, int] | None:
     """The device and number of a file, which it keeps when it is renamed."""
     try:
         found = os.stat(name)  # noqa: PTH116 - a name

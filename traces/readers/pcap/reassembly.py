@@ -16,232 +16,249 @@ from zabcheck.traces.readers.pcap.segments import ACK, FIN, RST, SYN
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.traces.readers.pcap.segments import Endpoint, Segment
+    from zabcheck.traces.readers.pcap.segments import Endpoint, TcpSegment
 
-MOST_WAITING = 1 << 23
+MAX_BUFFERED_BYTES = 1 << 23
 """Bytes that wait for others before them, in one direction; a receive window is seldom larger."""
-MOST_PIECES = 1 << 13
-PATIENCE = 64
+MAX_BUFFERED_SEGMENTS = 1 << 13
+MAX_REORDER_SEGMENTS = 64
 """Segments of a connection that may come before a missing one which the other side has acknowledged.
 
 A capture on several queues may write frames in another order than they came.
 """
-MOST_CONNECTIONS = 1 << 14
+MAX_CONNECTIONS = 1 << 14
 """Connections that are remembered; the ones that were quiet for longest are forgotten."""
-HALF = 1 << 31
-WHOLE = 1 << 32
+HALF_SEQUENCE_SPACE = 1 << 31
+SEQUENCE_SPACE = 1 << 32
 
 
 @dataclass(eq=False)
-class Flow:
+class TcpFlow:
     """One direction of a connection."""
 
-    connection: Connection
+    connection: TcpConnection
     source: Endpoint
     target: Endpoint
-    first: int | None = None
+    syn_sequence: int | None = None
     """the sequence number of its SYN"""
-    begun: bool = False
+    is_synchronized: bool = False
     """true if it is known where it begins"""
-    next: int = 0
+    next_sequence: int = 0
     """the sequence number of the next byte, not wrapped around"""
-    waiting: dict[int, bytes] = field(default_factory=dict)
-    size: int = 0
-    fin: int | None = None
+    out_of_order: dict[int, bytes] = field(default_factory=dict)
+    buffered_bytes: int = 0
+    fin_sequence: int | None = None
     """the sequence number of the FIN"""
-    missed: int | None = None
+    gap_noticed_at: int | None = None
     """the count of segments when the other side had acknowledged what was not captured"""
-    over: bool = False
+    is_finished: bool = False
     """nothing more comes from it: it ended, or was given up"""
 
-    def unwrapped(self, sequence: int) -> int:
+    def unwrap_sequence(self, sequence: int) -> int:
         """The full number that is nearest to the next byte."""
-        return self.next + (sequence - self.next + HALF) % WHOLE - HALF
+        return (
+            self.next_sequence
+            + (sequence - self.next_sequence + HALF_SEQUENCE_SPACE) % SEQUENCE_SPACE
+            - HALF_SEQUENCE_SPACE
+        )
 
 
 @dataclass(eq=False)
-class Connection:
+class TcpConnection:
     """Two directions. ``client`` is the side that connected, if that is known."""
 
     number: int
-    flows: tuple[Flow, ...] = ()
-    known: bool = False
+    flows: tuple[TcpFlow, ...] = ()
+    syn_seen: bool = False
     """true if the beginning was seen"""
-    segments: int = 0
-    spoke: bool = False
+    segment_count: int = 0
+    has_data: bool = False
     """true if any data came"""
-    attached: object = None
+    parser_state: object = None
     """the reader's own record of the connection"""
 
     @property
-    def client(self) -> Flow:
+    def client(self) -> TcpFlow:
         """The stream of the side that connected."""
         return self.flows[0]
 
     @property
-    def server(self) -> Flow:
+    def server(self) -> TcpFlow:
         """The stream of the other side."""
         return self.flows[1]
 
     @property
-    def over(self) -> bool:
+    def is_finished(self) -> bool:
         """True if both directions are."""
-        return self.client.over and self.server.over
+        return self.client.is_finished and self.server.is_finished
 
 
 @dataclass(frozen=True, slots=True)
-class Data:
+class StreamData:
     """The next bytes of a direction."""
 
-    flow: Flow
+    flow: TcpFlow
     data: bytes
 
 
 @dataclass(frozen=True, slots=True)
-class Lost:
+class StreamLost:
     """From here on a direction cannot be read."""
 
-    flow: Flow
-    why: str
+    flow: TcpFlow
+    reason: str
 
 
 @dataclass(frozen=True, slots=True)
-class End:
+class StreamEnd:
     """A direction is over."""
 
-    flow: Flow
+    flow: TcpFlow
 
 
-class Streams:
+class TcpReassembler:
     """All connections of a capture."""
 
     def __init__(self) -> None:
-        self._connections: OrderedDict[frozenset[Endpoint], Connection] = OrderedDict()
+        self._connections: OrderedDict[frozenset[Endpoint], TcpConnection] = OrderedDict()
         self._count = 0
 
-    def feed(self, segment: Segment) -> Iterator[Data | Lost | End]:
+    def feed(self, segment: TcpSegment) -> Iterator[StreamData | StreamLost | StreamEnd]:
         """The data that a segment completes."""
-        connection, flow = self._find(segment)
+        connection, flow = self._find_or_open_connection(segment)
         if connection is None or flow is None:
             return
-        connection.segments += 1
+        connection.segment_count += 1
         other = connection.server if flow is connection.client else connection.client
         if segment.flags & SYN:
-            self._begin(flow, other, segment)
-        if segment.length and not connection.known and not connection.spoke:
-            connection.spoke = True
+            self._on_syn(flow, other, segment)
+        if segment.length and not connection.syn_seen and not connection.has_data:
+            connection.has_data = True
             for each in connection.flows:
-                each.over = True
-            yield Lost(flow, "the connection began before the capture")
+                each.is_finished = True
+            yield StreamLost(flow, "the connection began before the capture")
             return
-        if segment.flags & (ACK | RST) == ACK and connection.known and not other.begun and not other.over:
+        if (
+            segment.flags & (ACK | RST) == ACK
+            and connection.syn_seen
+            and not other.is_synchronized
+            and not other.is_finished
+        ):
             # The answer to the SYN was not captured, but its acknowledgement tells where that side begins.
-            other.begun, other.next = True, segment.acknowledged
-        if flow.begun and not flow.over:
-            yield from self._data(flow, segment)
-        elif segment.length and not flow.over and connection.known:
-            yield self._give_up(flow)
+            other.is_synchronized, other.next_sequence = True, segment.acknowledged
+        if flow.is_synchronized and not flow.is_finished:
+            yield from self._on_payload(flow, segment)
+        elif segment.length and not flow.is_finished and connection.syn_seen:
+            yield self._abandon_flow(flow)
         if segment.flags & RST:
             for each in connection.flows:
-                if not each.over:
-                    missing = each.missed is not None or each.waiting
-                    yield self._give_up(each) if missing else End(each)
-                    each.over = True
-                    each.waiting.clear()
-        elif segment.flags & ACK and other.begun and not other.over:
-            yield from self._acknowledged(connection, other, segment)
+                if not each.is_finished:
+                    missing = each.gap_noticed_at is not None or each.out_of_order
+                    yield self._abandon_flow(each) if missing else StreamEnd(each)
+                    each.is_finished = True
+                    each.out_of_order.clear()
+        elif segment.flags & ACK and other.is_synchronized and not other.is_finished:
+            yield from self._on_ack(connection, other, segment)
 
-    def finish(self) -> Iterator[Lost]:
+    def finish(self) -> Iterator[StreamLost]:
         """The gaps that are left when no more segments come."""
         for connection in self._connections.values():
             for flow in connection.flows:
-                if not flow.over and (flow.missed is not None or flow.waiting):
-                    yield Lost(flow, "bytes of the connection were not captured")
+                if not flow.is_finished and (flow.gap_noticed_at is not None or flow.out_of_order):
+                    yield StreamLost(flow, "bytes of the connection were not captured")
 
-    def _find(self, segment: Segment) -> tuple[Connection, Flow] | tuple[None, None]:
+    def _find_or_open_connection(
+        self, segment: TcpSegment
+    ) -> tuple[TcpConnection, TcpFlow] | tuple[None, None]:
         """The connection and direction of a segment; a SYN may begin another on the same ports."""
         key = frozenset((segment.source, segment.target))
         connection = self._connections.get(key)
         opens = bool(segment.flags & SYN)
         if connection is not None:
             flow = next(f for f in connection.flows if f.source == segment.source)
-            answers = bool(segment.flags & ACK) and flow.first is None and connection.known
-            if not opens or answers or flow.first == segment.sequence:
+            answers = bool(segment.flags & ACK) and flow.syn_sequence is None and connection.syn_seen
+            if not opens or answers or flow.syn_sequence == segment.sequence:
                 self._connections.move_to_end(key)
                 return connection, flow
         elif not opens and not segment.length:
             return None, None
         self._count += 1
-        connection = Connection(self._count)
+        connection = TcpConnection(self._count)
         ends = segment.source, segment.target
         if opens and segment.flags & ACK:
             ends = ends[1], ends[0]
-        connection.flows = Flow(connection, *ends), Flow(connection, ends[1], ends[0])
+        connection.flows = TcpFlow(connection, *ends), TcpFlow(connection, ends[1], ends[0])
         self._connections[key] = connection
         self._connections.move_to_end(key)
-        while len(self._connections) > MOST_CONNECTIONS:
+        while len(self._connections) > MAX_CONNECTIONS:
             self._connections.popitem(last=False)
         return connection, next(f for f in connection.flows if f.source == segment.source)
 
     @staticmethod
-    def _begin(flow: Flow, other: Flow, segment: Segment) -> None:
+    def _on_syn(flow: TcpFlow, other: TcpFlow, segment: TcpSegment) -> None:
         """Number the bytes of a direction; the SYN of the accepting side tells the numbers of both."""
-        flow.first = segment.sequence
-        if not flow.begun:
-            flow.begun, flow.next = True, (segment.sequence + 1) % WHOLE
-        if segment.flags & ACK and not other.begun:
-            other.begun, other.next = True, segment.acknowledged
-        flow.connection.known = True
+        flow.syn_sequence = segment.sequence
+        if not flow.is_synchronized:
+            flow.is_synchronized, flow.next_sequence = True, (segment.sequence + 1) % SEQUENCE_SPACE
+        if segment.flags & ACK and not other.is_synchronized:
+            other.is_synchronized, other.next_sequence = True, segment.acknowledged
+        flow.connection.syn_seen = True
 
-    def _data(self, flow: Flow, segment: Segment) -> Iterator[Data | Lost | End]:
+    def _on_payload(
+        self, flow: TcpFlow, segment: TcpSegment
+    ) -> Iterator[StreamData | StreamLost | StreamEnd]:
         """Take the bytes of a segment, and hand on what is next."""
-        start = flow.unwrapped((segment.sequence + bool(segment.flags & SYN)) % WHOLE)
-        if segment.flags & FIN and flow.fin is None:
-            flow.fin = start + segment.length
-        if segment.data and start + len(segment.data) > flow.next:
-            flow.connection.spoke = True
-            self._keep(flow, start, segment.data)
-        yield from self._ready(flow)
-        if start > flow.next + MOST_WAITING or flow.size > MOST_WAITING or len(flow.waiting) > MOST_PIECES:
-            yield self._give_up(flow)
-        elif flow.next == flow.fin:
-            flow.over = True
-            yield End(flow)
+        start = flow.unwrap_sequence((segment.sequence + bool(segment.flags & SYN)) % SEQUENCE_SPACE)
+        if segment.flags & FIN and flow.fin_sequence is None:
+            flow.fin_sequence = start + segment.length
+        if segment.data and start + len(segment.data) > flow.next_sequence:
+            flow.connection.has_data = True
+            self._buffer_payload(flow, start, segment.data)
+        yield from self._drain_in_order(flow)
+        if (
+            start > flow.next_sequence + MAX_BUFFERED_BYTES
+            or flow.buffered_bytes > MAX_BUFFERED_BYTES
+            or len(flow.out_of_order) > MAX_BUFFERED_SEGMENTS
+        ):
+            yield self._abandon_flow(flow)
+        elif flow.next_sequence == flow.fin_sequence:
+            flow.is_finished = True
+            yield StreamEnd(flow)
 
     @staticmethod
-    def _keep(flow: Flow, start: int, data: bytes) -> None:
-        if start < flow.next:
-            start, data = flow.next, data[flow.next - start :]
-        old = flow.waiting.get(start, b"")
+    def _buffer_payload(flow: TcpFlow, start: int, data: bytes) -> None:
+        if start < flow.next_sequence:
+            start, data = flow.next_sequence, data[flow.next_sequence - start :]
+        old = flow.out_of_order.get(start, b"")
         if len(old) < len(data):
-            flow.waiting[start] = data
-            flow.size += len(data) - len(old)
+            flow.out_of_order[start] = data
+            flow.buffered_bytes += len(data) - len(old)
 
     @staticmethod
-    def _ready(flow: Flow) -> Iterator[Data]:
+    def _drain_in_order(flow: TcpFlow) -> Iterator[StreamData]:
         """The bytes that nothing is missing before."""
-        while flow.waiting:
-            start = flow.next if flow.next in flow.waiting else min(flow.waiting)
-            if start > flow.next:
+        while flow.out_of_order:
+            start = flow.next_sequence if flow.next_sequence in flow.out_of_order else min(flow.out_of_order)
+            if start > flow.next_sequence:
                 return
-            data = flow.waiting.pop(start)
-            flow.size -= len(data)
-            if fresh := data[flow.next - start :]:
-                flow.next += len(fresh)
-                yield Data(flow, fresh)
-        flow.missed = None
+            data = flow.out_of_order.pop(start)
+            flow.buffered_bytes -= len(data)
+            if fresh := data[flow.next_sequence - start :]:
+                flow.next_sequence += len(fresh)
+                yield StreamData(flow, fresh)
+        flow.gap_noticed_at = None
 
-    def _acknowledged(self, connection: Connection, flow: Flow, segment: Segment) -> Iterator[Lost]:
+    def _on_ack(self, connection: TcpConnection, flow: TcpFlow, segment: TcpSegment) -> Iterator[StreamLost]:
         """Notice what the other side got and the capture did not."""
-        reached = flow.unwrapped(segment.acknowledged)
-        if reached > flow.next:
-            if flow.missed is None:
-                flow.missed = connection.segments
-            elif connection.segments - flow.missed > PATIENCE:
-                yield self._give_up(flow)
+        reached = flow.unwrap_sequence(segment.acknowledged)
+        if reached > flow.next_sequence:
+            if flow.gap_noticed_at is None:
+                flow.gap_noticed_at = connection.segment_count
+            elif connection.segment_count - flow.gap_noticed_at > MAX_REORDER_SEGMENTS:
+                yield self._abandon_flow(flow)
 
     @staticmethod
-    def _give_up(flow: Flow) -> Lost:
-        flow.over = True
-        flow.waiting.clear()
-        return Lost(flow, "bytes of the connection were not captured")
+    def _abandon_flow(flow: TcpFlow) -> StreamLost:
+        flow.is_finished = True
+        flow.out_of_order.clear()
+        return StreamLost(flow, "bytes of the connection were not captured")

@@ -12,83 +12,89 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Lock, Record
-from zabcheck.traces.rules.base import Rule, evidence
+from zabcheck.traces.rules.base import Rule, declare_property
 
 if TYPE_CHECKING:
-    from zabcheck.traces.rules.base import Handlers, Ledger
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
-TWICE = "NobodyTwice"
-NUMBERED = re.compile(r"(.*/[^/]*?)-*\d{10}")
+NOBODY_TWICE = "NobodyTwice"
+SEQUENTIAL_PATH = re.compile(r"(.*/[^/]*?)-*\d{10}")
 """The path of a sequential node: a name, and the number that the server put behind it."""
-CLOSE = -11
+CLOSE_SESSION = -11
 """The type of the transaction that ends a session."""
 
 
-def _folder(path: str) -> str:
+def _get_parent_path(path: str) -> str:
     return path.rpartition("/")[0] or "/"
 
 
-Standing = dict[tuple[int, str], dict[str, Record]]
+QueueNodes = dict[tuple[int, str], dict[str, Record]]
 """By session and name, the nodes in the line with the records that made them."""
 
 
-class Contenders(Rule):
+class LockQueueRule(Rule):
     """The nodes in each line, by the log of each server."""
 
-    properties = (evidence(TWICE, "transaction logs, and the path of a lock (`--recipe`)", of_members=False),)
+    properties = (
+        declare_property(
+            NOBODY_TWICE, "transaction logs, and the path of a lock (`--recipe`)", depends_on_membership=False
+        ),
+    )
 
-    def __init__(self, ledger: Ledger) -> None:
+    def __init__(self, ledger: ValidationContext) -> None:
         super().__init__(ledger)
         self._locks: dict[str, Lock] = {}
-        self._seen: set[str] = set()
-        self._standing: dict[str, Standing] = defaultdict(lambda: defaultdict(dict))
+        self._used_lock_paths: set[str] = set()
+        self._queues_by_track: dict[str, QueueNodes] = defaultdict(lambda: defaultdict(dict))
         """by track"""
-        self._twice: dict[tuple[int, str], tuple[Lock, Record, Record]] = {}
+        self._duplicates: dict[tuple[int, str], tuple[Lock, Record, Record]] = {}
         """by the zxid and the path of the second node"""
 
-    def handlers(self) -> Handlers:
+    def get_handlers(self) -> EventHandlers:
         """The locks, and the records on disks."""
-        return {Lock: self._lock, Record: self._record}
+        return {Lock: self._on_lock, Record: self._on_record}
 
-    def _lock(self, event: Lock) -> None:
+    def _on_lock(self, event: Lock) -> None:
         self._locks[event.path] = event
 
-    def _record(self, event: Record) -> None:
+    def _on_record(self, event: Record) -> None:
         if not self._locks:
             return
-        standing = self._standing[event.track]
+        standing = self._queues_by_track[event.track]
         for path in event.gone:
             for nodes in standing.values():
                 nodes.pop(path, None)
         session = int(event.session or 0)
-        if event.type == CLOSE:
+        if event.type == CLOSE_SESSION:
             for key in [key for key in standing if key[0] == session]:
                 del standing[key]
         for path in event.made:
-            lock, name = self._locks.get(_folder(path)), NUMBERED.fullmatch(path)
+            lock, name = self._locks.get(_get_parent_path(path)), SEQUENTIAL_PATH.fullmatch(path)
             if lock and name:
-                self._seen.add(lock.path)
+                self._used_lock_paths.add(lock.path)
                 nodes = standing[session, name[1]]
-                if not self.ledger.judge(TWICE, not nodes):
-                    self._twice.setdefault((int(event.zxid), path), (lock, next(iter(nodes.values())), event))
+                if not self.context.judge(NOBODY_TWICE, not nodes):
+                    self._duplicates.setdefault(
+                        (int(event.zxid), path), (lock, next(iter(nodes.values())), event)
+                    )
                 nodes[path] = event
 
     def finish(self) -> None:
         """Report what was committed, as far as the logs tell, and the lines in which nobody stood."""
-        for (_, path), (lock, first, second) in self._twice.items():
-            if self.ledger.is_left_out(first.zxid) or self.ledger.is_left_out(second.zxid):
+        for (_, path), (lock, first, second) in self._duplicates.items():
+            if self.context.is_discarded(first.zxid) or self.context.is_discarded(second.zxid):
                 continue
-            before = next(made for made in first.made if _folder(made) == lock.path)
+            before = next(made for made in first.made if _get_parent_path(made) == lock.path)
             self.report(
-                TWICE,
+                NOBODY_TWICE,
                 observed=f"session {second.session} makes {path}, and has {before} since {first.zxid}",
                 allowed="one node in the line: the client waits for itself, until its session ends",
                 guard="nodes of one session and name <= 1: 2 <= 1",
                 events=(lock, first, second),
             )
-        for path in self._locks.keys() - self._seen:
+        for path in self._locks.keys() - self._used_lock_paths:
             self.report(
-                TWICE,
+                NOBODY_TWICE,
                 observed=f"nobody stands in line below {path}",
                 allowed="",
                 guard="",

@@ -12,78 +12,83 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Claim, Operation, SessionState
-from zabcheck.traces.rules.base import Rule, evidence
+from zabcheck.traces.rules.base import Rule, declare_property
 
 if TYPE_CHECKING:
-    from zabcheck.traces.rules.base import Handlers, Ledger
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
-EXCLUSIVE = ("MutualExclusion", "OneCollector")
-OTHERS = ("FirstInFirstOut", "NobodyPassesEarly", "UniqueNames", "NoWayBack", "LastValue")
+EXCLUSION_PROPERTIES = ("MutualExclusion", "OneCollector")
+OTHER_PROPERTIES = ("FirstInFirstOut", "NobodyPassesEarly", "UniqueNames", "NoWayBack", "LastValue")
 
 
 @dataclass
-class Right:
+class ClaimInterval:
     """A belief of a client, and the last state in which it certainly had the right to it."""
 
     claim: Claim
-    until: int
-    last: Claim | Operation
+    end_zxid: int
+    end_event: Claim | Operation
     """the event that shows it"""
-    believes: bool = True
+    is_asserted: bool = True
 
 
 @dataclass
-class Client:
+class ClientClaims:
     """A client as far as its history has been read."""
 
-    rights: list[Right] = field(default_factory=list)
+    open_intervals: list[ClaimInterval] = field(default_factory=list)
     """those that it has not given back yet"""
-    newest: dict[str, Claim] = field(default_factory=dict)
+    latest_by_path: dict[str, Claim] = field(default_factory=dict)
     """by path, what it came to believe last"""
 
 
-class Promises(Rule):
+class RecipeSafetyRule(Rule):
     """The beliefs of clients, against each other."""
 
     properties = tuple(
-        evidence(name, "a client history with beliefs", "In the states that they had seen.", of_members=False)
-        for name in (*EXCLUSIVE, *OTHERS)
+        declare_property(
+            name,
+            "a client history with beliefs",
+            "In the states that they had seen.",
+            depends_on_membership=False,
+        )
+        for name in (*EXCLUSION_PROPERTIES, *OTHER_PROPERTIES)
     )
 
-    def __init__(self, ledger: Ledger) -> None:
+    def __init__(self, ledger: ValidationContext) -> None:
         super().__init__(ledger)
-        self._clients: dict[str, Client] = defaultdict(Client)
-        self._rights: dict[str, list[Right]] = defaultdict(list)
+        self._clients: dict[str, ClientClaims] = defaultdict(ClientClaims)
+        self._intervals_by_path: dict[str, list[ClaimInterval]] = defaultdict(list)
         """by path"""
-        self._made: dict[str, dict[str, Operation]] = defaultdict(dict)
+        self._first_creates: dict[str, dict[str, Operation]] = defaultdict(dict)
         """by path, the first node that each client made there, or may have made: its answer was lost"""
-        self._written: dict[str, Operation] = {}
+        self._latest_writes: dict[str, Operation] = {}
         """by path, the write with the newest version"""
 
-    def handlers(self) -> Handlers:
+    def get_handlers(self) -> EventHandlers:
         """The beliefs of clients, and the answers to them."""
-        return {Claim: self._claim, Operation: self._operation, SessionState: self._state}
+        return {Claim: self._on_claim, Operation: self._on_operation, SessionState: self._on_session_state}
 
-    def _state(self, event: SessionState) -> None:
+    def _on_session_state(self, event: SessionState) -> None:
         if event.state == "LOST":
-            self._clients[event.client].rights.clear()
+            self._clients[event.client].open_intervals.clear()
 
-    def _claim(self, event: Claim) -> None:
+    def _on_claim(self, event: Claim) -> None:
         client = self._clients[event.client]
         if not event.holds:
-            for right in client.rights:
+            for right in client.open_intervals:
                 if (right.claim.of, right.claim.belief) == (event.of, event.belief):
-                    right.believes = False
+                    right.is_asserted = False
             return
-        right = Right(event, int(event.seen), event)
-        client.rights.append(right)
-        self._rights[event.of].append(right)
+        right = ClaimInterval(event, int(event.seen), event)
+        client.open_intervals.append(right)
+        self._intervals_by_path[event.of].append(right)
         if event.promise == "LastValue":
-            self._forward(client.newest.get(event.of), event)
-        client.newest[event.of] = event
+            self._check_version_monotonic(client.latest_by_path.get(event.of), event)
+        client.latest_by_path[event.of] = event
 
-    def _forward(self, before: Claim | None, now: Claim) -> None:
-        if before and not self.ledger.judge("NoWayBack", now.token >= before.token):
+    def _check_version_monotonic(self, before: Claim | None, now: Claim) -> None:
+        if before and not self.context.judge("NoWayBack", now.token >= before.token):
             self.report(
                 "NoWayBack",
                 observed=f"client {now.client} {now.belief} of version {now.token}",
@@ -92,37 +97,39 @@ class Promises(Rule):
                 events=(before, now),
             )
 
-    def _operation(self, event: Operation) -> None:
+    def _on_operation(self, event: Operation) -> None:
         client = self._clients[event.client]
-        client.rights = [right for right in client.rights if not self._goes(right, event)]
+        client.open_intervals = [
+            right for right in client.open_intervals if not self._advance_interval(right, event)
+        ]
         if event.op == "end":
-            self._ends(client, event)
+            self._check_final_version(client, event)
         elif event.ok is not False and event.path and event.op == "create":
-            self._made[event.path.rpartition("/")[0]].setdefault(event.client, event)
+            self._first_creates[event.path.rpartition("/")[0]].setdefault(event.client, event)
         elif event.ok and event.path and event.op == "set":
-            known = self._written.get(event.path)
+            known = self._latest_writes.get(event.path)
             if known is None or (event.version or 0) > (known.version or 0):
-                self._written[event.path] = event
+                self._latest_writes[event.path] = event
 
     @staticmethod
-    def _goes(right: Right, event: Operation) -> bool:
+    def _advance_interval(right: ClaimInterval, event: Operation) -> bool:
         """True if a client gives a right back by this operation, or may have; until then it has the right."""
         if event.session != right.claim.session:
             return True
         gives_back = event.op == "delete" and f"{event.path}/".startswith(f"{right.claim.of.rstrip('/')}/")
         if gives_back and event.ok and event.zxid:
-            right.until, right.last = int(event.zxid) - 1, event
-        elif not gives_back and right.believes and event.ok is not None and event.seen:
-            right.until, right.last = int(event.seen), event
+            right.end_zxid, right.end_event = int(event.zxid) - 1, event
+        elif not gives_back and right.is_asserted and event.ok is not None and event.seen:
+            right.end_zxid, right.end_event = int(event.seen), event
         return gives_back
 
-    def _ends(self, client: Client, event: Operation) -> None:
+    def _check_final_version(self, client: ClientClaims, event: Operation) -> None:
         """A client that follows a configuration stops; by now it must have heard of all that it was shown."""
-        for path, claim in client.newest.items():
-            write = self._written.get(path)
+        for path, claim in client.latest_by_path.items():
+            write = self._latest_writes.get(path)
             if claim.promise != "LastValue" or write is None or int(event.seen or 0) < int(write.zxid or 0):
                 continue
-            if not self.ledger.judge("LastValue", claim.token >= (write.version or 0)):
+            if not self.context.judge("LastValue", claim.token >= (write.version or 0)):
                 self.report(
                     "LastValue",
                     observed=f"client {event.client} ends with version {claim.token} of {path}",
@@ -133,52 +140,52 @@ class Promises(Rule):
 
     def finish(self) -> None:
         """Compare the clients."""
-        for path, rights in self._rights.items():
+        for path, rights in self._intervals_by_path.items():
             promise = rights[0].claim.promise
-            if promise in EXCLUSIVE:
-                self._exclude(promise, rights)
+            if promise in EXCLUSION_PROPERTIES:
+                self._check_mutual_exclusion(promise, rights)
             elif promise == "FirstInFirstOut":
-                self._queue(rights)
+                self._check_fifo_order(rights)
             elif promise == "NobodyPassesEarly":
-                self._meet(self._made[path], rights)
+                self._check_barrier(self._first_creates[path], rights)
             elif promise == "UniqueNames":
-                self._differ(rights)
+                self._check_unique_names(rights)
 
-    def _exclude(self, promise: str, rights: list[Right]) -> None:
+    def _check_mutual_exclusion(self, promise: str, rights: list[ClaimInterval]) -> None:
         """No state is common to two rights of one path, unless both are shared."""
-        had: list[Right] = []
+        had: list[ClaimInterval] = []
         for right in sorted(rights, key=lambda right: right.claim.seen):
-            had = [other for other in had if other.until >= right.claim.seen]
+            had = [other for other in had if other.end_zxid >= right.claim.seen]
             others = [other for other in had if not (other.claim.shared and right.claim.shared)]
             for other in others:
                 if other.claim.client != right.claim.client:
-                    self._overlap(promise, other, right)
-            self.ledger.judge(promise, not others)
+                    self._build_overlap_finding(promise, other, right)
+            self.context.judge(promise, not others)
             had.append(right)
 
-    def _queue(self, rights: list[Right]) -> None:
+    def _check_fifo_order(self, rights: list[ClaimInterval]) -> None:
         """Nobody is served in a state in which somebody with a lower number still waits."""
-        last: Right | None = None
+        last: ClaimInterval | None = None
         for right in sorted(rights, key=lambda right: right.claim.token):
-            if last and not self.ledger.judge("FirstInFirstOut", last.until < right.claim.seen):
-                self._overlap("FirstInFirstOut", last, right)
-            last = max((last or right, right), key=lambda one: one.until)
+            if last and not self.context.judge("FirstInFirstOut", last.end_zxid < right.claim.seen):
+                self._build_overlap_finding("FirstInFirstOut", last, right)
+            last = max((last or right, right), key=lambda one: one.end_zxid)
 
-    def _overlap(self, promise: str, earlier: Right, later: Right) -> None:
+    def _build_overlap_finding(self, promise: str, earlier: ClaimInterval, later: ClaimInterval) -> None:
         had, has = earlier.claim, later.claim
         self.report(
             promise,
             observed=f"client {has.client} {has.belief} in the state at {has.seen}",
-            allowed=f"that only after {hex(earlier.until)}: up to there client {had.client} {had.belief}",
-            guard=f"the state that it had seen > {hex(earlier.until)}: it is {has.seen}",
-            events=(had, earlier.last, has) if earlier.last is not had else (had, has),
+            allowed=f"that only after {hex(earlier.end_zxid)}: up to there client {had.client} {had.belief}",
+            guard=f"the state that it had seen > {hex(earlier.end_zxid)}: it is {has.seen}",
+            events=(had, earlier.end_event, has) if earlier.end_event is not had else (had, has),
         )
 
-    def _meet(self, registered: dict[str, Operation], rights: list[Right]) -> None:
+    def _check_barrier(self, registered: dict[str, Operation], rights: list[ClaimInterval]) -> None:
         """Nobody passes in a state in which another one has not registered."""
         for right in rights:
             for other in registered.values():
-                if not self.ledger.judge("NobodyPassesEarly", int(other.zxid or 0) <= right.claim.seen):
+                if not self.context.judge("NobodyPassesEarly", int(other.zxid or 0) <= right.claim.seen):
                     self.report(
                         "NobodyPassesEarly",
                         observed=f"client {right.claim.client} {right.claim.belief} in the state at {right.claim.seen}",
@@ -187,12 +194,12 @@ class Promises(Rule):
                         events=(other, right.claim),
                     )
 
-    def _differ(self, rights: list[Right]) -> None:
+    def _check_unique_names(self, rights: list[ClaimInterval]) -> None:
         """No two clients have one name."""
         names: dict[int, Claim] = {}
         for claim in (right.claim for right in rights):
             first = names.setdefault(claim.token, claim)
-            if not self.ledger.judge("UniqueNames", first.client == claim.client):
+            if not self.context.judge("UniqueNames", first.client == claim.client):
                 self.report(
                     "UniqueNames",
                     observed=f"client {claim.client} {claim.belief}: {claim.token} of {claim.of}",

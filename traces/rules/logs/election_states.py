@@ -5,9 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import zxid
-from zabcheck.model.transaction import NONE
-from zabcheck.model.zookeeper.protocol.election import candidate, current, on_notification, prefers
+from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.model.transaction import ZERO_ZXID
+from zabcheck.model.zookeeper.protocol.election import (
+    get_proposed_vote,
+    make_notification,
+    on_notification,
+    prefers_vote,
+)
 from zabcheck.model.zookeeper.state.log import History, Stored
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 from zabcheck.model.zookeeper.state.server import Handler, Membership, Server
@@ -17,9 +22,9 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.events import Event as ModelEvent
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.traces.event import Notified
-    from zabcheck.traces.membership.members import Members
+    from zabcheck.traces.membership.members import RecordedEnsemble
 
-ROLES = {
+ROLE_BY_NAME = {
     "looking": Role.LOOKING,
     "following": Role.FOLLOWING,
     "leading": Role.LEADING,
@@ -27,7 +32,7 @@ ROLES = {
 }
 
 
-class Nowhere:
+class NullOutbox:
     """The outbox of a server whose messages are known from elsewhere."""
 
     def send(self, to: int, packet: Packet) -> None:
@@ -46,26 +51,26 @@ class Nowhere:
         """Nothing of an election is a fact of the whole ensemble."""
 
 
-NOWHERE = Nowhere()
+NULL_OUTBOX = NullOutbox()
 
 
 @dataclass
-class Belief:
+class PossibleElectionState:
     """A state that a server may be in, and the votes that it sent to itself in this election."""
 
     server: Server
-    announced: tuple[Notification, ...] = ()
-    back: int = 0
+    sent_votes: tuple[Notification, ...] = ()
+    last_received_index: int = 0
     """index of the one that came back last; at first, of the one that will come first"""
-    put_back: tuple[tuple[int, Notification], ...] = ()
+    requeued: tuple[tuple[int, Notification], ...] = ()
     """better votes that came when it had a quorum already: they went to the end of the queue (``finalizeWait``)"""
 
     @property
-    def next(self) -> tuple[Notification, ...]:
+    def expected_own_votes(self) -> tuple[Notification, ...]:
         """The votes that may come back now: the same again, or the one behind it."""
-        return self.announced[self.back : self.back + 2]
+        return self.sent_votes[self.last_received_index : self.last_received_index + 2]
 
-    def copy(self) -> Belief:
+    def copy(self) -> PossibleElectionState:
         """The same, to go another way."""
         me = self.server
         copied = replace(
@@ -74,9 +79,9 @@ class Belief:
             outofelection=dict(me.outofelection),
             tree=History(me.tree.value),
         )
-        return Belief(copied, self.announced, self.back, self.put_back)
+        return PossibleElectionState(copied, self.sent_votes, self.last_received_index, self.requeued)
 
-    def key(self) -> tuple[object, ...]:
+    def make_key(self) -> tuple[object, ...]:
         """Equal for states that behave alike from here on."""
         me = self.server
         return (
@@ -87,41 +92,41 @@ class Belief:
             me.membership and me.membership.last_seen.version,
             tuple(me.recvset.values()),
             tuple(me.outofelection.values()),
-            self.announced,
-            self.back,
-            self.put_back,
+            self.sent_votes,
+            self.last_received_index,
+            self.requeued,
         )
 
     @property
-    def decision(self) -> int | None:
+    def electable_leader(self) -> int | None:
         """The leader on which the election may end now."""
         me = self.server
         if me.role is not Role.LOOKING:
             return me.elected.vote.leader if me.elected else None
         return me.proposal.leader if me.finalizing and me.proposal else None
 
-    def read(self, sender: int, vote: Notification) -> list[Belief]:
+    def receive(self, sender: int, vote: Notification) -> list[PossibleElectionState]:
         """The states after a server has read a notification: what it had put back may come before it, or later."""
         ways = [self]
-        if self.put_back:
-            first, *others = self.put_back
-            ways += replace(self, put_back=tuple(others)).read(*first)
-        return [after for way in ways for after in way.then(sender, vote)]
+        if self.requeued:
+            first, *others = self.requeued
+            ways += replace(self, requeued=tuple(others)).receive(*first)
+        return [after for way in ways for after in way.process_notification(sender, vote)]
 
-    def then(self, sender: int, vote: Notification) -> list[Belief]:
+    def process_notification(self, sender: int, vote: Notification) -> list[PossibleElectionState]:
         """The states when it reads this next; after a server has decided it reads none."""
         if self.server.role is not Role.LOOKING:
             return [self]
         after = self.copy()
         me = after.server
         before = (me.round, me.proposal)
-        if me.finalizing and prefers(me, vote.vote, candidate(me)):
+        if me.finalizing and prefers_vote(me, vote.vote, get_proposed_vote(me)):
             me.finalizing = False
-            later = replace(after.copy(), put_back=(*self.put_back, (sender, vote)))
-            return [later, *after.then(sender, vote)]
-        on_notification(me, sender, vote, NOWHERE)
+            later = replace(after.copy(), requeued=(*self.requeued, (sender, vote)))
+            return [later, *after.process_notification(sender, vote)]
+        on_notification(me, sender, vote, NULL_OUTBOX)
         if me.role is Role.LOOKING and (me.round, me.proposal) != before:
-            after.announced += (current(me),)
+            after.sent_votes += (make_notification(me),)
         if me.role is not Role.LOOKING:
             return [after, self]
         own = me.recvset.get(me.sid)
@@ -132,7 +137,7 @@ class Belief:
         return [after]
 
 
-def looking(members: Members, sid: int, epoch: int, last: int, round_: int) -> Server:
+def make_looking_server(members: RecordedEnsemble, sid: int, epoch: int, last: int, round_: int) -> Server:
     """A server of the model that is about to look for a leader."""
     return Server(
         scope=members,
@@ -141,37 +146,39 @@ def looking(members: Members, sid: int, epoch: int, last: int, round_: int) -> S
         outofelection=dict.fromkeys(members.voters),
         sid=sid,
         current_epoch=epoch,
-        tree=History(Stored(zxid=zxid(last))),
+        tree=History(Stored(zxid=unpack_zxid(last))),
         round=round_,
     )
 
 
-def memberships(members: Members, sid: int, version: int | None) -> list[Membership | None]:
+def list_possible_memberships(
+    members: RecordedEnsemble, sid: int, version: int | None
+) -> list[Membership | None]:
     """The configurations that a server may have which votes with a ``version``: no log says what is pending.
 
     There are none if that version is not known, or the server is no voter in it.
     """
-    if members.succession is None:
+    if members.config_history is None:
         return [None]
-    known = members.succession.known
+    known = members.config_history.configurations
     return [
         Membership(committed, seen)
         for place, committed in enumerate(known)
-        if committed.version == zxid(version or 0) and sid in committed.voters
+        if committed.version == unpack_zxid(version or 0) and sid in committed.voters
         for seen in known[place:]
     ]
 
 
-def notification(event: Notified) -> Notification:
+def to_model_notification(event: Notified) -> Notification:
     """A recorded notification as the model has it."""
-    vote = Vote(event.leader, zxid(event.zxid), int(event.epoch))
+    vote = Vote(event.leader, unpack_zxid(event.zxid), int(event.epoch))
     if is_unset(event.leader):
-        vote = Vote(0, NONE, -1)
+        vote = Vote(0, ZERO_ZXID, -1)
     elif is_unset(event.epoch):  # for a designated leader
         vote = replace(vote, epoch=-1)
-    return Notification(vote, round_of(event), ROLES[event.state])
+    return Notification(vote, decode_round(event), ROLE_BY_NAME[event.state])
 
 
-def round_of(event: Notified) -> int:
+def decode_round(event: Notified) -> int:
     """The round as a server has it: who has just started, and has no vote of a round yet, says -1 (``Vote``)."""
     return -1 if is_unset(event.round) else int(event.round)

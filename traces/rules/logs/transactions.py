@@ -7,102 +7,119 @@ from itertools import combinations
 from typing import TYPE_CHECKING
 
 from zabcheck.traces import event as e
-from zabcheck.traces.rules.ack_tracker import Ack, Copies, Return, may_have_more, named, scarce
-from zabcheck.traces.rules.base import Rule, evidence
-from zabcheck.traces.rules.zxid_ranges import follows
+from zabcheck.traces.rules.ack_tracker import (
+    AckTracker,
+    ProposalAck,
+    Rollback,
+    build_under_replicated_finding,
+    explain_unreported_log,
+    format_sids,
+)
+from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.rules.zxid_ranges import is_successor
 
 if TYPE_CHECKING:
-    from zabcheck.traces.rules.base import Handlers, Ledger
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
-PROPOSED = "ProposalOrder"
-ORDER = "CommitOrder"
-QUORUM = "CommitSupport"
-TREES = "TreeAgreement"
-REMEMBERED = 100_000
+PROPOSAL_ORDER = "ProposalOrder"
+COMMIT_ORDER = "CommitOrder"
+COMMIT_SUPPORT = "CommitSupport"
+TREE_AGREEMENT = "TreeAgreement"
+MAX_CACHED_DIGESTS = 100_000
 """Transactions whose trees are remembered; those with the smallest zxids are dropped first."""
 
 
 @dataclass
-class Pipeline:
+class TransactionPipeline:
     """The transactions of a server in its present role: proposed, acknowledged, committed, applied."""
 
-    proposed: e.Proposed | None = None
-    committed: e.Committed | None = None
-    applied: e.Applied | None = None
-    copies: Copies = field(default_factory=Copies)
-    counts: bool = False
+    last_proposed: e.Proposed | None = None
+    last_committed: e.Committed | None = None
+    last_applied: e.Applied | None = None
+    acks: AckTracker = field(default_factory=AckTracker)
+    logs_acks: bool = False
     """true if acknowledgements are seen at all"""
 
 
-class Transactions(Rule):
+class TransactionRule(Rule):
     """Proposals, acknowledgements, commits and trees."""
 
     properties = (
-        evidence(PROPOSED, "logs of leaders at DEBUG, or a recording of an implementation", of_members=False),
-        evidence(ORDER, "logs at DEBUG, or a recording of an implementation", of_members=False),
-        evidence(
-            QUORUM,
+        declare_property(
+            PROPOSAL_ORDER,
+            "logs of leaders at DEBUG, or a recording of an implementation",
+            depends_on_membership=False,
+        ),
+        declare_property(
+            COMMIT_ORDER, "logs at DEBUG, or a recording of an implementation", depends_on_membership=False
+        ),
+        declare_property(
+            COMMIT_SUPPORT,
             "logs of leaders at TRACE, or a recording of an implementation",
             "In logs, the leader has counted a quorum's acknowledgements.",
         ),
-        evidence(TREES, "logs of two servers at DEBUG, or recordings with digests", of_members=False),
+        declare_property(
+            TREE_AGREEMENT,
+            "logs of two servers at DEBUG, or recordings with digests",
+            depends_on_membership=False,
+        ),
     )
 
-    def __init__(self, ledger: Ledger) -> None:
+    def __init__(self, ledger: ValidationContext) -> None:
         super().__init__(ledger)
-        self._servers: dict[int, Pipeline] = {}
-        self._trees: dict[int, e.Applied] = {}
-        self._read: dict[int, e.Loaded] = {}
+        self._pipelines: dict[int, TransactionPipeline] = {}
+        self._first_applied: dict[int, e.Applied] = {}
+        self._first_loaded: dict[int, e.Loaded] = {}
 
-    def handlers(self) -> Handlers:
+    def get_handlers(self) -> EventHandlers:
         """The events of transactions, and those that end a role."""
         return {
-            e.Started: self._fresh,
-            e.RoleTaken: self._fresh,
-            e.Loaded: self._loaded,
-            e.Missing: self._missing,
-            e.Proposed: self._proposed,
-            e.Counted: self._counted,
-            e.SyncInputs: self._synchronizes,
-            e.Committed: self._committed,
-            e.Applied: self._applied,
+            e.Started: self._reset_pipeline,
+            e.RoleTaken: self._reset_pipeline,
+            e.Loaded: self._on_loaded,
+            e.Missing: self._on_missing,
+            e.Proposed: self._on_proposed,
+            e.Counted: self._on_ack_counted,
+            e.SyncInputs: self._on_sync_inputs,
+            e.Committed: self._on_committed,
+            e.Applied: self._on_applied,
         }
 
-    def _fresh(self, event: e.Base) -> None:
-        self._servers[event.server or 0] = Pipeline()
+    def _reset_pipeline(self, event: e.Base) -> None:
+        self._pipelines[event.server or 0] = TransactionPipeline()
 
-    def _loaded(self, event: e.Loaded) -> None:
+    def _on_loaded(self, event: e.Loaded) -> None:
         """The digest of a tree that was read from disk is in a log at any level, but does not decide.
 
         It also counts what a fuzzy snapshot leaves behind (``cversion``), so that equal data may differ in it.
         """
-        self._fresh(event)
-        other = self._read.setdefault(int(event.zxid), event)
+        self._reset_pipeline(event)
+        other = self._first_loaded.setdefault(int(event.zxid), event)
         if other.digest != event.digest:
             text = (
                 f"at {event.zxid} server {event.server} has a tree with digest {event.digest}, "
                 f"server {other.server} one with {other.digest}"
             )
-            self.ledger.remark("different tree", text, other, event)
+            self.context.add_anomaly("different tree", text, other, event)
 
-    def _missing(self, event: e.Missing) -> None:
+    def _on_missing(self, event: e.Missing) -> None:
         if event.track.endswith("/log"):
-            self._fresh(event)
+            self._reset_pipeline(event)
 
-    def _of(self, event: e.Base) -> Pipeline:
-        return self._servers.setdefault(event.server or 0, Pipeline())
+    def _get_pipeline(self, event: e.Base) -> TransactionPipeline:
+        return self._pipelines.setdefault(event.server or 0, TransactionPipeline())
 
-    def _proposed(self, event: e.Proposed) -> None:
-        me = self._of(event)
-        if me.proposed is not None:
-            self._follows(PROPOSED, me.proposed, event, "proposes")
-        me.proposed = event
+    def _on_proposed(self, event: e.Proposed) -> None:
+        me = self._get_pipeline(event)
+        if me.last_proposed is not None:
+            self._check_successor(PROPOSAL_ORDER, me.last_proposed, event, "proposes")
+        me.last_proposed = event
 
-    def _follows(
+    def _check_successor(
         self, name: str, last: e.Proposed | e.Committed, event: e.Proposed | e.Committed, verb: str
     ) -> None:
         before, now = last.zxid, event.zxid
-        if not self.ledger.judge(name, follows(before, now)):
+        if not self.context.judge(name, is_successor(before, now)):
             self.report(
                 name,
                 observed=f"server {event.server} {verb} {now} after {before}",
@@ -111,80 +128,85 @@ class Transactions(Rule):
                 events=(last, event),
             )
 
-    def _counted(self, event: e.Counted) -> None:
-        me = self._of(event)
-        me.counts = True
-        me.copies.add(int(event.zxid), Ack(event, event.sender))
+    def _on_ack_counted(self, event: e.Counted) -> None:
+        me = self._get_pipeline(event)
+        me.logs_acks = True
+        me.acks.add(int(event.zxid), ProposalAck(event, event.sender))
 
-    def _synchronizes(self, event: e.SyncInputs) -> None:
+    def _on_sync_inputs(self, event: e.SyncInputs) -> None:
         """A learner that has more than is committed is cut back, one that has less than it acknowledged has lost it."""
-        me = self._of(event)
+        me = self._get_pipeline(event)
         committed = int(event.max_committed or event.last_processed)
-        back = Return(committed, event)
+        back = Rollback(committed, event)
         if event.peer_last <= committed:
-            back = Return(int(event.peer_last), event, may_have_more(self.members.switches))
-        for zxid in me.copies.take_back(event.learner, back):
-            if me.committed is not None and zxid <= min(me.committed.zxid, event.peer_last):
-                self._enough(me.committed, zxid, me.copies.of(zxid))
+            back = Rollback(int(event.peer_last), event, explain_unreported_log(self.members.switches))
+        for zxid in me.acks.revoke_acks(event.learner, back):
+            if me.last_committed is not None and zxid <= min(me.last_committed.zxid, event.peer_last):
+                self._check_commit_quorum(me.last_committed, zxid, me.acks.get_acks(zxid))
 
-    def _committed(self, event: e.Committed) -> None:
-        me = self._of(event)
-        if me.committed is not None:
-            self._follows(ORDER, me.committed, event, "commits")
-        me.committed = event
-        if me.counts and me.proposed is not None and event.zxid <= me.proposed.zxid:
-            self._enough(event, int(event.zxid), me.copies.of(int(event.zxid)))
-        me.copies.forget(int(event.zxid))
+    def _on_committed(self, event: e.Committed) -> None:
+        me = self._get_pipeline(event)
+        if me.last_committed is not None:
+            self._check_successor(COMMIT_ORDER, me.last_committed, event, "commits")
+        me.last_committed = event
+        if me.logs_acks and me.last_proposed is not None and event.zxid <= me.last_proposed.zxid:
+            self._check_commit_quorum(event, int(event.zxid), me.acks.get_acks(int(event.zxid)))
+        me.acks.evict_committed(int(event.zxid))
 
-    def _enough(self, commit: e.Committed, zxid: int, acks: list[Ack]) -> None:
+    def _check_commit_quorum(self, commit: e.Committed, zxid: int, acks: list[ProposalAck]) -> None:
         """A quorum has what is committed on disk, by acknowledgements that still count."""
-        valid = [ack for ack in acks if not ack.void]
-        if self.ledger.judge(QUORUM, self._is_quorum(zxid, valid), alias="CommitQuorum"):
+        valid = [ack for ack in acks if not ack.revoked_by]
+        if self.context.judge(COMMIT_SUPPORT, self._may_form_quorum(zxid, valid), alias="CommitQuorum"):
             return
-        lacking = self.ledger.lacks("log", commit.server)
-        if self._is_quorum(zxid, acks):
+        lacking = self.context.find_evidence_gap("log", commit.server)
+        if self._may_form_quorum(zxid, acks):
             having = [ack.sid for ack in valid if ack.sid is not None]
-            found = scarce(QUORUM, self.members.at(zxid), zxid, having, acks, commit)
-            self.ledger.add(replace(found, doubt=found.doubt or self._had_quorum(zxid, acks) or lacking))
+            found = build_under_replicated_finding(
+                COMMIT_SUPPORT, self.members.for_zxid(zxid), zxid, having, acks, commit
+            )
+            self.context.add_finding(
+                replace(found, doubt=found.doubt or self._explain_earlier_quorum(zxid, acks) or lacking)
+            )
             return
         self.report(
-            QUORUM,
+            COMMIT_SUPPORT,
             observed=f"leader {commit.server} commits {e.Hex(zxid)} after {len(acks)} acknowledgements",
             allowed="a commit after acknowledgements of a quorum",
             guard=f"the servers that acknowledged {e.Hex(zxid)} must contain a quorum of "
-            f"{named(self.members.at(zxid).voters)}: "
-            f"they are {named({ack.sid for ack in acks if ack.sid is not None})}",
+            f"{format_sids(self.members.for_zxid(zxid).voters)}: "
+            f"they are {format_sids({ack.sid for ack in acks if ack.sid is not None})}",
             events=(*(ack.event for ack in acks), commit),
             doubt=lacking,
             zxid=zxid,
         )
 
-    def _is_quorum(self, zxid: int, acks: list[Ack]) -> bool:
+    def _may_form_quorum(self, zxid: int, acks: list[ProposalAck]) -> bool:
         """True if enough acknowledged; one of an unknown server may be of any that is not among the others."""
         known = {ack.sid for ack in acks if ack.sid is not None}
-        members = self.members.at(zxid)
+        members = self.members.for_zxid(zxid)
         others = [sid for sid in members.voters if sid not in known]
         unknown = min(len(others), sum(ack.sid is None for ack in acks))
         return any(members.is_quorum(frozenset((*known, *some))) for some in combinations(others, unknown))
 
-    def _had_quorum(self, zxid: int, acks: list[Ack]) -> str | None:
+    def _explain_earlier_quorum(self, zxid: int, acks: list[ProposalAck]) -> str | None:
         """The reason for doubt if a quorum had the transaction at one time: the decision to commit may be that old."""
-        for back in filter(None, (ack.void for ack in acks)):
-            end = back.shown_by.seq
-            if self._is_quorum(
-                zxid, [a for a in acks if a.event.seq < end <= (a.void.shown_by.seq if a.void else end)]
+        for back in filter(None, (ack.revoked_by for ack in acks)):
+            end = back.event.seq
+            if self._may_form_quorum(
+                zxid,
+                [a for a in acks if a.event.seq < end <= (a.revoked_by.event.seq if a.revoked_by else end)],
             ):
                 return "a quorum had it before, and the commit may have been decided then"
         return None
 
-    def _applied(self, event: e.Applied) -> None:
-        me = self._of(event)
-        last, me.applied = me.applied, event
-        if last is not None and not self.ledger.judge(
-            ORDER, event.zxid > last.zxid or (event.zxid == last.zxid and last.digest is None)
+    def _on_applied(self, event: e.Applied) -> None:
+        me = self._get_pipeline(event)
+        last, me.last_applied = me.last_applied, event
+        if last is not None and not self.context.judge(
+            COMMIT_ORDER, event.zxid > last.zxid or (event.zxid == last.zxid and last.digest is None)
         ):
             self.report(
-                ORDER,
+                COMMIT_ORDER,
                 observed=f"server {event.server} applies {event.zxid} after {last.zxid}",
                 allowed=f"a zxid later than {last.zxid}",
                 guard=f"zxid > the one before: {event.zxid} > {last.zxid}",
@@ -192,17 +214,17 @@ class Transactions(Rule):
             )
         if event.digest is None:
             return
-        other = self._trees.setdefault(int(event.zxid), event)
+        other = self._first_applied.setdefault(int(event.zxid), event)
         if other is event:
             return
-        if not self.ledger.judge(TREES, other.digest == event.digest):
+        if not self.context.judge(TREE_AGREEMENT, other.digest == event.digest):
             self.report(
-                TREES,
+                TREE_AGREEMENT,
                 observed=f"after {event.zxid} server {event.server} has another tree than server {other.server}",
                 allowed="the same tree after the same transactions",
                 guard=f"digest after {event.zxid}: {event.digest} == {other.digest}",
                 events=(other, event),
             )
-        if len(self._trees) > REMEMBERED:
-            for zxid in sorted(self._trees)[: REMEMBERED // 2]:
-                del self._trees[zxid]
+        if len(self._first_applied) > MAX_CACHED_DIGESTS:
+            for zxid in sorted(self._first_applied)[: MAX_CACHED_DIGESTS // 2]:
+                del self._first_applied[zxid]

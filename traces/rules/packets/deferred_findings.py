@@ -14,72 +14,74 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from zabcheck.traces.results.finding import Finding
-    from zabcheck.traces.rules.base import Ledger
+    from zabcheck.traces.rules.base import ValidationContext
 
-MOST_SUSPICIONS = 1000
+MAX_DEFERRED_FINDINGS = 1000
 """Suspicions at one time; what exceeds them is not pursued."""
 
 
 @dataclass
-class _Suspicion:
+class _PendingFinding:
     """A finding to be, and the tracks that must go on before it is one."""
 
     finding: Finding
-    waits: set[str]
+    awaited_tracks: set[str]
 
 
-class Suspicions:
+class DeferredFindings:
     """The findings that are held back."""
 
-    def __init__(self, ledger: Ledger) -> None:
-        self._ledger = ledger
-        self._open: list[_Suspicion] = []
+    def __init__(self, ledger: ValidationContext) -> None:
+        self._context = ledger
+        self._pending: list[_PendingFinding] = []
         self._confirmed: list[Finding] = []
-        self._losses: dict[str, str] = {}
+        self._loss_by_capture: dict[str, str] = {}
         """by capture, what is missing of it"""
 
-    def hold(self, finding: Finding, tracks: Iterable[str]) -> None:
+    def defer(self, finding: Finding, tracks: Iterable[str]) -> None:
         """Keep a finding back until ``tracks`` have gone on."""
         waits = {track for track in tracks if track}
         if not waits:
             self._confirm(finding)
-        elif len(self._open) < MOST_SUSPICIONS:
-            self._open.append(_Suspicion(finding, waits))
+        elif len(self._pending) < MAX_DEFERRED_FINDINGS:
+            self._pending.append(_PendingFinding(finding, waits))
 
-    def heard(self, track: str) -> None:
+    def on_track_progress(self, track: str) -> None:
         """A track goes on: nothing was lost on it so far."""
-        for each in self._open:
-            each.waits.discard(track)
-            if not each.waits:
+        for each in self._pending:
+            each.awaited_tracks.discard(track)
+            if not each.awaited_tracks:
                 self._confirm(each.finding)
-        self._open = [each for each in self._open if each.waits]
+        self._pending = [each for each in self._pending if each.awaited_tracks]
 
-    def lost(self, track: str, why: str = "frames were not captured") -> None:
+    def on_track_loss(self, track: str, why: str = "frames were not captured") -> None:
         """Something of a track was not captured, which may be what was not seen."""
-        self._losses.setdefault(capture_of(track), f"{track}: {why}")
+        self._loss_by_capture.setdefault(get_capture_name(track), f"{track}: {why}")
         told: set[str] = set()
-        for each in self._open:
+        for each in self._pending:
             name = each.finding.property
-            if track in each.waits and name not in told:
+            if track in each.awaited_tracks and name not in told:
                 told.add(name)
                 text = f"{name} is not decided, because {why}: {each.finding.observed}"
-                self._ledger.remark("undecided", text, *each.finding.events)
-        self._open = [each for each in self._open if track not in each.waits]
+                self._context.add_anomaly("undecided", text, *each.finding.events)
+        self._pending = [each for each in self._pending if track not in each.awaited_tracks]
 
     def finish(self) -> None:
         """Nothing more comes: what waits has nothing to wait for."""
-        for found in [*self._confirmed, *(each.finding for each in self._open)]:
-            lost = self._losses.get(capture_of(found.events[-1].track)) if found.events else None
-            self._ledger.checked[found.property] += 1
-            self._ledger.add(replace(found, doubt=found.doubt or lost))
-        self._open.clear()
+        for found in [*self._confirmed, *(each.finding for each in self._pending)]:
+            lost = (
+                self._loss_by_capture.get(get_capture_name(found.events[-1].track)) if found.events else None
+            )
+            self._context.check_counts[found.property] += 1
+            self._context.add_finding(replace(found, doubt=found.doubt or lost))
+        self._pending.clear()
         self._confirmed.clear()
 
     def _confirm(self, found: Finding) -> None:
-        if len(self._confirmed) < MOST_SUSPICIONS:
+        if len(self._confirmed) < MAX_DEFERRED_FINDINGS:
             self._confirmed.append(found)
 
 
-def capture_of(track: str) -> str:
+def get_capture_name(track: str) -> str:
     """The capture of a track: ``wire`` of ``wire/3/a-b``."""
     return track.split("/", 1)[0]

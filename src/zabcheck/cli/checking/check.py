@@ -7,23 +7,23 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.argument_types import whole
+from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.exploration.problem import MOST_WORKERS
-from zabcheck.cli.arguments import Parser, add
-from zabcheck.cli.checking.search_runner import add_output, conduct
-from zabcheck.cli.checking.sweep import spread, sweep
-from zabcheck.cli.exit_status import STATUSES, Status, tell
-from zabcheck.cli.options import add_engine, add_limits, add_question, question
-from zabcheck.cli.output import destination, write
+from zabcheck.checker.exploration.problem import MAX_WORKERS
+from zabcheck.cli.arguments import CommandParser, add_option
+from zabcheck.cli.checking.search_runner import add_output_options, search_and_report
+from zabcheck.cli.checking.sweep import expand_ranges, run_sweep
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
+from zabcheck.cli.options import add_engine_option, add_query_options, add_search_limits, build_query
+from zabcheck.cli.output import check_destination, write_file
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult
-    from zabcheck.reports.files.atomic_file import Destination
+    from zabcheck.reports.files.atomic_file import OutputFile
 
 DESCRIPTION = """\
 Explore every state of a model within its scope, breadth first, and decide its properties.
@@ -34,81 +34,85 @@ exit status: 0 all properties hold, 1 one is violated, 2 wrong usage or bad inpu
              3 not decided (a limit was reached, or the search was interrupted)"""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command, without those of any scope."""
-    made = Parser("check", DESCRIPTION, EPILOG)
-    add(made, "--witness GOAL", "show a shortest run that reaches this goal")
-    add(made, "--all-violations", "go on after the first violation, and show a shortest run to each")
-    add(made, "--symmetry", "explore one of all states that differ in names only")
-    add_question(made)
+    made = CommandParser("check", DESCRIPTION, EPILOG)
+    add_option(made, "--witness GOAL", "show a shortest run that reaches this goal")
+    add_option(made, "--all-violations", "go on after the first violation, and show a shortest run to each")
+    add_option(made, "--symmetry", "explore one of all states that differ in names only")
+    add_query_options(made)
     how = made.add_argument_group("how to explore")
-    add_engine(how)
+    add_engine_option(how)
     text = "threads; the result is the same for any number (default: one per processor, or per rank)"
-    add(how, "--workers N", text, type=whole(1, MOST_WORKERS))
+    add_option(how, "--workers N", text, type=IntegerParser(1, MAX_WORKERS))
     text = "what to remember of a state: a fingerprint (default), or everything"
-    add(how, "--store", text, choices=("fingerprint", "exact"), default="fingerprint")
-    add(
+    add_option(how, "--store", text, choices=("fingerprint", "exact"), default="fingerprint")
+    add_option(
         how,
         "--no-cache",
         "do not use or keep what was learned about the model, nor a search that was cut off",
     )
-    add(how, "--no-liveness", "leave out what is about whole runs, which takes memory")
-    add_limits(made)
+    add_option(how, "--no-liveness", "leave out what is about whole runs, which takes memory")
+    add_search_limits(made)
     going_on = made.add_argument_group("stopping and going on")
-    add(going_on, "--checkpoint FILE", "write the search here every few minutes, and when it stops early")
-    add(going_on, "--resume FILE", "go on from a checkpoint of the same question")
-    add_output(made)
-    add(made, "--write-test FILE", "write a test for pytest that takes the counterexample again")
+    add_option(
+        going_on, "--checkpoint FILE", "write the search here every few minutes, and when it stops early"
+    )
+    add_option(going_on, "--resume FILE", "go on from a checkpoint of the same question")
+    add_output_options(made)
+    add_option(made, "--write-test FILE", "write a test for pytest that takes the counterexample again")
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    lines = spread(parser(), arguments)
+    lines = expand_ranges(build_parser(), arguments)
     if len(lines) > 1:
-        return sweep([parser() for _ in lines], lines)
-    model, parsed = parser().for_model(arguments)
-    destination(parsed.checkpoint, "--checkpoint")
+        return run_sweep([build_parser() for _ in lines], lines)
+    model, parsed = build_parser().parse_and_load_model(arguments)
+    check_destination(parsed.checkpoint, "--checkpoint")
     if parsed.resume is not None:
         try:
             Path(parsed.resume).open("rb").close()
         except OSError as error:
             raise UsageError(f"--resume: cannot read {parsed.resume}: {error.strerror}") from error
-    asked = question(model, parsed)
-    test = destination(parsed.write_test, "--write-test")
+    asked = build_query(model, parsed)
+    test = check_destination(parsed.write_test, "--write-test")
     if test is not None and test.is_standard_output:
         raise UsageError("--write-test: name a file, so that paths in it can be relative to it")
-    result = conduct(parsed, asked)
+    result = search_and_report(parsed, asked)
     if test is not None:
-        _write_test(test, result, parsed, asked)
-    status = STATUSES[result.verdict]
-    stopped = status == Status.UNDECIDED and parsed.checkpoint and Path(parsed.checkpoint).exists()
+        _write_regression_test(test, result, parsed, asked)
+    status = STATUS_BY_VERDICT[result.verdict]
+    stopped = status == ExitStatus.UNDECIDED and parsed.checkpoint and Path(parsed.checkpoint).exists()
     if stopped and not parsed.quiet:
-        tell(f"zabcheck: to go on, repeat the command with --resume {parsed.checkpoint}")
+        print_stderr(f"zabcheck: to go on, repeat the command with --resume {parsed.checkpoint}")
     return status
 
 
-def _write_test(where: Destination, result: CheckResult, parsed: argparse.Namespace, asked: Question) -> None:
+def _write_regression_test(
+    where: OutputFile, result: CheckResult, parsed: argparse.Namespace, asked: Query
+) -> None:
     """Write the regression test, or say that there is none to write; an earlier one stays then."""
-    from zabcheck.checker.stepping.stepper import Walk
-    from zabcheck.model_loader import is_path
-    from zabcheck.reports.regression_test import regression_test
+    from zabcheck.checker.stepping.stepper import Stepper
+    from zabcheck.model_loader import is_model_path
+    from zabcheck.reports.regression_test import generate_regression_test
 
     def seen_from_the_test(path: str) -> str:
         return os.path.relpath(os.path.realpath(path), Path(os.path.realpath(where.name)).parent)
 
     initial = 0
     if result.counterexample:
-        walk = Walk(asked.model, asked.scope, variants=asked.variants)
-        initial = walk.root_of(result.counterexample.initial) or 0
+        walk = Stepper(asked.model, asked.scope, variants=asked.variants)
+        initial = walk.find_initial_index(result.counterexample.initial) or 0
     files = {name: seen_from_the_test(path) for name, path in asked.files.items()}
-    source = regression_test(
+    source = generate_regression_test(
         dataclasses.replace(result, scope=result.scope | files),
-        seen_from_the_test(parsed.model) if is_path(parsed.model) else parsed.model,
+        seen_from_the_test(parsed.model) if is_model_path(parsed.model) else parsed.model,
         initial,
     )
     if source is None:
         kept = "" if where.is_missing else f"; {where.name} stays as it was"
-        tell(f"zabcheck: no test is written: no violation was found{kept}")
+        print_stderr(f"zabcheck: no test is written: no violation was found{kept}")
         return
-    write(where, source.encode())
+    write_file(where, source.encode())

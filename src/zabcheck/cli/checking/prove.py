@@ -6,19 +6,19 @@ import sys
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.argument_types import seconds, whole
+from zabcheck.argument_types import IntegerParser, parse_seconds
 from zabcheck.checker.suggestions import require_known
-from zabcheck.cli.arguments import Parser, add, again
-from zabcheck.cli.exit_status import STATUSES, Status, redraw
-from zabcheck.cli.output import empty_folder, printing
-from zabcheck.cli.report_writer import Delivery, add_detail, add_json
-from zabcheck.cli.signals import Interruption
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, redraw_status_line
+from zabcheck.cli.output import open_empty_folder, open_stdout
+from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
+from zabcheck.cli.signals import InterruptHandler
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterable, Sequence
 
-    from zabcheck.checker.proof.result import Judged
+    from zabcheck.checker.proof.result import ObligationResult
     from zabcheck.checker.proof.theory import Mutant, Theory
 
 DESCRIPTION = """\
@@ -30,47 +30,54 @@ exit status: 0 all that was asked for is proved, 1 something is refuted, 2 wrong
              3 something is unknown: z3 gave up or was interrupted"""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command."""
-    made = Parser("prove", DESCRIPTION, EPILOG)
-    add(made, "--obligation NAME...", "check only a subset: a stage, a claim, or stage/claim")
-    add(made, "--mutant NAME", "put a mistake into the protocol (--mutants lists them)")
-    add(made, "--mutants", "list the mistakes there are, and prove nothing")
-    add(made, "--servers N", "only ensembles of at most N servers; by default any number", type=whole(1, 9))
+    made = CommandParser("prove", DESCRIPTION, EPILOG)
+    add_option(made, "--obligation NAME...", "check only a subset: a stage, a claim, or stage/claim")
+    add_option(made, "--mutant NAME", "put a mistake into the protocol (--mutants lists them)")
+    add_option(made, "--mutants", "list the mistakes there are, and prove nothing")
+    add_option(
+        made,
+        "--servers N",
+        "only ensembles of at most N servers; by default any number",
+        type=IntegerParser(1, 9),
+    )
     text = "wall-clock limit per obligation; replaces the default budget, which is independent of load"
-    add(made, "--obligation-seconds S", text, type=seconds)
-    add(made, "--seed S", "the first seed of z3 (0)", type=whole(0, 2**31), default=0)
-    add(made, "--smtlib DIR", "write each obligation as SMT-LIB into this new or empty folder; prove nothing")
-    add_json(made)
-    add_detail(made)
+    add_option(made, "--obligation-seconds S", text, type=parse_seconds)
+    add_option(made, "--seed S", "the first seed of z3 (0)", type=IntegerParser(0, 2**31), default=0)
+    add_option(
+        made, "--smtlib DIR", "write each obligation as SMT-LIB into this new or empty folder; prove nothing"
+    )
+    add_json_option(made)
+    add_verbose_option(made)
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    parsed = parser().read(arguments)
+    parsed = build_parser().parse(arguments)
     from zabcheck.model.abstract import MUTANTS, THEORY
 
     if parsed.mutants:
         _list_mutants(MUTANTS.values())
-        return Status.HOLDS
+        return ExitStatus.HOLDS
     mutant: Mutant | None = None
     if parsed.mutant is not None:
         require_known(parsed.mutant, MUTANTS, "mutant", "abstract Zab")
         mutant = MUTANTS[parsed.mutant]
     theory = mutant.apply(THEORY) if mutant else THEORY
     if parsed.smtlib is not None:
-        return _export(theory, tuple(parsed.obligation), parsed.smtlib)
+        return _export_smtlib(theory, tuple(parsed.obligation), parsed.smtlib)
     return _prove(parsed, theory, mutant)
 
 
 def _list_mutants(mutants: Iterable[Mutant]) -> None:
     from zabcheck.cli.listings import show_entries
-    from zabcheck.reports.tty.console import console_for
+    from zabcheck.reports.tty.console import create_console
 
-    with printing() as stream:
+    with open_stdout() as stream:
         show_entries(
-            console_for(stream),
+            create_console(stream),
             [
                 (m.name, f"violates {m.refutes}" if m.refutes else "harmless: proved", (m.sentence, m.source))
                 for m in mutants
@@ -78,60 +85,67 @@ def _list_mutants(mutants: Iterable[Mutant]) -> None:
         )
 
 
-def _prove(parsed: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> Status:
-    delivery = Delivery(parsed)
-    from zabcheck.checker.proof.finite_model import replayed
-    from zabcheck.checker.proof.prover import Effort, prove
+def _prove(parsed: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> ExitStatus:
+    delivery = ReportWriter(parsed)
+    from zabcheck.checker.proof.finite_model import replay_until_violation
+    from zabcheck.checker.proof.prover import SolverLimits, prove
     from zabcheck.model.abstract import individuals, start_of
-    from zabcheck.reports.commands.prove import Stages, brief_of_proof, proof_document, show_proof
-    from zabcheck.reports.tty.console import console_for
+    from zabcheck.reports.commands.prove import StagePrinter, print_proof, serialize_proof, summarize_proof
+    from zabcheck.reports.tty.console import create_console
 
-    effort = Effort(parsed.obligation_seconds, parsed.seed, parsed.servers)
-    with Interruption(quiet=parsed.quiet) as interruption:
-        stages = Stages(console_for(sys.stdout))
+    effort = SolverLimits(parsed.obligation_seconds, parsed.seed, parsed.servers)
+    with InterruptHandler(quiet=parsed.quiet) as interruption:
+        stages = StagePrinter(create_console(sys.stdout))
 
-        def listener(judged: Judged) -> None:
-            if delivery.is_text and parsed.verbose:
-                with printing():
+        def listener(judged: ObligationResult) -> None:
+            if delivery.prints_text and parsed.verbose:
+                with open_stdout():
                     stages.add(judged)
             elif not parsed.quiet:
-                redraw(f"{judged.stage}: {judged.claim}")
+                redraw_status_line(f"{judged.stage}: {judged.claim}")
 
         result = prove(
-            theory, tuple(parsed.obligation), effort, interruption.listening(listener), individuals
+            theory, tuple(parsed.obligation), effort, interruption.wrap_listener(listener), individuals
         )
-        redraw("")
-        with printing():
-            stages.finish()
+        redraw_status_line("")
+        with open_stdout():
+            stages.flush()
     if mutant:
-        replay = replayed(theory, start_of(theory, mutant), mutant.script) if mutant.script else None
+        replay = (
+            replay_until_violation(theory, start_of(theory, mutant), mutant.script) if mutant.script else None
+        )
         result = replace(result, mutant=mutant.name, mutant_sentence=mutant.sentence, replay=replay)
-    delivery.deliver(
-        proof_document(result),
-        lambda console: show_proof(console, result),
-        brief=replace(brief_of_proof(result), next=(("each step", again(parsed, "--verbose")),)),
+    delivery.write_and_show(
+        serialize_proof(result),
+        lambda console: print_proof(console, result),
+        brief=replace(
+            summarize_proof(result), next_commands=(("each step", format_command(parsed, "--verbose")),)
+        ),
     )
-    return STATUSES[result.verdict]
+    return STATUS_BY_VERDICT[result.verdict]
 
 
-def _export(theory: Theory, names: tuple[str, ...], name: str) -> Status:
+def _export_smtlib(theory: Theory, names: tuple[str, ...], name: str) -> ExitStatus:
     """Write obligations as SMT-LIB into a folder."""
-    from zabcheck.checker.proof.prover import chosen
-    from zabcheck.checker.proof.smtlib import file_name, script
-    from zabcheck.checker.proof.solver import Language
+    from zabcheck.checker.proof.prover import select_obligations
+    from zabcheck.checker.proof.smtlib import format_script, make_file_name
+    from zabcheck.checker.proof.solver import Z3Encoder
 
-    todo = chosen(theory, names)
-    language = Language(theory)
-    scripts = {file_name(n, obligation): script(language, obligation) for n, obligation in enumerate(todo, 1)}
-    with empty_folder(name, "--smtlib") as folder:
+    todo = select_obligations(theory, names)
+    language = Z3Encoder(theory)
+    scripts = {
+        make_file_name(n, obligation): format_script(language, obligation)
+        for n, obligation in enumerate(todo, 1)
+    }
+    with open_empty_folder(name, "--smtlib") as folder:
         for file, text in scripts.items():
             (folder / file).write_text(text, encoding="utf-8")
-    total = len(chosen(theory, ()))
+    total = len(select_obligations(theory, ()))
     written = (
         f"{len(todo):,} of {total:,} obligations (a subset)"
         if len(todo) < total
         else f"{total:,} obligations"
     )
-    with printing() as stream:
+    with open_stdout() as stream:
         stream.write(f"{written} in {folder}; each is proved if a solver answers unsat\n")
-    return Status.HOLDS
+    return ExitStatus.HOLDS

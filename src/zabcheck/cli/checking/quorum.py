@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.cli.arguments import Parser, add, again
-from zabcheck.cli.exit_status import STATUSES
-from zabcheck.cli.options import add_seconds
-from zabcheck.cli.report_writer import Delivery, add_detail, add_json
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT
+from zabcheck.cli.options import add_time_limit
+from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,46 +25,53 @@ exit status: 0 any two quorums intersect, or the change is safe, 1 not so, or th
              2 wrong usage, or a configuration that ZooKeeper refuses, 3 z3 did not decide"""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command."""
-    made = Parser("quorum", DESCRIPTION, EPILOG)
-    add(made, "FILE", "a zoo.cfg, or the dynamic part of one")
-    add(made, "NEW", "the configuration that the ensemble is to have instead", nargs="?")
+    made = CommandParser("quorum", DESCRIPTION, EPILOG)
+    add_option(made, "FILE", "a zoo.cfg, or the dynamic part of one")
+    add_option(made, "NEW", "the configuration that the ensemble is to have instead", nargs="?")
     text = "reconfig (default), or restart: one server after the other with the new file"
-    add(made, "--change-by WAY", text, choices=("reconfig", "restart"))
-    add_seconds(made.add_argument_group("limits"))
-    add_json(made)
-    add_detail(made)
+    add_option(made, "--change-by WAY", text, choices=("reconfig", "restart"))
+    add_time_limit(made.add_argument_group("limits"))
+    add_json_option(made)
+    add_verbose_option(made)
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    parsed = parser().read(arguments)
-    delivery = Delivery(parsed)
-    from zabcheck.checker.proof.quorum_intersection import analyse
-    from zabcheck.formats.config.zoo_cfg import read
-    from zabcheck.reports.commands.quorum import brief_of_quorums, quorums_document, show_quorums
+    parsed = build_parser().parse(arguments)
+    delivery = ReportWriter(parsed)
+    from zabcheck.checker.proof.quorum_intersection import analyse_quorum_system
+    from zabcheck.formats.config.zoo_cfg import read_ensemble
+    from zabcheck.reports.commands.quorum import print_quorums, serialize_quorums, summarize_quorums
 
-    ensemble = read(Path(parsed.file))
+    ensemble = read_ensemble(Path(parsed.file))
     if parsed.new is not None:
-        from zabcheck.quorum_change import analyse_change
-        from zabcheck.reports.commands.quorum_change import brief_of_change, change_document, show_change
-
-        change = analyse_change(
-            ensemble, read(Path(parsed.new)), parsed.change_by or "reconfig", parsed.max_seconds
+        from zabcheck.quorum_change import analyse_quorum_change
+        from zabcheck.reports.commands.quorum_change import (
+            print_quorum_change,
+            serialize_quorum_change,
+            summarize_quorum_change,
         )
-        brief = brief_of_change(change)
-        delivery.deliver(change_document(change), lambda console: show_change(console, change), brief=brief)
-        return STATUSES[brief.verdict]
+
+        change = analyse_quorum_change(
+            ensemble, read_ensemble(Path(parsed.new)), parsed.change_by or "reconfig", parsed.max_seconds
+        )
+        brief = summarize_quorum_change(change)
+        delivery.write_and_show(
+            serialize_quorum_change(change), lambda console: print_quorum_change(console, change), brief=brief
+        )
+        return STATUS_BY_VERDICT[brief.verdict]
     if parsed.change_by:
         raise UsageError("--change-by needs two configurations: zabcheck quorum OLD NEW")
-    analysis = analyse(ensemble.quorums.voters, ensemble.quorums.is_quorum, parsed.max_seconds)
-    delivery.deliver(
-        quorums_document(ensemble, analysis),
-        lambda console: show_quorums(console, ensemble, analysis),
+    analysis = analyse_quorum_system(ensemble.quorums.voters, ensemble.quorums.is_quorum, parsed.max_seconds)
+    delivery.write_and_show(
+        serialize_quorums(ensemble, analysis),
+        lambda console: print_quorums(console, ensemble, analysis),
         brief=replace(
-            brief_of_quorums(ensemble, analysis), next=(("each server", again(parsed, "--verbose")),)
+            summarize_quorums(ensemble, analysis),
+            next_commands=(("each server", format_command(parsed, "--verbose")),),
         ),
     )
-    return STATUSES[analysis.verdict]
+    return STATUS_BY_VERDICT[analysis.verdict]

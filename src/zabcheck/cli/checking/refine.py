@@ -5,23 +5,23 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.argument_types import whole
-from zabcheck.checker.dsl.model import Kind, Model
+from zabcheck.argument_types import IntegerParser
+from zabcheck.checker.dsl.model import Model, PropertyKind
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Limits, Options, Problem
-from zabcheck.checker.exploration.refinement_mapping import Refines
-from zabcheck.checker.run import search
-from zabcheck.cli.arguments import Parser, add, again
-from zabcheck.cli.checking.search_runner import progress_shown
-from zabcheck.cli.exit_status import STATUSES, Status, tell
-from zabcheck.cli.options import add_question, add_seconds, question
-from zabcheck.cli.report_writer import Delivery, add_detail, add_json, add_pictures
+from zabcheck.checker.exploration.refinement_mapping import RefinementProperty
+from zabcheck.checker.run import run_search
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.checking.search_runner import show_progress
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, print_stderr
+from zabcheck.cli.options import add_query_options, add_time_limit, build_query
+from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_json_option, add_verbose_option
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Sequence
 
-    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.proof.result import RefinementResult
     from zabcheck.checker.result import Progress
 
@@ -37,55 +37,61 @@ exit status: 0 every step within the bounds is allowed, 1 a step is not, 2 wrong
              3 not decided: a limit was reached, a single run was followed, or it was interrupted"""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command, without those of any scope."""
-    made = Parser("refine", DESCRIPTION, EPILOG)
-    add_question(made)
-    add(made, "--counterexample", "follow a shortest run that violates a property, rather than every run")
+    made = CommandParser("refine", DESCRIPTION, EPILOG)
+    add_query_options(made)
+    add_option(
+        made, "--counterexample", "follow a shortest run that violates a property, rather than every run"
+    )
     limits = made.add_argument_group("limits (reaching one makes the verdict incomplete)")
-    add(limits, "--max-steps N", "steps of the model", type=whole(1))
-    add_seconds(limits)
+    add_option(limits, "--max-steps N", "steps of the model", type=IntegerParser(1))
+    add_time_limit(limits)
     output = made.add_argument_group("output")
-    add_json(output)
-    add_pictures(output, "the run that leads to the wrong step")
-    add_detail(output)
+    add_json_option(output)
+    add_diagram_options(output, "the run that leads to the wrong step")
+    add_verbose_option(output)
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    model, parsed = parser().for_model(arguments)
+    model, parsed = build_parser().parse_and_load_model(arguments)
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
     if model.base.name not in REFINEMENTS:
-        return _own(model, parsed, arguments)
-    asked = question(model, parsed)
-    delivery = Delivery(parsed)
-    with progress_shown(asked, quiet=parsed.quiet) as listener:
-        result = _refine(asked, parsed, listener)
+        return _check_declared_refinements(model, parsed, arguments)
+    asked = build_query(model, parsed)
+    delivery = ReportWriter(parsed)
+    with show_progress(asked, quiet=parsed.quiet) as listener:
+        result = _check_against_abstract_zab(asked, parsed, listener)
     if result is None:
-        tell("zabcheck: no property was seen violated, so there is no run to follow")
-        return Status.UNDECIDED
-    from zabcheck.reports.commands.refine import brief_of_refinement, refinement_document, show_refinement
-    from zabcheck.reports.html import page_of_refinement
+        print_stderr("zabcheck: no property was seen violated, so there is no run to follow")
+        return ExitStatus.UNDECIDED
+    from zabcheck.reports.commands.refine import print_refinement, serialize_refinement, summarize_refinement
+    from zabcheck.reports.html import build_refinement_page
 
     result = replace(result, subject=asked.subject)
-    delivery.deliver(
-        refinement_document(result),
-        lambda console: show_refinement(console, result),
-        page=lambda: page_of_refinement(result),
+    delivery.write_and_show(
+        serialize_refinement(result),
+        lambda console: print_refinement(console, result),
+        page=lambda: build_refinement_page(result),
         brief=replace(
-            brief_of_refinement(result), open=asked.remarks, next=(("more", again(parsed, "--verbose")),)
+            summarize_refinement(result),
+            caveats=asked.remarks,
+            next_commands=(("more", format_command(parsed, "--verbose")),),
         ),
     )
-    return STATUSES[result.verdict]
+    return STATUS_BY_VERDICT[result.verdict]
 
 
-def _own(model: Model[Any], parsed: argparse.Namespace, arguments: Sequence[str]) -> int:
+def _check_declared_refinements(
+    model: Model[Any], parsed: argparse.Namespace, arguments: Sequence[str]
+) -> int:
     """Check the refinements that a model declares itself, which are properties like any other."""
     from zabcheck.cli.checking import check
 
-    names = [prop.name for prop in model.properties.values() if isinstance(prop, Refines)]
+    names = [prop.name for prop in model.properties.values() if isinstance(prop, RefinementProperty)]
     if not names:
         raise UsageError(f"model {model.name} refines nothing: name its specification with @model.refines(…)")
     if parsed.counterexample or parsed.max_steps:
@@ -93,33 +99,37 @@ def _own(model: Model[Any], parsed: argparse.Namespace, arguments: Sequence[str]
     return check.run([*arguments, *(word for name in names for word in ("--property", name))])
 
 
-def _refine(
-    asked: Question, parsed: argparse.Namespace, listener: Callable[[Progress], None]
+def _check_against_abstract_zab(
+    asked: Query, parsed: argparse.Namespace, listener: Callable[[Progress], None]
 ) -> RefinementResult | None:
     """Follow every run, or one that violates a property, if there is one."""
-    from zabcheck.checker.proof.refinement import check_refinement, follow_run
+    from zabcheck.checker.proof.refinement import check_refinement, check_refinement_of_run
     from zabcheck.model.abstract import THEORY
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
     refinement = REFINEMENTS[asked.model.base.name]
     if not parsed.counterexample:
         limits = Limits(seconds=parsed.max_seconds)
-        options = Options((_any_invariant(asked),), limits, on_progress=listener)
-        problem = Problem(asked.model, asked.varied, options, asked.variants)
+        options = Options((_pick_invariant(asked),), limits, on_progress=listener)
+        problem = Problem(asked.model, asked.varied_scope, options, asked.variants)
         return check_refinement(problem, THEORY, refinement, parsed.max_steps)
     options = Options(asked.options.properties, liveness=False, on_progress=listener)
-    problem = Problem(asked.model, asked.varied, options, asked.variants)
-    found = search(problem).found
+    problem = Problem(asked.model, asked.varied_scope, options, asked.variants)
+    found = run_search(problem).hits
     violated = [
-        found[p.name] for p in problem.selection.checked if p.kind is not Kind.GOAL and p.name in found
+        found[p.name]
+        for p in problem.selection.checked
+        if p.kind is not PropertyKind.GOAL and p.name in found
     ]
     if not violated:
         return None
-    root, path = min(violated, key=lambda one: one.depth).path()
-    return follow_run(problem, THEORY, refinement, root, path)
+    root, path = min(violated, key=lambda one: one.depth).build_path()
+    return check_refinement_of_run(problem, THEORY, refinement, root, path)
 
 
-def _any_invariant(asked: Question) -> str:
+def _pick_invariant(asked: Query) -> str:
     """One property, since none means all: they are not what is asked for."""
     properties = asked.model.properties.values()
-    return next(p.name for p in properties if p.kind is Kind.INVARIANT and p.applies(asked.scope))
+    return next(
+        p.name for p in properties if p.kind is PropertyKind.INVARIANT and p.is_applicable(asked.scope)
+    )

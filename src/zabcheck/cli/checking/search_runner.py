@@ -8,76 +8,88 @@ import sys
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from zabcheck.api import answer
-from zabcheck.cli.arguments import add, again
-from zabcheck.cli.output import destination, write
-from zabcheck.cli.report_writer import EVENTS, FORMATS, Delivery, add_ci, add_detail, add_json, add_pictures
-from zabcheck.cli.signals import Interruption
-from zabcheck.model_loader import is_path
+from zabcheck.api import run_and_explain
+from zabcheck.cli.arguments import add_option, format_command
+from zabcheck.cli.output import check_destination, write_file
+from zabcheck.cli.report_writer import (
+    EVENT_FORMATS,
+    EXPORT_FORMATS,
+    ReportWriter,
+    add_ci_options,
+    add_diagram_options,
+    add_json_option,
+    add_verbose_option,
+)
+from zabcheck.cli.signals import InterruptHandler
+from zabcheck.model_loader import is_model_path
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator
 
-    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult, Progress
-    from zabcheck.cli.arguments import Parser
+    from zabcheck.cli.arguments import CommandParser
     from zabcheck.traces.event import Base
 
 
-def add_output(parser: Parser) -> None:
+def add_output_options(parser: CommandParser) -> None:
     """Add what is shown and written."""
     output = parser.add_argument_group("output")
-    add_json(output)
-    add_ci(output)
-    add_pictures(output, "the counterexample or witness", FORMATS | EVENTS)
-    add(output, "--charts FILE", "write the search in numbers and charts, as a picture (SVG)")
-    add_detail(output)
+    add_json_option(output)
+    add_ci_options(output)
+    add_diagram_options(output, "the counterexample or witness", EXPORT_FORMATS | EVENT_FORMATS)
+    add_option(output, "--charts FILE", "write the search in numbers and charts, as a picture (SVG)")
+    add_verbose_option(output)
 
 
 @contextmanager
-def progress_shown(asked: Question, *, quiet: bool) -> Iterator[Callable[[Progress], None]]:
+def show_progress(asked: Query, *, quiet: bool) -> Iterator[Callable[[Progress], None]]:
     """A listener to the progress of a search, which is shown on the terminal, and which Ctrl-C ends."""
-    from zabcheck.reports.tty.progress import reporter_for
+    from zabcheck.reports.tty.progress import create_reporter
 
     with (
-        Interruption(quiet=quiet) as interruption,
-        reporter_for(sys.stderr, asked.title, quiet=quiet) as reporter,
+        InterruptHandler(quiet=quiet) as interruption,
+        create_reporter(sys.stderr, asked.title, quiet=quiet) as reporter,
     ):
-        yield interruption.listening(reporter)
+        yield interruption.wrap_listener(reporter)
 
 
-def conduct(parsed: argparse.Namespace, asked: Question, simulation: Simulation | None = None) -> CheckResult:
+def search_and_report(
+    parsed: argparse.Namespace, asked: Query, simulation: Simulation | None = None
+) -> CheckResult:
     """Answer a question, showing its progress, and deliver the result."""
-    delivery = Delivery(parsed, FORMATS | EVENTS)
-    charts = destination(parsed.charts, "--charts")
-    with progress_shown(asked, quiet=parsed.quiet) as listener:
-        result = answer(asked.heard_by(listener), parsed.engine, simulation)
-    from zabcheck.reports.commands.check_suite import check_suite
-    from zabcheck.reports.commands.check_summary import brief_of
+    delivery = ReportWriter(parsed, EXPORT_FORMATS | EVENT_FORMATS)
+    charts = check_destination(parsed.charts, "--charts")
+    with show_progress(asked, quiet=parsed.quiet) as listener:
+        result = run_and_explain(asked.with_progress_listener(listener), parsed.engine, simulation)
+    from zabcheck.reports.commands.check_suite import build_check_suite
+    from zabcheck.reports.commands.check_summary import summarize_check
     from zabcheck.reports.commands.check_verbose import show_result
-    from zabcheck.reports.diagram.charts import statistics
-    from zabcheck.reports.html import page_of
-    from zabcheck.reports.json import document
+    from zabcheck.reports.diagram.charts import render_statistics_svg
+    from zabcheck.reports.html import build_check_page
+    from zabcheck.reports.json import serialize_check_result
 
     walks = f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
-    delivery.deliver(
-        document(
+    delivery.write_and_show(
+        serialize_check_result(
             _add_skipped_properties(result, asked), dataclasses.asdict(simulation) if simulation else None
         ),
         lambda console: show_result(console, result, walks=walks),
-        [check_suite(result, asked.title, parsed.model, again(parsed))],
-        lambda: page_of(result),
-        lambda: _events(result, asked),
-        dataclasses.replace(brief_of(result, walks), next=tuple(_next(parsed, result))),
+        [build_check_suite(result, asked.title, parsed.model, format_command(parsed))],
+        lambda: build_check_page(result),
+        lambda: _record_trace_events(result, asked),
+        dataclasses.replace(
+            summarize_check(result, walks), next_commands=tuple(_suggest_commands(parsed, result))
+        ),
     )
     if charts is not None:
-        write(charts, statistics(result).encode("utf-8", "replace"))
+        write_file(charts, render_statistics_svg(result).encode("utf-8", "replace"))
     return result
 
 
-def _add_skipped_properties(result: CheckResult, asked: Question) -> CheckResult:
+def _add_skipped_properties(result: CheckResult, asked: Query) -> CheckResult:
     """List the properties that ``--bug`` skips once the bug's own property is violated."""
     from zabcheck.checker.result import PropertyResult
 
@@ -92,30 +104,30 @@ def _add_skipped_properties(result: CheckResult, asked: Question) -> CheckResult
     return dataclasses.replace(result, properties={**result.properties, **skipped})
 
 
-def _next(parsed: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:
+def _suggest_commands(parsed: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:
     """The commands that one would type next, each after what it is good for."""
     from zabcheck.reports.commands.guarantees import list_exercised
 
     has_run = result.counterexample or result.witness
     for name in () if has_run else list_exercised(result):
         if goal := result.properties[name].coverage_goal:
-            yield f"run for {name}", again(parsed, "--witness", goal.name)
+            yield f"run for {name}", format_command(parsed, "--witness", goal.name)
     yield from ((each.purpose, each.command) for each in result.suggestions)
-    yield "every step" if has_run else "more", again(parsed, "--verbose")
+    yield "every step" if has_run else "more", format_command(parsed, "--verbose")
     if has_run and not parsed.html:
-        yield "as a page", again(parsed, "--html", "run.html")
+        yield "as a page", format_command(parsed, "--html", "run.html")
     if has_run and parsed.json:
-        own = ["--model", parsed.model] if is_path(parsed.model) else []
+        own = ["--model", parsed.model] if is_model_path(parsed.model) else []
         yield "take it again", shlex.join(["zabcheck", "replay", parsed.json, *own])
 
 
-def _events(result: CheckResult, asked: Question) -> list[Base]:
+def _record_trace_events(result: CheckResult, asked: Query) -> list[Base]:
     """The counterexample or witness, taken once more, as events."""
-    from zabcheck.checker.counterexample.replay import rerun
+    from zabcheck.checker.counterexample.replay import replay_trace
     from zabcheck.traces.step_matching.recorder import record_run
 
     trace = result.counterexample or result.witness
     if trace is None:
         return []
-    path = rerun(asked.model, asked.varied, trace).path
-    return record_run(asked.model, asked.varied, path, trace, "zabcheck")
+    path = replay_trace(asked.model, asked.varied_scope, trace).path
+    return record_run(asked.model, asked.varied_scope, path, trace, "zabcheck")

@@ -5,40 +5,42 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.api import answer
-from zabcheck.checker.dsl.model import LIVENESS, Kind
+from zabcheck.api import run_and_explain
+from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.exploration.simulation import Simulation
 from zabcheck.checker.run import native_available
-from zabcheck.cli.checking.search_runner import progress_shown
-from zabcheck.option_parsing import options_in
+from zabcheck.cli.checking.search_runner import show_progress
+from zabcheck.option_parsing import parse_search_options
 
 if TYPE_CHECKING:
     import argparse
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Options
-    from zabcheck.checker.exploration.query import Question
+    from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult
-    from zabcheck.reports.result_reader import WrittenResult
+    from zabcheck.reports.result_reader import StoredResult
 
 
 def run_stored_query(
-    query: Question, stored: WrittenResult, violated: str, parsed: argparse.Namespace
+    query: Query, stored: StoredResult, violated: str, parsed: argparse.Namespace
 ) -> CheckResult:
     """Repeat the search or simulation of ``stored`` in the scope of ``query``, under the command line's limits.
 
     The property ``violated``, that of the stored counterexample, is always checked and is reported in preference.
     If it is the goal of a stored witness, the search looks for a new witness.
     """
-    options = _restore_options(query.model, stored, violated, options_in(vars(parsed)))
+    options = _restore_options(query.model, stored, violated, parse_search_options(vars(parsed)))
     walks = stored.simulation
     simulation = Simulation(walks.seed, walks.walks, walks.length) if walks else None
 
     def search(options: Options) -> CheckResult:
-        with progress_shown(query, quiet=parsed.quiet) as listener:
-            return answer(replace(query, options=options).heard_by(listener), simulation=simulation)
+        with show_progress(query, quiet=parsed.quiet) as listener:
+            return run_and_explain(
+                replace(query, options=options).with_progress_listener(listener), simulation=simulation
+            )
 
-    if query.model.properties[violated].kind is Kind.GOAL:
+    if query.model.properties[violated].kind is PropertyKind.GOAL:
         return search(replace(options, witness=violated))
     result = search(options)
     if result.counterexample is None or result.counterexample.property == violated:
@@ -51,16 +53,16 @@ def run_stored_query(
     return original if original.counterexample else result
 
 
-def _restore_options(model: Model[Any], stored: WrittenResult, violated: str, defaults: Options) -> Options:
+def _restore_options(model: Model[Any], stored: StoredResult, violated: str, defaults: Options) -> Options:
     """Infer the properties and search options of the query that produced ``stored``."""
     listed = {violated, *map(model.property_name, stored.properties)}
     skipped = {model.property_name(name) for name, was in stored.properties.items() if was == "not checked"}
     checked = [p for p in model.properties.values() if p.name == violated or p.name in listed - skipped]
     # A result does not record whether its goals were required, so they are left out.
-    names = tuple(p.name for p in checked if p.kind is not Kind.GOAL)
+    names = tuple(p.name for p in checked if p.kind is not PropertyKind.GOAL)
     # An unknown property may have been renamed; checking all properties covers its new name.
     checks_all = not listed < model.properties.keys()
-    liveness = {p.name for p in model.properties.values() if p.kind in LIVENESS}
+    liveness = {p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS}
     return replace(
         defaults,
         properties=() if checks_all else names,

@@ -17,18 +17,18 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
     from pathlib import Path
 
-NAME = "control.socket"
-SAID, MISTAKE = "said", "mistake"
+SOCKET_NAME = "control.socket"
+OUTPUT_KEY, ERROR_KEY = "said", "mistake"
 
 
-def tell(folder: Path, order: str) -> str:
+def send_command(folder: Path, order: str) -> str:
     """Give an order to the ensemble that runs in a folder; what it says.
 
     Raises:
         UsageError: None runs there, or it cannot do that.
     """
     try:
-        with _connected(folder) as connection, connection.makefile("rwb") as stream:
+        with _connect(folder) as connection, connection.makefile("rwb") as stream:
             stream.write(json.dumps(order).encode() + b"\n")
             stream.flush()
             answer = json.loads(stream.readline() or "{}")
@@ -36,16 +36,16 @@ def tell(folder: Path, order: str) -> str:
         raise UsageError(
             f"no ensemble runs in {folder} ({error.strerror}); zabcheck run --data {folder} starts one"
         ) from error
-    if SAID not in answer:
-        raise UsageError(answer.get(MISTAKE, f"the ensemble in {folder} ended before it answered"))
-    return str(answer[SAID])
+    if OUTPUT_KEY not in answer:
+        raise UsageError(answer.get(ERROR_KEY, f"the ensemble in {folder} ended before it answered"))
+    return str(answer[OUTPUT_KEY])
 
 
-def _connected(folder: Path) -> socket.socket:
+def _connect(folder: Path) -> socket.socket:
     connection = socket.socket(socket.AF_UNIX)
     try:
         with contextlib.chdir(folder):  # the path of a socket must be short
-            connection.connect(NAME)
+            connection.connect(SOCKET_NAME)
     except OSError:
         connection.close()
         raise
@@ -53,42 +53,42 @@ def _connected(folder: Path) -> socket.socket:
 
 
 @contextlib.contextmanager
-def claimed(folder: Path) -> Iterator[socket.socket]:
+def bind_control_socket(folder: Path) -> Iterator[socket.socket]:
     """The socket for orders to the ensemble in a folder; only its owner may run the ensemble.
 
     Raises:
         UsageError: It runs already.
     """
     with contextlib.suppress(OSError):
-        _connected(folder).close()
+        _connect(folder).close()
         raise UsageError(
             f"an ensemble runs in {folder}; zabcheck run --data {folder} --tell status says more of it"
         )
     with socket.socket(socket.AF_UNIX) as orders:
         try:
-            (folder / NAME).unlink(missing_ok=True)
+            (folder / SOCKET_NAME).unlink(missing_ok=True)
             with contextlib.chdir(folder):
-                orders.bind(NAME)
+                orders.bind(SOCKET_NAME)
         except OSError as error:
             raise UsageError(f"cannot use {folder} for orders: {error.strerror}") from error
         orders.listen()
         try:
             yield orders
         finally:
-            (folder / NAME).unlink(missing_ok=True)
+            (folder / SOCKET_NAME).unlink(missing_ok=True)
 
 
 @contextlib.asynccontextmanager
-async def listening(orders: socket.socket, obey: Callable[[str], Awaitable[str]]) -> AsyncIterator[None]:
+async def serve_commands(orders: socket.socket, obey: Callable[[str], Awaitable[str]]) -> AsyncIterator[None]:
     """While entered, orders are taken."""
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(OSError, ValueError):
             order = json.loads(await reader.readline())
             try:
-                answer = {SAID: await obey(str(order))}
+                answer = {OUTPUT_KEY: await obey(str(order))}
             except UsageError as error:
-                answer = {MISTAKE: str(error)}
+                answer = {ERROR_KEY: str(error)}
             writer.write(json.dumps(answer).encode() + b"\n")
             await writer.drain()
 

@@ -13,9 +13,9 @@ from zabcheck.checker.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.conformance.recipes.workload import Company
+    from zabcheck.conformance.recipes.workload import RecipeWorkload
 
-FAULTS = {
+UNDO_COMMANDS = {
     "kill leader": "start",
     "kill follower": "start",
     "pause leader": "resume",
@@ -25,17 +25,19 @@ FAULTS = {
 }
 """By order, the one that takes it back: one server or link at a time, so that a quorum is left or comes back."""
 
-LASTS = (0.2, 4.0)
+FAULT_DURATION_RANGE = (0.2, 4.0)
 """The fewest and most seconds of such a fault; some outlast a session."""
 
-BETWEEN = (0.1, 1.0)
+FAULT_INTERVAL_RANGE = (0.1, 1.0)
 """The fewest and most seconds between two faults."""
 
-CLIENTS = 0.7
+CLIENT_FAULT_PROBABILITY = 0.7
 """The share of faults that are a client's, which the others hardly notice."""
 
 
-def trouble(give: Callable[[str], object], company: Company, seconds: float, seed: int) -> Counter[str]:
+def inject_faults(
+    give: Callable[[str], object], company: RecipeWorkload, seconds: float, seed: int
+) -> Counter[str]:
     """Let things go wrong for so long, and put all right. Returns how often each fault happened.
 
     Args:
@@ -46,14 +48,14 @@ def trouble(give: Callable[[str], object], company: Company, seconds: float, see
     """
     random, happened = Random(seed), Counter[str]()
     end = time.monotonic() + seconds
-    while time.monotonic() < end and not company.over.wait(random.uniform(*BETWEEN)):
-        if random.random() < CLIENTS:
-            happened[company.disturb(random)] += 1
+    while time.monotonic() < end and not company.stopping.wait(random.uniform(*FAULT_INTERVAL_RANGE)):
+        if random.random() < CLIENT_FAULT_PROBABILITY:
+            happened[company.inject_client_fault(random)] += 1
             continue
-        fault = random.choice([*FAULTS])
+        fault = random.choice([*UNDO_COMMANDS])
         with suppress(UsageError):  # nobody leads just now
             give(fault)
             happened[fault] += 1
-            company.over.wait(random.uniform(*LASTS))
-        give(FAULTS[fault])
+            company.stopping.wait(random.uniform(*FAULT_DURATION_RANGE))
+        give(UNDO_COMMANDS[fault])
     return happened

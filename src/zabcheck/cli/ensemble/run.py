@@ -9,16 +9,16 @@ from pathlib import Path
 from tempfile import mkdtemp
 from typing import TYPE_CHECKING
 
-from zabcheck.argument_types import LARGEST, seconds, whole
-from zabcheck.checker.dsl.scope import flag
+from zabcheck.argument_types import MAX_INTEGER, IntegerParser, parse_seconds
+from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import closest
-from zabcheck.cli.arguments import Parser, add
-from zabcheck.cli.ensemble.control_socket import claimed
-from zabcheck.cli.ensemble.control_socket import tell as give
-from zabcheck.cli.exit_status import Status
-from zabcheck.cli.options import add_behaviour, behaviour
-from zabcheck.cli.output import printing
+from zabcheck.checker.suggestions import suggest_name
+from zabcheck.cli.arguments import CommandParser, add_option
+from zabcheck.cli.ensemble.control_socket import bind_control_socket
+from zabcheck.cli.ensemble.control_socket import send_command as give
+from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.options import add_release_options, resolve_release_and_bugs
+from zabcheck.cli.output import open_stdout
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -44,59 +44,65 @@ with --recipe: 0 all that was noted conforms, 1 a property is violated, or a cli
              2 the recipe has a mistake, or no server answers, 3 not decided"""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command."""
-    made = Parser("run", DESCRIPTION, EPILOG)
-    add(
+    made = CommandParser("run", DESCRIPTION, EPILOG)
+    add_option(
         made, "--data DIR", "the folder; one that has an ensemble goes on (default: a new one, which is kept)"
     )
-    add(made, "--servers N", "how many vote (default 3)", type=whole(2, 99))
-    add(made, "--observers N", "how many do not (default 0)", type=whole(0, 99))
+    add_option(made, "--servers N", "how many vote (default 3)", type=IntegerParser(2, 99))
+    add_option(made, "--observers N", "how many do not (default 0)", type=IntegerParser(0, 99))
     text = "of the first server, the others count on (default 2181)"
-    add(made, "--client-port PORT", text, type=whole(1, 65000))
-    add(made, "--tick MS", "tickTime in milliseconds (default 500)", type=whole(10, 60_000))
-    add(
+    add_option(made, "--client-port PORT", text, type=IntegerParser(1, 65000))
+    add_option(made, "--tick MS", "tickTime in milliseconds (default 500)", type=IntegerParser(10, 60_000))
+    add_option(
         made,
         "--set KEY=VALUE...",
         "a line in the zoo.cfg of all servers, such as snapCount=1000 (repeatable)",
     )
-    add_behaviour(made)
-    add(made, "--tell ORDER", "give an order, such as 'kill leader', to the ensemble that runs in DIR")
+    add_release_options(made)
+    add_option(made, "--tell ORDER", "give an order, such as 'kill leader', to the ensemble that runs in DIR")
     recipe = made.add_argument_group("recipes")
-    add(recipe, "--recipe NAME", "let clients run this recipe (zabcheck models), or that of a .py file")
-    add(recipe, "--clients N", "how many clients (default: as in the model)", type=whole(1, 99))
-    add(recipe, "--variant NAME...", "with this known bug of the recipe (zabcheck variants; repeatable)")
-    add(recipe, "--seconds S", "for so long (default 30)", type=seconds)
-    add(recipe, "--seed N", "other faults (default 0)", type=whole(0, LARGEST))
+    add_option(
+        recipe, "--recipe NAME", "let clients run this recipe (zabcheck models), or that of a .py file"
+    )
+    add_option(
+        recipe, "--clients N", "how many clients (default: as in the model)", type=IntegerParser(1, 99)
+    )
+    add_option(
+        recipe, "--variant NAME...", "with this known bug of the recipe (zabcheck variants; repeatable)"
+    )
+    add_option(recipe, "--seconds S", "for so long (default 30)", type=parse_seconds)
+    add_option(recipe, "--seed N", "other faults (default 0)", type=IntegerParser(0, MAX_INTEGER))
     text = "on these servers, such as a:2181,b:2181, without faults, below one new node that is deleted then"
-    add(recipe, "--hosts HOSTS", text)
+    add_option(recipe, "--hosts HOSTS", text)
     return made
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    parsed = parser().read(arguments)
-    _require_sense(parsed)
+    parsed = build_parser().parse(arguments)
+    _check_option_conflicts(parsed)
     if parsed.tell is not None:
         if said := give(Path(parsed.data), parsed.tell):
-            with printing() as stream:
+            with open_stdout() as stream:
                 stream.write(f"{said}\n")
-        return Status.HOLDS
+        return ExitStatus.HOLDS
     play = None
     if parsed.recipe is not None:
-        from zabcheck.cli.ensemble.workload import Play
+        from zabcheck.cli.ensemble.workload import WorkloadRunner
 
-        play = Play(parsed)
+        play = WorkloadRunner(parsed)
         if parsed.hosts is not None:
-            asyncio.run(play.attend(parsed.hosts, _folder(parsed)))
-            return play.judge()
-    from zabcheck.cli.ensemble.shell import Desk
+            asyncio.run(play.run_on_hosts(parsed.hosts, _create_history_dir(parsed)))
+            return play.validate_and_report()
+    from zabcheck.cli.ensemble.shell import EnsembleShell
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
-    ensemble = LocalEnsemble(_layout(parsed))
-    with claimed(ensemble.layout.folder) as orders:
-        asyncio.run(Desk(ensemble, quiet=parsed.quiet).attend(orders, play))
-    return play.judge() if play else Status.HOLDS
+    ensemble = LocalEnsemble(_build_layout(parsed))
+    with bind_control_socket(ensemble.layout.folder) as orders:
+        asyncio.run(EnsembleShell(ensemble, quiet=parsed.quiet).run(orders, play))
+    return play.validate_and_report() if play else ExitStatus.HOLDS
 
 
 def check_paths(paths: CommandPaths) -> None:
@@ -129,7 +135,7 @@ def _is_foreign(home: Path) -> bool:
     return not all(re.search(line, text, re.MULTILINE) for line in lines)
 
 
-def _require_sense(parsed: Namespace) -> None:
+def _check_option_conflicts(parsed: Namespace) -> None:
     """Refuse options that need another one, or that say nothing beside another one."""
     if parsed.data == "":
         raise UsageError("--data: expected a folder, not an empty name; without --data, a new one is made")
@@ -143,12 +149,14 @@ def _require_sense(parsed: Namespace) -> None:
             raise UsageError(f"--{name} needs a recipe: --recipe NAME, such as lock")
     for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed"):
         if parsed.hosts is not None and name in given:
-            raise UsageError(f"{flag(name)} is about servers that are started here, not those of --hosts")
+            raise UsageError(
+                f"{format_flag(name)} is about servers that are started here, not those of --hosts"
+            )
     if parsed.tell is not None and parsed.recipe is not None:
         raise UsageError("--tell gives an order to an ensemble that runs: leave --recipe out")
 
 
-def _folder(parsed: Namespace) -> Path:
+def _create_history_dir(parsed: Namespace) -> Path:
     """The folder for what clients note."""
     if not parsed.data:
         return Path(mkdtemp(prefix="zabcheck-"))
@@ -162,11 +170,11 @@ def _folder(parsed: Namespace) -> Path:
     return folder
 
 
-def _layout(parsed: Namespace) -> EnsembleLayout:
+def _build_layout(parsed: Namespace) -> EnsembleLayout:
     """The ensemble in the folder, with what was asked for besides."""
     from zabcheck.implementation.local.layout import EnsembleLayout
 
-    settings, (release, bugs) = tuple(map(_line, parsed.set)), behaviour(parsed)
+    settings, (release, bugs) = tuple(map(_parse_setting, parsed.set)), resolve_release_and_bugs(parsed)
     names = ("servers", "observers", "client_port", "tick")
     given = {name: value for name in names if (value := getattr(parsed, name)) is not None}
     there = EnsembleLayout.in_folder(Path(parsed.data)) if parsed.data else EnsembleLayout(Path())
@@ -175,14 +183,14 @@ def _layout(parsed: Namespace) -> EnsembleLayout:
     return layout if parsed.data else replace(layout, folder=Path(mkdtemp(prefix="zabcheck-")))
 
 
-def _line(setting: str) -> str:
+def _parse_setting(setting: str) -> str:
     """A line of ``zoo.cfg`` that a server of ours follows."""
     from zabcheck.formats.config.java_properties import JavaProperty
-    from zabcheck.implementation.unsupported_settings import FOLLOWED, unsupported
+    from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS, find_unsupported_settings
 
     key, equals, value = setting.partition("=")
     if not (key and equals and setting.isprintable()):
         raise UsageError(f"--set: expected KEY=VALUE, such as snapCount=1000, not {setting!r}")
-    for line in unsupported([JavaProperty(key, value, "--set")]):
-        raise line.refusal(f"our servers do not have that{closest(key, FOLLOWED)}")
+    for line in find_unsupported_settings([JavaProperty(key, value, "--set")]):
+        raise line.make_error(f"our servers do not have that{suggest_name(key, SUPPORTED_KEYS)}")
     return f"{key}={value}".replace("\\", "\\\\")

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.suggestions import closest
+from zabcheck.checker.suggestions import suggest_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -15,84 +15,97 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Order:
+class ShellCommand:
     """An order; its servers are numbers or roles behind it."""
 
     usage: str
-    sentence: str
-    do: Callable[[LocalEnsemble, Sequence[int]], object]
-    counts: range
+    description: str
+    action: Callable[[LocalEnsemble, Sequence[int]], object]
+    arity: range
     """the numbers of servers that it may name"""
 
 
-MANY = 1000
+MAX_ARGUMENTS = 1000
 ROLES = ("leader", "follower", "observer")
-SERVERS = "N and M are numbers of servers, or leader, follower, observer"
+ARGUMENT_HELP = "N and M are numbers of servers, or leader, follower, observer"
 
 
-def _each(name: str) -> Callable[[LocalEnsemble, Sequence[int]], object]:
+def _apply_to_each(name: str) -> Callable[[LocalEnsemble, Sequence[int]], object]:
     """Do something to each of the servers, to all if none is named."""
     return lambda ensemble, sids: [getattr(ensemble, name)(sid) for sid in sids or ensemble.layout.sids]
 
 
-def _start(ensemble: LocalEnsemble, sids: Sequence[int]) -> None:
+def _start_servers(ensemble: LocalEnsemble, sids: Sequence[int]) -> None:
     """Start servers, and wait until it is known that they have."""
     ensemble.start(*sids)
     ensemble.require_started(*sids)
 
 
-ORDERS = {
-    "start": Order("start [N...]", "start servers, or all that are down", _start, range(MANY)),
-    "stop": Order("stop N...", "let servers stop", lambda e, s: e.stop(*s), range(1, MANY)),
-    "kill": Order("kill N...", "end servers at once, with SIGKILL", _each("kill"), range(1, MANY)),
-    "pause": Order("pause N...", "let servers stand still, with SIGSTOP", _each("pause"), range(1, MANY)),
-    "resume": Order("resume [N...]", "let them go on", _each("resume"), range(MANY)),
-    "cut": Order("cut N M", "let nothing pass between two servers", lambda e, s: e.cut(*s), range(2, 3)),
-    "mute": Order(
+SHELL_COMMANDS = {
+    "start": ShellCommand(
+        "start [N...]", "start servers, or all that are down", _start_servers, range(MAX_ARGUMENTS)
+    ),
+    "stop": ShellCommand("stop N...", "let servers stop", lambda e, s: e.stop(*s), range(1, MAX_ARGUMENTS)),
+    "kill": ShellCommand(
+        "kill N...", "end servers at once, with SIGKILL", _apply_to_each("kill"), range(1, MAX_ARGUMENTS)
+    ),
+    "pause": ShellCommand(
+        "pause N...",
+        "let servers stand still, with SIGSTOP",
+        _apply_to_each("pause"),
+        range(1, MAX_ARGUMENTS),
+    ),
+    "resume": ShellCommand("resume [N...]", "let them go on", _apply_to_each("resume"), range(MAX_ARGUMENTS)),
+    "cut": ShellCommand(
+        "cut N M", "let nothing pass between two servers", lambda e, s: e.cut(*s), range(2, 3)
+    ),
+    "mute": ShellCommand(
         "mute N M",
         "let nothing pass from one server to another",
         lambda e, s: e.cut(*s, one_way=True),
         range(2, 3),
     ),
-    "isolate": Order(
+    "isolate": ShellCommand(
         "isolate N",
         "cut all links of a server; clients still reach it",
         lambda e, s: e.isolate(*s),
         range(1, 2),
     ),
-    "reset": Order(
+    "reset": ShellCommand(
         "reset N M", "break the connections of two servers", lambda e, s: e.reset(*s), range(2, 3)
     ),
-    "heal": Order(
+    "heal": ShellCommand(
         "heal [N [M]]",
         "let pass everything between all, with one, or between two",
         lambda e, s: e.heal(*s),
         range(3),
     ),
-    "status": Order("status", "say what each server is", lambda _, __: None, range(1)),
-    "help": Order("help", "say this", lambda _, __: None, range(1)),
-    "quit": Order("quit", "stop the ensemble", lambda _, __: None, range(1)),
+    "status": ShellCommand("status", "say what each server is", lambda _, __: None, range(1)),
+    "help": ShellCommand("help", "say this", lambda _, __: None, range(1)),
+    "quit": ShellCommand("quit", "stop the ensemble", lambda _, __: None, range(1)),
 }
 
 
-def obey(ensemble: LocalEnsemble, line: str) -> str:
+def execute_command(ensemble: LocalEnsemble, line: str) -> str:
     """Carry out the order in a line, except ``quit``, which is the caller's part; the answer, or an empty text.
 
     Raises:
         UsageError: It says nothing that can be done, or it could not be done.
     """
     name, *words = line.split() or ["status"]
-    if (order := ORDERS.get(name)) is None:
-        raise UsageError(f"unknown order {name}{closest(name, ORDERS)}; help lists them")
-    if len(words) not in order.counts:
+    if (order := SHELL_COMMANDS.get(name)) is None:
+        raise UsageError(f"unknown order {name}{suggest_name(name, SHELL_COMMANDS)}; help lists them")
+    if len(words) not in order.arity:
         raise UsageError(f"expected {order.usage}, not {line.strip()}")
-    order.do(ensemble, _servers(ensemble, words))
+    order.action(ensemble, _resolve_sids(ensemble, words))
     if name == "help":
-        return "\n".join([*(f"{each.usage:<14}  {each.sentence}" for each in ORDERS.values()), SERVERS])
-    return "\n".join(table(ensemble.states(), ensemble.cuts)) if name == "status" else ""
+        return "\n".join(
+            [*(f"{each.usage:<14}  {each.description}" for each in SHELL_COMMANDS.values()), ARGUMENT_HELP]
+        )
+    return "\n".join(format_status_table(ensemble.states(), ensemble.cuts)) if name == "status" else ""
 
 
-def _servers(ensemble: LocalEnsemble, words: Sequence[str]) -> list[int]:
+def _resolve_sids(ensemble: LocalEnsemble, words: Sequence[str]) -> list[int]:
     """The servers that words name: each role is the next server that has it, in the latest epoch."""
     found: list[int] = []
     states = sorted(ensemble.states(), key=lambda state: -(state.epoch or 0)) if {*words} & {*ROLES} else []
@@ -106,20 +119,20 @@ def _servers(ensemble: LocalEnsemble, words: Sequence[str]) -> list[int]:
             ensemble.layout.require(int(word))
             found.append(int(word))
         else:
-            raise UsageError(f"there is no server {word}{closest(word, ROLES)}; {SERVERS}")
+            raise UsageError(f"there is no server {word}{suggest_name(word, ROLES)}; {ARGUMENT_HELP}")
     return found
 
 
-def next_words(sids: Iterable[int], typed: str) -> list[str]:
+def list_completions(sids: Iterable[int], typed: str) -> list[str]:
     """The words that can be next in a line, or go on with its last one."""
     name, *words = f"{typed}-".split()  # a word that is being typed counts, even if it is empty yet
     if not words:
-        return list(ORDERS)
-    order = ORDERS.get(name)
-    return [*ROLES, *map(str, sids)] if order and len(words) < order.counts.stop else []
+        return list(SHELL_COMMANDS)
+    order = SHELL_COMMANDS.get(name)
+    return [*ROLES, *map(str, sids)] if order and len(words) < order.arity.stop else []
 
 
-def table(states: Iterable[ServerState], cuts: Iterable[tuple[int, int]]) -> list[str]:
+def format_status_table(states: Iterable[ServerState], cuts: Iterable[tuple[int, int]]) -> list[str]:
     """A line for each server, with its role, epoch and zxid, and lines for the links that are cut."""
     lines = [f"{'server':<6}  {'process':<7}  {'role':<8}  {'epoch':>5}  zxid"]
     lines += [

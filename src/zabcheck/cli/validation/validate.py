@@ -10,20 +10,26 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.cli.arguments import Parser, add, again
-from zabcheck.cli.exit_status import STATUSES, Status, redraw
-from zabcheck.cli.options import add_memory, add_recording, add_seconds, redaction
-from zabcheck.cli.report_writer import Delivery, add_ci, add_detail, add_json, add_pictures
-from zabcheck.cli.signals import Interruption
-from zabcheck.cli.validation.follow import follow, say_lines
-from zabcheck.option_parsing import limits_in
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.exit_status import STATUS_BY_VERDICT, ExitStatus, redraw_status_line
+from zabcheck.cli.options import add_memory_limit, add_recording_options, add_time_limit, prepare_redaction
+from zabcheck.cli.report_writer import (
+    ReportWriter,
+    add_ci_options,
+    add_diagram_options,
+    add_json_option,
+    add_verbose_option,
+)
+from zabcheck.cli.signals import InterruptHandler
+from zabcheck.cli.validation.follow import follow_logs, print_lines
+from zabcheck.option_parsing import parse_limits
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator, Sequence
 
     from zabcheck.traces.event import Base
-    from zabcheck.traces.ingest.recording import Whole
+    from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.outcome import Outcome
 
 DESCRIPTION = """\
@@ -37,30 +43,32 @@ exit status: 0 the recording conforms, 1 it violates a property, or acknowledged
              suffice to tell, 4 no violation, but at the end of the logs there is no leader, or a
              server cannot start or join"""
 
-MOST_EVENTS = 1_000_000
+MAX_EVIDENCE_EVENTS = 1_000_000
 """Events of a recording that is kept whole as evidence."""
-WORST_FIRST = (Status.VIOLATED, Status.OUTAGE, Status.UNDECIDED, Status.HOLDS)
+STATUS_PRECEDENCE = (ExitStatus.VIOLATED, ExitStatus.OUTAGE, ExitStatus.UNDECIDED, ExitStatus.HOLDS)
 """Exit statuses of recordings, the one first that counts for several."""
 
 
-def parser() -> Parser:
+def build_parser() -> CommandParser:
     """The options of the command."""
-    made = Parser("validate", DESCRIPTION, EPILOG)
-    add_recording(made)
-    add(made, "--each", "each PATH is a recording of its own; coverage adds up")
-    add(made, "--follow", "read logs as they are written, and say what changes; - is standard input")
-    add(made, "--recipe lock=PATH...", "find who stands twice in the line for a lock below PATH (repeatable)")
+    made = CommandParser("validate", DESCRIPTION, EPILOG)
+    add_recording_options(made)
+    add_option(made, "--each", "each PATH is a recording of its own; coverage adds up")
+    add_option(made, "--follow", "read logs as they are written, and say what changes; - is standard input")
+    add_option(
+        made, "--recipe lock=PATH...", "find who stands twice in the line for a lock below PATH (repeatable)"
+    )
     limits = made.add_argument_group("limits (reaching one makes the verdict inconclusive)")
-    add_memory(limits)
-    add_seconds(limits)
-    add_json(made)
-    add_ci(made)
-    add_pictures(made.add_argument_group("to look at"), "the first violation")
-    add_detail(made)
+    add_memory_limit(limits)
+    add_time_limit(limits)
+    add_json_option(made)
+    add_ci_options(made)
+    add_diagram_options(made.add_argument_group("to look at"), "the first violation")
+    add_verbose_option(made)
     return made
 
 
-def _locks(recipes: Sequence[str]) -> list[str]:
+def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
     """The paths of the locks that were named."""
     for recipe in recipes:
         if not recipe.startswith("lock=/"):
@@ -70,91 +78,96 @@ def _locks(recipes: Sequence[str]) -> list[str]:
 
 def run(arguments: Sequence[str]) -> int:
     """Run the command."""
-    parsed = parser().read(arguments)
+    parsed = build_parser().parse(arguments)
     if parsed.follow and parsed.each:
         raise UsageError("--follow is for one ensemble, --each makes several recordings")
-    locks = _locks(parsed.recipe)
+    locks = _parse_lock_paths(parsed.recipe)
     if parsed.follow and locks:
         raise UsageError("--recipe is for transaction logs, which --follow does not read")
     if parsed.follow and parsed.redact:
         raise UsageError(
             "--redact is for what can be shown to others, and --follow shows it here: leave one out"
         )
-    is_told, names = not parsed.quiet, redaction(parsed)
+    is_told, names = not parsed.quiet, prepare_redaction(parsed)
     parsed.quiet = parsed.quiet or parsed.follow  # what it says as it goes is enough
-    delivery = Delivery(parsed)
-    say = say_lines if is_told and delivery.is_text else lambda *_: None
-    if parsed.each and delivery.is_drawn:
+    delivery = ReportWriter(parsed)
+    say = print_lines if is_told and delivery.prints_text else lambda *_: None
+    if parsed.each and delivery.needs_diagram:
         raise UsageError("--each makes several recordings: a page, picture or diagram is of one")
     from zabcheck.reports.commands.validate import (
-        brief_of_outcome,
-        coverage_document,
+        build_coverage_document,
+        build_validation_document,
         show_coverage,
         show_validation,
-        validation_document,
+        summarize_outcome,
     )
-    from zabcheck.reports.commands.validate_suite import validation_suite
-    from zabcheck.reports.html import page_of_outcome
-    from zabcheck.traces.coverage import Coverage
+    from zabcheck.reports.commands.validate_suite import build_validation_suite
+    from zabcheck.reports.html import build_validation_page
+    from zabcheck.traces.coverage import CoverageTracker
     from zabcheck.traces.ingest.recording import open_recording
-    from zabcheck.traces.validate import judge
+    from zabcheck.traces.validate import validate_recording
 
-    suites, documents, statuses, coverage, page = [], [], set(), Coverage(), None
-    interruption = Interruption(quiet=parsed.quiet)
+    suites, documents, statuses, coverage, page = [], [], set(), CoverageTracker(), None
+    interruption = InterruptHandler(quiet=parsed.quiet)
     for paths in [(path,) for path in parsed.paths] if parsed.each else [tuple(parsed.paths)]:
-        shown = paths if names is None else tuple(map(names.file, paths))
+        shown = paths if names is None else tuple(map(names.redact_file_path, paths))
         if parsed.follow:
-            whole, outcome = follow(
-                paths, parsed.release, parsed.config, limits_in(vars(parsed)), interruption, say
+            whole, outcome = follow_logs(
+                paths, parsed.release, parsed.config, parse_limits(vars(parsed)), interruption, say
             )
         else:
             whole = open_recording(paths, parsed.release, parsed.config, locks, names)
-            with interruption, _shown_reading(interruption) as listener:
-                outcome = judge(whole, limits_in(vars(parsed)), listener)
-        if whole.steps_of is None:
-            coverage.add(outcome.coverage)
-        page = page_of_outcome(outcome, shown) if delivery.is_drawn else None
-        documents.append(validation_document(outcome, whole.header(), shown))
-        suites.append(validation_suite(outcome, shown, again(parsed) if names is None else ""))
-        statuses.add(status_of(outcome))
+            with interruption, _show_read_progress(interruption) as listener:
+                outcome = validate_recording(whole, parse_limits(vars(parsed)), listener)
+        if whole.model_name is None:
+            coverage.merge(outcome.coverage)
+        page = build_validation_page(outcome, shown) if delivery.needs_diagram else None
+        documents.append(build_validation_document(outcome, whole.build_header(), shown))
+        suites.append(build_validation_suite(outcome, shown, format_command(parsed) if names is None else ""))
+        statuses.add(compute_exit_status(outcome))
         delivery.show(
             partial(show_validation, outcome=outcome, names=shown),
             page,
-            replace(brief_of_outcome(outcome, shown), next=tuple(_next(parsed, outcome, shown))),
+            replace(
+                summarize_outcome(outcome, shown),
+                next_commands=tuple(_suggest_commands(parsed, outcome, shown)),
+            ),
         )
-    covered = coverage.covered()
+    covered = coverage.summarize()
     if parsed.each and parsed.verbose:
         delivery.show(lambda console: show_coverage(console, covered))
-    together = {"recordings": documents, "coverage": coverage_document(covered)}
+    together = {"recordings": documents, "coverage": build_coverage_document(covered)}
     document = together if parsed.each else documents[0]
-    delivery.write(document, suites, page, lambda: _events(whole, outcome))
-    return next(status for status in WORST_FIRST if status in statuses)
+    delivery.write(document, suites, page, lambda: _select_evidence_events(whole, outcome))
+    return next(status for status in STATUS_PRECEDENCE if status in statuses)
 
 
-def _next(parsed: argparse.Namespace, outcome: Outcome, paths: tuple[str, ...]) -> Iterator[tuple[str, str]]:
+def _suggest_commands(
+    parsed: argparse.Namespace, outcome: Outcome, paths: tuple[str, ...]
+) -> Iterator[tuple[str, str]]:
     """The commands that one would type next, each after what it is good for."""
     if "-" in paths:
         return  # that has been read, and is gone
-    yield "all there is", again(parsed, "--verbose")
+    yield "all there is", format_command(parsed, "--verbose")
     if outcome.first:
         if not (parsed.html or parsed.each):
-            yield "as a page", again(parsed, "--html", "incident.html")
+            yield "as a page", format_command(parsed, "--html", "incident.html")
         yield "every event", shlex.join(["zabcheck", "trace", "--show", *paths])
 
 
-def _events(whole: Whole, outcome: Outcome) -> Iterator[Base]:
+def _select_evidence_events(whole: OpenRecording, outcome: Outcome) -> Iterator[Base]:
     """The recording as events, each log of it; of a very long one, those that belong to what went wrong."""
-    from zabcheck.traces.diagnosis.lifecycle import Stopped
+    from zabcheck.traces.diagnosis.lifecycle import ProcessStopped
 
-    if outcome.events <= MOST_EVENTS:
-        yield from whole.kept()
+    if outcome.events <= MAX_EVIDENCE_EVENTS:
+        yield from whole.export_events()
     else:
-        yield whole.header()
-        yield from (event for _, event in outcome.shown if not isinstance(event, Stopped))
+        yield whole.build_header()
+        yield from (event for _, event in outcome.shown if not isinstance(event, ProcessStopped))
 
 
 @contextmanager
-def _shown_reading(interruption: Interruption) -> Iterator[Callable[[int, Base], None]]:
+def _show_read_progress(interruption: InterruptHandler) -> Iterator[Callable[[int, Base], None]]:
     """A listener that tells a terminal how much was read, and that Ctrl-C ends."""
     begun = time.monotonic()
 
@@ -162,16 +175,18 @@ def _shown_reading(interruption: Interruption) -> Iterator[Callable[[int, Base],
         number, event = read
         if number:
             rate = number / (time.monotonic() - begun)
-            redraw(f"{number:,} events, {rate:,.0f}/s, reading {event.track}")
+            redraw_status_line(f"{number:,} events, {rate:,.0f}/s, reading {event.track}")
 
-    listener = interruption.listening(show)
+    listener = interruption.wrap_listener(show)
     yield lambda number, event: listener((number, event))
-    redraw("")
+    redraw_status_line("")
 
 
-def status_of(outcome: Outcome) -> Status:
+def compute_exit_status(outcome: Outcome) -> ExitStatus:
     """The exit status that says what ``outcome`` says."""
     if outcome.has_lost:
-        return Status.VIOLATED
+        return ExitStatus.VIOLATED
     outage = outcome.incident is not None and outcome.incident.needs_help
-    return Status.OUTAGE if outage and outcome.verdict != "violates" else STATUSES[outcome.verdict]
+    return (
+        ExitStatus.OUTAGE if outage and outcome.verdict != "violates" else STATUS_BY_VERDICT[outcome.verdict]
+    )

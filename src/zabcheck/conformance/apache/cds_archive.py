@@ -11,39 +11,39 @@ import tempfile
 from hashlib import sha256
 from pathlib import Path
 
-from zabcheck.conformance.apache.reaper import Reaper
+from zabcheck.conformance.apache.reaper import OrphanReaper
 from zabcheck.implementation.errors import ServerError
-from zabcheck.implementation.local.apache import ApacheEnsemble, jars_in
+from zabcheck.implementation.local.apache import ApacheEnsemble, build_classpath
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 
-def sharing(jars: Path) -> list[str]:
+def list_archive_options(jars: Path) -> list[str]:
     """The option with which servers from these jars share their class data, if there are any."""
-    kept = kept_at(jars)
+    kept = get_archive_path(jars)
     return [f"-XX:SharedArchiveFile={kept}"] if kept.exists() else []
 
 
-def kept_at(jars: Path) -> Path:
+def get_archive_path(jars: Path) -> Path:
     """The file for these jars and this Java."""
     import platformdirs  # noqa: PLC0415 - only for servers of Apache ZooKeeper
 
     java = Path(shutil.which("java") or "java").resolve()
     parts = (java, *sorted(jar.resolve() for jar in jars.glob("zookeeper-3*.jar")))
     about = [f"{part} {part.stat().st_mtime_ns}" for part in parts if part.exists()]
-    name = sha256("\n".join([*map(str, jars_in(jars.resolve())), *about]).encode()).hexdigest()[:16]
+    name = sha256("\n".join([*map(str, build_classpath(jars.resolve())), *about]).encode()).hexdigest()[:16]
     return Path(platformdirs.user_cache_dir("zabcheck")) / "java" / f"{name}.jsa"
 
 
-def keep(jars: Path) -> None:
+def ensure_archive(jars: Path) -> None:
     """Make the file, unless it is there: a server that has led writes it when it is told to stop."""
-    kept = kept_at(jars)
+    kept = get_archive_path(jars)
     if kept.exists():
         return
     try:
         kept.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=kept.parent) as name:
             layout = EnsembleLayout(Path(name), 2, client_port=free_ports(2)[0], direct=True)
-            ensemble, reaper = _Telling(layout, jars), Reaper(Path(name))
+            ensemble, reaper = _ArchivingEnsemble(layout, jars), OrphanReaper(Path(name))
             try:
                 ensemble.start()
                 ensemble.require_started()
@@ -51,20 +51,24 @@ def keep(jars: Path) -> None:
             finally:
                 ensemble.stop()
                 reaper.close()
-            _made(Path(name)).replace(kept)
+            _get_dump_path(Path(name)).replace(kept)
     except (OSError, ServerError):
         return  # servers start without it, too
 
 
-class _Telling(ApacheEnsemble):
+class _ArchivingEnsemble(ApacheEnsemble):
     """Servers of which the one that will lead leaves its class data behind."""
 
     def command(self, sid: int) -> list[str]:
         """The command that runs a server."""
         java, *rest = super().command(sid)
-        told = [f"-XX:ArchiveClassesAtExit={_made(self.layout.folder)}"] if sid == self.layout.servers else []
+        told = (
+            [f"-XX:ArchiveClassesAtExit={_get_dump_path(self.layout.folder)}"]
+            if sid == self.layout.servers
+            else []
+        )
         return [java, "-XX:+IgnoreUnrecognizedVMOptions", *told, *rest]
 
 
-def _made(folder: Path) -> Path:
+def _get_dump_path(folder: Path) -> Path:
     return folder / "classes.jsa"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.evaluation.evaluator import Taken
+from zabcheck.checker.evaluation.evaluator import PathStep
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -16,18 +16,22 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
 
 
-def answered(
-    evaluator: Evaluator, path: Sequence[Taken], states: Sequence[State]
-) -> tuple[Sequence[Taken], Sequence[State]]:
+def insert_reply_steps(
+    evaluator: Evaluator, path: Sequence[PathStep], states: Sequence[State]
+) -> tuple[Sequence[PathStep], Sequence[State]]:
     """``path`` and ``states`` with these steps, or as they are where the run could not go on behind them."""
-    longer: list[Taken] = []
+    longer: list[PathStep] = []
     reached = [states[0]]
     for taken in path:
-        ahead = _applications(evaluator, reached[-1], taken) if taken.instance.name == "crash" else iter(())
+        ahead = (
+            _drain_commit_thread(evaluator, reached[-1], taken)
+            if taken.instance.name == "crash"
+            else iter(())
+        )
         for step, after in ahead:
             longer.append(step)
             reached.append(after)
-        after_it = evaluator.take(reached[-1], taken)
+        after_it = evaluator.take_step(reached[-1], taken)
         if after_it is None:
             return path, states
         longer.append(taken)
@@ -35,11 +39,13 @@ def answered(
     return longer, reached
 
 
-def _applications(evaluator: Evaluator, state: State, crash: Taken) -> Iterator[tuple[Taken, State]]:
+def _drain_commit_thread(
+    evaluator: Evaluator, state: State, crash: PathStep
+) -> Iterator[tuple[PathStep, State]]:
     """The steps that the commit thread of the server that crashes can still take."""
     for instance in evaluator.selection.transitions:
         if instance.name == "commit_thread_apply" and instance.arguments == crash.instance.arguments:
-            step = Taken(instance)
-            while (after := evaluator.take(state, step)) is not None:
+            step = PathStep(instance)
+            while (after := evaluator.take_step(state, step)) is not None:
                 yield step, after
                 state = after

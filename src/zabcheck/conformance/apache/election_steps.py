@@ -5,74 +5,76 @@ So all votes wait at the door of whom they are for, and a step lets in the one t
 are turned away, as if a newer one had taken their place in time (``QuorumCnxManager.queueSendMap``).
 """
 
-
-
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.conformance.apache.jdwp import Place, Stop
+from zabcheck.conformance.apache.jdwp import Breakpoint, BreakpointHit
 from zabcheck.formats.config import config_string
 from zabcheck.formats.wire.election_messages import ElectionDecoder, VoteMessage
-from zabcheck.formats.zxids import zxid
-from zabcheck.implementation.wire.notifications import decoded
-from zabcheck.model.transaction import NONE
-from zabcheck.model.zookeeper.protocol.election import NOBODY, candidate
+from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.implementation.wire.notifications import decode_notification
+from zabcheck.model.transaction import ZERO_ZXID
+from zabcheck.model.zookeeper.protocol.election import NULL_VOTE, get_proposed_vote
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 
 if TYPE_CHECKING:
-    from zabcheck.conformance.apache.ensemble import Company
+    from zabcheck.conformance.apache.ensemble import DebuggedEnsemble
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.server import Server
 
 
-def places(server: DebuggedServer) -> dict[str, Place]:
+def make_election_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
     """The places where votes wait, and candidates that a quorum agrees with."""
 
-    def is_decision(stop: Stop) -> bool:
+    def is_decision(stop: BreakpointHit) -> bool:
         """A quorum has the vote of a candidate, who now waits for a better one (``finalizeWait``)."""
-        votes = stop.vm.look(stop.argument("ackSet"), "map.size")
-        return server.role is Role.LOOKING and bool(votes > stop.vm.look(stop.this, "half"))
+        votes = stop.vm.read_field(stop.read_argument("ackSet"), "map.size")
+        return server.role is Role.LOOKING and bool(votes > stop.vm.read_field(stop.this, "half"))
 
     return {
-        "vote": Place("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", _is_vote),
-        "decision": Place("quorum.flexible.QuorumMaj", "containsQuorum", "^QuorumPeer", is_decision),
+        "vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", _decode_vote),
+        "decision": Breakpoint("quorum.flexible.QuorumMaj", "containsQuorum", "^QuorumPeer", is_decision),
     }
 
 
-def later_configurations(server: DebuggedServer) -> dict[str, Place]:
+def make_reconfig_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
     """The place at which a vote is lost that would bring a later configuration, until the model has that step."""
 
-    def is_held(stop: Stop) -> bool:
-        _is_vote(stop)
-        is_later = stop.seen["version"] > server.version
+    def is_held(stop: BreakpointHit) -> bool:
+        _decode_vote(stop)
+        is_later = stop.captured["version"] > server.config_version
         # One that is held before its first election votes for nobody, which ends an election with weights.
-        said = stop.seen["vote"]
-        is_void = said and (said.round, said.role) == (0, Role.LOOKING) and not server.standing("election")
-        if (stop.seen["version"] != server.adopts if is_later else is_void) and server.role is Role.LOOKING:
-            stop.vm.cancel(stop)
+        said = stop.captured["vote"]
+        is_void = said and (said.round, said.role) == (0, Role.LOOKING) and not server.find_hit("election")
+        if (
+            stop.captured["version"] != server.adoptable_version if is_later else is_void
+        ) and server.role is Role.LOOKING:
+            stop.vm.force_early_return(stop)
         return False
 
-    return {"vote": Place("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", is_held)}
+    return {"vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", is_held)}
 
 
-def _is_vote(stop: Stop) -> bool:
-    message = stop.argument("msg")
-    body = stop.vm.content(stop.vm.look(message, "buffer.hb"))
-    (said,) = ElectionDecoder(connected=False).feed(len(body).to_bytes(4, "big") + body)
-    stop.seen["sender"] = stop.vm.look(message, "sid")
-    stop.seen["vote"] = decoded(said) if isinstance(said, VoteMessage) else None
-    stop.seen["version"] = (
-        config_string.decoded(said.config).version if isinstance(said, VoteMessage) else NONE
+def _decode_vote(stop: BreakpointHit) -> bool:
+    message = stop.read_argument("msg")
+    body = stop.vm.read_bytes(stop.vm.read_field(message, "buffer.hb"))
+    (said,) = ElectionDecoder(from_initiator=False).feed(len(body).to_bytes(4, "big") + body)
+    stop.captured["sender"] = stop.vm.read_field(message, "sid")
+    stop.captured["vote"] = decode_notification(said) if isinstance(said, VoteMessage) else None
+    stop.captured["version"] = (
+        config_string.decode_configuration(said.config).version
+        if isinstance(said, VoteMessage)
+        else ZERO_ZXID
     )
     return True
 
 
-class Ballots:
+class ElectionSteps:
     """The steps of an election."""
 
-    _company: Company
+    _ensemble: DebuggedEnsemble
     _servers: dict[int, DebuggedServer]
     _before: State
 
@@ -80,25 +82,25 @@ class Ballots:
         server = self._servers[receiver]
         expected = self._before.mail[receiver][sender].content
         if self._before.servers[receiver].proposal:
-            server.leads = expected.vote.leader == receiver
-        server.vm.let_go(self._awaited(server, sender, expected))
+            server.will_lead = expected.vote.leader == receiver
+        server.vm.resume(self._await_vote(server, sender, expected))
 
-    def _awaited(self, server: DebuggedServer, sender: int, expected: Notification) -> Stop:
+    def _await_vote(self, server: DebuggedServer, sender: int, expected: Notification) -> BreakpointHit:
         """A vote at the door of whom it is for; older ones before it are turned away."""
         others: list[Notification] = []
 
-        def arrived() -> Stop | None:
-            counting = self._servers[sender].standing("decision") if sender in self._servers else None
+        def arrived() -> BreakpointHit | None:
+            counting = self._servers[sender].find_hit("decision") if sender in self._servers else None
             if counting and not self._before.servers[sender].finalizing:
-                counting.vm.let_go(counting)  # a quorum that follows one who does not lead decides nothing
-            for stop in _waiting(server, sender):
-                if stop.seen["vote"] == expected:
+                counting.vm.resume(counting)  # a quorum that follows one who does not lead decides nothing
+            for stop in _list_held_votes(server, sender):
+                if stop.captured["vote"] == expected:
                     return stop
-                others[:] = [stop.seen["vote"]]
-                server.vm.skip(stop)
+                others[:] = [stop.captured["vote"]]
+                server.vm.skip_method(stop)
             return None
 
-        stop: Stop = server.until(
+        stop: BreakpointHit = server.wait_until(
             arrived,
             lambda: (
                 f"server {sender} does not tell server {server.sid}: {expected}"
@@ -107,13 +109,13 @@ class Ballots:
         )
         return stop
 
-    def _leave_votes(self, sender: int) -> None:
+    def _await_votes_in_flight(self, sender: int) -> None:
         """Let the votes of a server that is about to crash arrive where they are under way to."""
         for receiver, server in self._servers.items():
             if receiver != sender and not self._before.are_apart(receiver, sender):
                 box = self._before.mail[receiver][sender]
                 if not box.is_empty:
-                    self._awaited(server, sender, box.content)
+                    self._await_vote(server, sender, box.content)
 
     def election_connection_reset(self, receiver: int, sender: int) -> None:
         """It breaks with a vote that one of them has just got, and connects again, as for the next vote."""
@@ -121,20 +123,20 @@ class Ballots:
         def breaks() -> bool:
             for to, other in ((receiver, sender), (sender, receiver)):
                 vm = self._servers[to].vm
-                for stop in _waiting(self._servers[to], other):
-                    if vm.look(stop.caller, "running"):
-                        vm.call(stop.thread, vm.look(stop.caller, "sw"), "finish", "()Z")
-                        vm.call(stop.thread, stop.this, "connectAll")
-                        vm.skip(stop)
+                for stop in _list_held_votes(self._servers[to], other):
+                    if vm.read_field(stop.caller, "running"):
+                        vm.invoke(stop.thread, vm.read_field(stop.caller, "sw"), "finish", "()Z")
+                        vm.invoke(stop.thread, stop.this, "connectAll")
+                        vm.skip_method(stop)
                         return True
             return False
 
-        self._servers[receiver].until(
+        self._servers[receiver].wait_until(
             breaks, lambda: f"servers {receiver} and {sender} do not tell each other a vote"
         )
 
     def finalize_election(self, server: int) -> None:
-        self._servers[server].leads = candidate(self._before.servers[server]).leader == server
+        self._servers[server].will_lead = get_proposed_vote(self._before.servers[server]).leader == server
 
     def resend_notifications(self, server: int) -> None:
         """It does so by itself, again and again, until a quorum has its vote: so it is waited for now."""
@@ -143,53 +145,53 @@ class Ballots:
         assert me.proposal is not None  # noqa: S101 - a candidate has a vote
         for receiver, other in self._servers.items():
             if receiver != server and not (deaf[receiver] or self._before.are_apart(receiver, server)):
-                self._awaited(other, server, Notification(me.proposal, me.round, Role.LOOKING))
+                self._await_vote(other, server, Notification(me.proposal, me.round, Role.LOOKING))
 
-    def _follow(self, me: Server) -> None:
+    def _advance_election(self, me: Server) -> None:
         """Let a candidate go on until its vote and its role are those of the model."""
         server = self._servers[me.sid]
-        if server.standing("election"):
-            self._vote(server)
+        if server.find_hit("election"):
+            self._start_election(server)
 
         def agrees() -> bool:
             is_same = server.role is me.role and (
-                me.proposal is None or _ballot(server) == (me.round, me.proposal)
+                me.proposal is None or _read_proposal(server) == (me.round, me.proposal)
             )
-            stop = server.standing("decision")
+            stop = server.find_hit("decision")
             if stop and not (is_same and me.finalizing):
-                server.vm.let_go(stop)
+                server.vm.resume(stop)
                 return False
             return is_same and bool(stop) == me.finalizing
 
-        server.until(agrees, lambda: _difference(server, me))
-        if me.is_learning:
-            server.wait_for("connect")
+        server.wait_until(agrees, lambda: _describe_vote_mismatch(server, me))
+        if me.is_learner:
+            server.await_hit("connect")
 
-    def _vote(self, server: DebuggedServer) -> None:
+    def _start_election(self, server: DebuggedServer) -> None:
         """Let a server begin an election, and wait for its first vote."""
         before = server.round
-        server.go_on("election")
-        server.until(lambda: server.round > before, lambda: f"server {server.sid} does not vote")
+        server.resume_at("election")
+        server.wait_until(lambda: server.round > before, lambda: f"server {server.sid} does not vote")
 
 
-def _waiting(server: DebuggedServer, sender: int) -> list[Stop]:
+def _list_held_votes(server: DebuggedServer, sender: int) -> list[BreakpointHit]:
     """The votes of a server that wait at the door of another."""
     with server.vm.changed:
-        return [stop for stop in server.places["vote"].standing if stop.seen["sender"] == sender]
+        return [stop for stop in server.breakpoints["vote"].hits if stop.captured["sender"] == sender]
 
 
-def _ballot(server: DebuggedServer) -> tuple[int, Vote]:
+def _read_proposal(server: DebuggedServer) -> tuple[int, Vote]:
     """The round and the vote of a candidate (``FastLeaderElection.getVote``)."""
     leader, last, epoch = (
-        server.vm.look(server.peer, f"electionAlg.{name}")
+        server.vm.read_field(server.peer, f"electionAlg.{name}")
         for name in ("proposedLeader", "proposedZxid", "proposedEpoch")
     )
-    return server.round, NOBODY if leader < 0 else Vote(leader, zxid(last), epoch)
+    return server.round, NULL_VOTE if leader < 0 else Vote(leader, unpack_zxid(last), epoch)
 
 
-def _difference(server: DebuggedServer, me: Server) -> str:
-    round_, vote = _ballot(server)
+def _describe_vote_mismatch(server: DebuggedServer, me: Server) -> str:
+    round_, vote = _read_proposal(server)
     has = f"is {server.role.value} and votes {vote} in round {round_}"
     said = f"{me.role.value}" + (f" and votes {me.proposal} in round {me.round}" if me.proposal else "")
-    waits = ", with a quorum" * bool(server.standing("decision")), ", with a quorum" * me.finalizing
+    waits = ", with a quorum" * bool(server.find_hit("decision")), ", with a quorum" * me.finalizing
     return f"server {server.sid} {has}{waits[0]}, in the model it is {said}{waits[1]}"

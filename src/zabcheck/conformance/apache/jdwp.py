@@ -24,20 +24,20 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 HANDSHAKE = b"JDWP-Handshake"
-HEAD = struct.Struct(">iiBH")
-ASK = struct.Struct(">iiBBB")
-REPLY = 0x80
+PACKET_HEADER = struct.Struct(">iiBH")
+COMMAND_HEADER = struct.Struct(">iiBBB")
+REPLY_FLAG = 0x80
 BREAKPOINT, CLASS_PREPARED, VM_STARTED = 2, 8, 90
-ONE_THREAD = 1
+SUSPEND_EVENT_THREAD = 1
 """The policy of an event: only the thread that it is about stands still."""
-NOT_CALLED = 0x0100 | 0x0400 | 0x1000
+SKIPPED_MODIFIERS = 0x0100 | 0x0400 | 0x1000
 """Methods that are native, abstract, or made by the compiler."""
 STATIC = 0x0008
-CONSTANT = {(2, 4), (2, 5), (3, 1), (6, 2), (9, 1), (10, 1), (13, 1)}
+CACHEABLE_COMMANDS = {(2, 4), (2, 5), (3, 1), (6, 2), (9, 1), (10, 1), (13, 1)}
 """Commands whose answer never changes: members, superclass, variables, an object's class, a text, an array's length."""
-NUMBERS = {"B": "b", "Z": "?", "C": "H", "S": "h", "I": "i", "J": "q", "F": "f", "D": "d"}
+PRIMITIVE_FORMATS = {"B": "b", "Z": "?", "C": "H", "S": "h", "I": "i", "J": "q", "F": "f", "D": "d"}
 """The formats of primitive values, by their tag; all others are ids of objects."""
-PATIENCE = 60.0
+JDWP_TIMEOUT = 60.0
 """Seconds for a process to open its port, and for a thread to come."""
 
 
@@ -45,96 +45,96 @@ class DebuggerError(ServerError):
     """An answer with an error: the process does not have what is asked for."""
 
 
-class HasEndedError(DebuggerError):
+class JvmExitedError(DebuggerError):
     """No answer: the process has ended."""
 
 
-class Data:
+class PacketReader:
     """The bytes of a packet, read from front to back."""
 
     def __init__(self, data: bytes) -> None:
-        self._data, self._at = data, 0
+        self._data, self._offset = data, 0
 
-    def take(self, form: str) -> Any:
+    def read(self, form: str) -> Any:
         """The next value in a format of `struct`, big-endian."""
-        (value,) = struct.unpack_from(f">{form}", self._data, self._at)
-        self._at += struct.calcsize(f">{form}")
+        (value,) = struct.unpack_from(f">{form}", self._data, self._offset)
+        self._offset += struct.calcsize(f">{form}")
         return value
 
-    def text(self) -> str:
+    def read_string(self) -> str:
         """The next string."""
-        length = self.take("i")
-        self._at += length
-        return self._data[self._at - length : self._at].decode(errors="replace")
+        length = self.read("i")
+        self._offset += length
+        return self._data[self._offset - length : self._offset].decode(errors="replace")
 
-    def value(self) -> Any:
+    def read_tagged_value(self) -> Any:
         """The next value with its tag: a number, or the id of an object."""
-        tag = chr(self.take("B"))
-        return self.take(NUMBERS[tag]) if tag in NUMBERS else self.take("Q")
+        tag = chr(self.read("B"))
+        return self.read(PRIMITIVE_FORMATS[tag]) if tag in PRIMITIVE_FORMATS else self.read("Q")
 
-    def place(self) -> tuple[int, int, int]:
+    def read_location(self) -> tuple[int, int, int]:
         """The next location: class, method, index of the instruction."""
-        self.take("B")
-        return self.take("Q"), self.take("Q"), self.take("Q")
+        self.read("B")
+        return self.read("Q"), self.read("Q"), self.read("Q")
 
 
-def _text(text: str) -> bytes:
+def _encode_string(text: str) -> bytes:
     return struct.pack(">i", len(text.encode())) + text.encode()
 
 
 @dataclass(eq=False)
-class Place:
+class Breakpoint:
     """The entry of a method, where threads that are wanted stop until they are let go on."""
 
-    owner: str
+    class_name: str
     """the class, without its package ``org.apache.zookeeper.server``"""
     method: str
-    thread: str = ""
+    thread_pattern: str = ""
     """a pattern that the thread's name must contain"""
-    wanted: Callable[[Stop], bool] = lambda _: True
+    condition: Callable[[BreakpointHit], bool] = lambda _: True
     """whether a thread that has come is to stand; it may note things in `Stop.seen`"""
-    standing: list[Stop] = field(default_factory=list)
+    hits: list[BreakpointHit] = field(default_factory=list)
 
 
 @dataclass(eq=False)
-class Stop:
+class BreakpointHit:
     """A thread that stands at a place."""
 
-    vm: Debugger
+    vm: JdwpClient
     thread: int
-    name: str
-    place: Place
-    seen: dict[str, Any] = field(default_factory=dict)
+    thread_name: str
+    breakpoint: Breakpoint
+    captured: dict[str, Any] = field(default_factory=dict)
 
-    def argument(self, name: str) -> Any:
+    def read_argument(self, name: str) -> Any:
         """An argument of the method, by its name in the source, which the jars of all releases keep."""
-        return self.vm.local(self.thread, name)
+        return self.vm.read_local(self.thread, name)
 
     @property
     def this(self) -> int:
         """The object whose method it is."""
-        return self.vm.this(self.thread, 0)
+        return self.vm.read_this(self.thread, 0)
 
     @property
     def caller(self) -> int:
         """The object whose method has called this one."""
-        return self.vm.this(self.thread, 1)
+        return self.vm.read_this(self.thread, 1)
 
 
-class Debugger:
+class JdwpClient:
     """A connection with a Java process that was started with its debugger listening, and suspended."""
 
     def __init__(self, host: str, port: int, is_running: Callable[[], bool]) -> None:
-        self._socket = _connected(host, port, is_running)
+        self._socket = _connect(host, port, is_running)
         self._file = self._socket.makefile("rb")
-        self._numbers = itertools.count(1)
-        self._answers: dict[int, queue.SimpleQueue[tuple[int, bytes] | None]] = {}
+        self._packet_ids = itertools.count(1)
+        self._replies: dict[int, queue.SimpleQueue[tuple[int, bytes] | None]] = {}
         self._events: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
-        self._places: dict[int, Place] = {}
+        self._breakpoints: dict[int, Breakpoint] = {}
         """by the number of their breakpoint"""
-        self._awaited: dict[int, Place] = {}
+        self._deferred_breakpoints: dict[int, Breakpoint] = {}
         """places in classes that are not loaded yet, by the number of the request"""
-        self._recall = cache(self._answer)
+        self._send_cached = cache(self._send_command)
         self._members: dict[tuple[int, int, str], tuple[int, str] | None] = {}
         self.changed = threading.Condition()
         """notified when a thread has come to a place, or the process has ended"""
@@ -142,313 +142,322 @@ class Debugger:
         self.failure = ""
         """the first error at a place"""
         self._has_started = threading.Event()
-        self._work = [threading.Thread(target=work, daemon=True) for work in (self._read, self._handle)]
-        for work in self._work:
+        self._threads = [
+            threading.Thread(target=work, daemon=True) for work in (self._read_packets, self._dispatch_events)
+        ]
+        for work in self._threads:
             work.start()
 
-    def hold(self, place: Place) -> None:
+    def add_breakpoint(self, place: Breakpoint) -> None:
         """Let threads stop at a place from now on."""
-        name = f"org.apache.zookeeper.server.{place.owner}"
-        classes = self._ask(1, 2, _text(f"L{name.replace('.', '/')};"))
-        if classes.take("i"):
-            classes.take("B")
-            self._break_at(place, classes.take("Q"))
+        name = f"org.apache.zookeeper.server.{place.class_name}"
+        classes = self._request(1, 2, _encode_string(f"L{name.replace('.', '/')};"))
+        if classes.read("i"):
+            classes.read("B")
+            self._install_breakpoint(place, classes.read("Q"))
         else:
-            wanted = struct.pack(">BBiB", CLASS_PREPARED, ONE_THREAD, 1, 5) + _text(name)
-            self._awaited[self._ask(15, 1, wanted).take("i")] = place
+            wanted = struct.pack(">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, 5) + _encode_string(name)
+            self._deferred_breakpoints[self._request(15, 1, wanted).read("i")] = place
 
-    def begin(self) -> None:
+    def start(self) -> None:
         """Let the process run, once it has said that it stands."""
-        self._has_started.wait(PATIENCE)
-        self._ask(1, 9)
+        self._has_started.wait(JDWP_TIMEOUT)
+        self._request(1, 9)
 
-    def let_go(self, stop: Stop) -> None:
+    def resume(self, stop: BreakpointHit) -> None:
         """Let a thread go on from where it stands."""
         with self.changed:
-            stop.place.standing.remove(stop)
-        self._resume(stop.thread)
+            stop.breakpoint.hits.remove(stop)
+        self._resume_thread(stop.thread)
 
-    def skip(self, stop: Stop) -> None:
+    def skip_method(self, stop: BreakpointHit) -> None:
         """Let a method without a result return at its entry, and do nothing."""
-        self.cancel(stop)
-        self.let_go(stop)
+        self.force_early_return(stop)
+        self.resume(stop)
 
-    def cancel(self, stop: Stop) -> None:
+    def force_early_return(self, stop: BreakpointHit) -> None:
         """The same, whenever its thread goes on."""
-        self._ask(11, 14, struct.pack(">QB", stop.thread, ord("V")))
+        self._request(11, 14, struct.pack(">QB", stop.thread, ord("V")))
 
-    def fail(self, stop: Stop) -> None:
+    def throw_io_exception(self, stop: BreakpointHit) -> None:
         """Let the method at whose entry a thread stands throw an ``IOException``, in place of all that it does.
 
         The thread is also interrupted, so this is for threads that end with it.
         """
-        classes = self._ask(1, 2, _text("Ljava/io/IOException;"))
-        classes.take("i")
-        classes.take("B")
-        owner = classes.take("Q")
-        made = self._member(owner, 5, "<init>", "()V")
+        classes = self._request(1, 2, _encode_string("Ljava/io/IOException;"))
+        classes.read("i")
+        classes.read("B")
+        owner = classes.read("Q")
+        made = self._find_member(owner, 5, "<init>", "()V")
         assert made is not None  # noqa: S101 - every exception has it
-        error = self._ask(3, 4, struct.pack(">QQQii", owner, stop.thread, made[0], 0, 1)).value()
-        self._ask(11, 10, struct.pack(">QQ", stop.thread, error))
-        self.let_go(stop)
+        error = self._request(
+            3, 4, struct.pack(">QQQii", owner, stop.thread, made[0], 0, 1)
+        ).read_tagged_value()
+        self._request(11, 10, struct.pack(">QQ", stop.thread, error))
+        self.resume(stop)
 
     def close(self) -> None:
         """End the connection: every thread goes on, and stops nowhere."""
         with suppress(OSError, DebuggerError):
-            self._ask(1, 6)
+            self._request(1, 6)
         with suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
-        for work in self._work:
+        for work in self._threads:
             work.join()
         self._file.close()
         self._socket.close()
 
     # -- what can be seen --
 
-    def instance(self, owner: str) -> int:
+    def find_instance(self, owner: str) -> int:
         """The one object of a class of ZooKeeper's package ``server``."""
-        classes = self._ask(1, 2, _text(f"Lorg/apache/zookeeper/server/{owner.replace('.', '/')};"))
-        if classes.take("i"):
-            classes.take("B")
-            found = self._ask(2, 16, struct.pack(">Qi", classes.take("Q"), 1))
-            if found.take("i"):
-                return int(found.value())
+        classes = self._request(
+            1, 2, _encode_string(f"Lorg/apache/zookeeper/server/{owner.replace('.', '/')};")
+        )
+        if classes.read("i"):
+            classes.read("B")
+            found = self._request(2, 16, struct.pack(">Qi", classes.read("Q"), 1))
+            if found.read("i"):
+                return int(found.read_tagged_value())
         raise DebuggerError(f"there is no {owner}")
 
-    def look(self, thing: int, path: str) -> Any:
+    def read_field(self, thing: int, path: str) -> Any:
         """The value of a field, or of a field of a field: ``zkDb.dataTree.lastProcessedZxid``; 0 where one is null."""
         for name in path.split("."):
             if not thing:
                 return 0
-            thing = self._field(thing, name)
+            thing = self._read_direct_field(thing, name)
         return thing
 
-    def entries(self, table: int) -> Iterator[tuple[int, int]]:
+    def read_map(self, table: int) -> Iterator[tuple[int, int]]:
         """The keys and values of a ``HashMap`` or ``ConcurrentHashMap``; none where there is no table."""
         if not table:
             return
-        value = "value" if self._has(table, "threshold") else "val"
-        for node in self.elements(self.look(table, "table")):
+        value = "value" if self._has_field(table, "threshold") else "val"
+        for node in self.read_array(self.read_field(table, "table")):
             while node:
-                yield self.look(node, "key"), self.look(node, value)
-                node = self.look(node, "next")  # noqa: PLW2901 - the next one in the same place of the table
+                yield self.read_field(node, "key"), self.read_field(node, value)
+                node = self.read_field(node, "next")  # noqa: PLW2901 - the next one in the same place of the table
 
-    def elements(self, array: int) -> list[int]:
+    def read_array(self, array: int) -> list[int]:
         """The objects in an array."""
         if not array:
             return []
-        size = self._ask(13, 1, struct.pack(">Q", array)).take("i")
-        values = self._ask(13, 2, struct.pack(">Qii", array, 0, size))
-        values.take("B")
-        return [values.value() for _ in range(values.take("i"))]
+        size = self._request(13, 1, struct.pack(">Q", array)).read("i")
+        values = self._request(13, 2, struct.pack(">Qii", array, 0, size))
+        values.read("B")
+        return [values.read_tagged_value() for _ in range(values.read("i"))]
 
-    def string(self, thing: int) -> str:
+    def read_string(self, thing: int) -> str:
         """The text of a string."""
-        return self._ask(10, 1, struct.pack(">Q", thing)).text()
+        return self._request(10, 1, struct.pack(">Q", thing)).read_string()
 
-    def content(self, array: int) -> bytes:
+    def read_bytes(self, array: int) -> bytes:
         """The content of an array of bytes."""
-        length = self._ask(13, 1, struct.pack(">Q", array)).take("i")
-        region = self._ask(13, 2, struct.pack(">Qii", array, 0, length))
-        region.take("B")
-        region.take("i")
-        return bytes(region.take(f"{length}s"))
+        length = self._request(13, 1, struct.pack(">Q", array)).read("i")
+        region = self._request(13, 2, struct.pack(">Qii", array, 0, length))
+        region.read("B")
+        region.read("i")
+        return bytes(region.read(f"{length}s"))
 
-    def local(self, thread: int, name: str) -> Any:
+    def read_local(self, thread: int, name: str) -> Any:
         """The value of a variable in the method in which a thread stands."""
-        frame, (owner, method, index) = self._frame(thread, 0)
-        table = self._ask(6, 2, struct.pack(">QQ", owner, method))
-        table.take("i")
-        for _ in range(table.take("i")):
-            begin, found, signature = table.take("Q"), table.text(), table.text()
-            length, slot = table.take("i"), table.take("i")
+        frame, (owner, method, index) = self._get_frame(thread, 0)
+        table = self._request(6, 2, struct.pack(">QQ", owner, method))
+        table.read("i")
+        for _ in range(table.read("i")):
+            begin, found, signature = table.read("Q"), table.read_string(), table.read_string()
+            length, slot = table.read("i"), table.read("i")
             if found == name and begin <= index < begin + length:
                 wanted = struct.pack(">QQiiB", thread, frame, 1, slot, ord(signature[0]))
-                values = self._ask(16, 1, wanted)
-                values.take("i")
-                return values.value()
+                values = self._request(16, 1, wanted)
+                values.read("i")
+                return values.read_tagged_value()
         raise DebuggerError(f"there is no variable {name}")
 
-    def this(self, thread: int, depth: int) -> int:
+    def read_this(self, thread: int, depth: int) -> int:
         """The object in whose method a thread is, or in that which has called it."""
-        frame, _ = self._frame(thread, depth)
-        return int(self._ask(16, 3, struct.pack(">QQ", thread, frame)).value())
+        frame, _ = self._get_frame(thread, depth)
+        return int(self._request(16, 3, struct.pack(">QQ", thread, frame)).read_tagged_value())
 
-    def call(self, thread: int, thing: int, method: str, signature: str = "()V") -> None:
+    def invoke(self, thread: int, thing: int, method: str, signature: str = "()V") -> None:
         """Let a thread that stands call a method without arguments."""
-        for owner in self._classes(thing):
-            if found := self._member(owner, 5, method, signature):
+        for owner in self._walk_class_hierarchy(thing):
+            if found := self._find_member(owner, 5, method, signature):
                 data = struct.pack(">QQQQii", thing, thread, owner, found[0], 0, 1)
-                self._ask(9, 6, data)
+                self._request(9, 6, data)
                 return
         raise DebuggerError(f"there is no method {method}()")
 
-    def change(self, thing: int, name: str, value: int) -> None:
+    def write_field(self, thing: int, name: str, value: int) -> None:
         """Give a field of an object, or a static one of its class, another number."""
-        for owner in self._classes(thing):
-            for number, found, shape, modifiers in self._listed(owner, 4):
+        for owner in self._walk_class_hierarchy(thing):
+            for number, found, shape, modifiers in self._list_members(owner, 4):
                 if found == name:
                     command, whose = ((3, 2), owner) if modifiers & STATIC else ((9, 3), thing)
-                    data = struct.pack(f">QiQ{NUMBERS[shape]}", whose, 1, number, value)
-                    self._ask(*command, data)
+                    data = struct.pack(f">QiQ{PRIMITIVE_FORMATS[shape]}", whose, 1, number, value)
+                    self._request(*command, data)
                     return
         raise DebuggerError(f"there is no field {name}")
 
     def interrupt(self, thread: int) -> None:
         """Interrupt a thread, as a time-out does."""
-        self._ask(11, 11, struct.pack(">Q", thread))
+        self._request(11, 11, struct.pack(">Q", thread))
 
     # -- below --
 
-    def _frame(self, thread: int, depth: int) -> tuple[int, tuple[int, int, int]]:
-        frames = self._ask(11, 6, struct.pack(">Qii", thread, depth, 1))
-        frames.take("i")
-        return frames.take("Q"), frames.place()
+    def _get_frame(self, thread: int, depth: int) -> tuple[int, tuple[int, int, int]]:
+        frames = self._request(11, 6, struct.pack(">Qii", thread, depth, 1))
+        frames.read("i")
+        return frames.read("Q"), frames.read_location()
 
-    def _field(self, thing: int, name: str) -> Any:
-        for owner in self._classes(thing):
-            if found := self._member(owner, 4, name):
-                values = self._ask(9, 2, struct.pack(">QiQ", thing, 1, found[0]))
-                values.take("i")
-                return values.value()
+    def _read_direct_field(self, thing: int, name: str) -> Any:
+        for owner in self._walk_class_hierarchy(thing):
+            if found := self._find_member(owner, 4, name):
+                values = self._request(9, 2, struct.pack(">QiQ", thing, 1, found[0]))
+                values.read("i")
+                return values.read_tagged_value()
         raise DebuggerError(f"there is no field {name}")
 
-    def _has(self, thing: int, name: str) -> bool:
-        return any(self._member(owner, 4, name) for owner in self._classes(thing))
+    def _has_field(self, thing: int, name: str) -> bool:
+        return any(self._find_member(owner, 4, name) for owner in self._walk_class_hierarchy(thing))
 
-    def _classes(self, thing: int) -> Any:
+    def _walk_class_hierarchy(self, thing: int) -> Any:
         """The class of an object, then those above it; a process that is asked for that of nothing would end."""
         if not thing:
             raise DebuggerError("there is no object")
-        answer = self._ask(9, 1, struct.pack(">Q", thing))
-        answer.take("B")
-        owner = answer.take("Q")
+        answer = self._request(9, 1, struct.pack(">Q", thing))
+        answer.read("B")
+        owner = answer.read("Q")
         while owner:
             yield owner
-            owner = self._ask(3, 1, struct.pack(">Q", owner)).take("Q")
+            owner = self._request(3, 1, struct.pack(">Q", owner)).read("Q")
 
-    def _member(self, owner: int, kind: int, name: str, signature: str = "") -> tuple[int, str] | None:
+    def _find_member(self, owner: int, kind: int, name: str, signature: str = "") -> tuple[int, str] | None:
         """A field (4) or method (5) that a class itself has, with its signature."""
         key = owner, kind, name + signature
         if key not in self._members:
             self._members[key] = next(
                 (
                     (number, shape)
-                    for number, found, shape, _ in self._listed(owner, kind)
+                    for number, found, shape, _ in self._list_members(owner, kind)
                     if found == name and signature in ("", shape)
                 ),
                 None,
             )
         return self._members[key]
 
-    def _listed(self, owner: int, kind: int) -> list[tuple[int, str, str, int]]:
-        table = self._ask(2, kind, struct.pack(">Q", owner))
+    def _list_members(self, owner: int, kind: int) -> list[tuple[int, str, str, int]]:
+        table = self._request(2, kind, struct.pack(">Q", owner))
         return [
-            (table.take("Q"), table.text(), table.text(), table.take("i")) for _ in range(table.take("i"))
+            (table.read("Q"), table.read_string(), table.read_string(), table.read("i"))
+            for _ in range(table.read("i"))
         ]
 
-    def _break_at(self, place: Place, owner: int) -> None:
+    def _install_breakpoint(self, place: Breakpoint, owner: int) -> None:
         """Set a breakpoint at the first instruction of each method of this name that has any."""
-        for method, name, _, modifiers in self._listed(owner, 5):
-            if name == place.method and not modifiers & NOT_CALLED:
-                data = struct.pack(">BBiBBQQQ", BREAKPOINT, ONE_THREAD, 1, 7, 1, owner, method, 0)
-                self._places[self._ask(15, 1, data).take("i")] = place
+        for method, name, _, modifiers in self._list_members(owner, 5):
+            if name == place.method and not modifiers & SKIPPED_MODIFIERS:
+                data = struct.pack(">BBiBBQQQ", BREAKPOINT, SUSPEND_EVENT_THREAD, 1, 7, 1, owner, method, 0)
+                self._breakpoints[self._request(15, 1, data).read("i")] = place
 
-    def _resume(self, thread: int) -> None:
-        self._ask(11, 3, struct.pack(">Q", thread))
+    def _resume_thread(self, thread: int) -> None:
+        self._request(11, 3, struct.pack(">Q", thread))
 
-    def _ask(self, commands: int, command: int, data: bytes = b"") -> Data:
-        ask = self._recall if (commands, command) in CONSTANT else self._answer
-        return Data(ask(commands, command, data))
+    def _request(self, commands: int, command: int, data: bytes = b"") -> PacketReader:
+        ask = self._send_cached if (commands, command) in CACHEABLE_COMMANDS else self._send_command
+        return PacketReader(ask(commands, command, data))
 
-    def _answer(self, commands: int, command: int, data: bytes) -> bytes:
-        number = next(self._numbers)
-        answer = self._answers[number] = queue.SimpleQueue()
+    def _send_command(self, commands: int, command: int, data: bytes) -> bytes:
+        number = next(self._packet_ids)
+        answer = self._replies[number] = queue.SimpleQueue()
         if self.has_ended:
             answer.put(None)
         with suppress(OSError):
-            self._socket.sendall(ASK.pack(ASK.size + len(data), number, 0, commands, command) + data)
+            self._socket.sendall(
+                COMMAND_HEADER.pack(COMMAND_HEADER.size + len(data), number, 0, commands, command) + data
+            )
         try:
-            said = answer.get(timeout=PATIENCE)
+            said = answer.get(timeout=JDWP_TIMEOUT)
         except queue.Empty:
             raise DebuggerError(f"command {commands}.{command} has no answer") from None
-        del self._answers[number]
+        del self._replies[number]
         if said is None:
-            raise HasEndedError("the process has ended")
+            raise JvmExitedError("the process has ended")
         error, body = said
         if error:
             raise DebuggerError(f"command {commands}.{command} ended with error {error}")
         return body
 
-    def _read(self) -> None:
+    def _read_packets(self) -> None:
         """Hand answers to who waits for them, and events to the thread that handles them."""
         with suppress(OSError, ValueError, struct.error):
-            while head := self._file.read(HEAD.size):
-                length, number, flags, error = HEAD.unpack(head)
-                body = self._file.read(length - HEAD.size)
-                if flags & REPLY:
-                    self._answers[number].put((error, body))
+            while head := self._file.read(PACKET_HEADER.size):
+                length, number, flags, error = PACKET_HEADER.unpack(head)
+                body = self._file.read(length - PACKET_HEADER.size)
+                if flags & REPLY_FLAG:
+                    self._replies[number].put((error, body))
                 else:
                     self._events.put(body)
         self._events.put(None)
         with self.changed:
             self.has_ended = True
-            for answer in list(self._answers.values()):
+            for answer in list(self._replies.values()):
                 answer.put(None)
             self.changed.notify_all()
 
-    def _handle(self) -> None:
-        with suppress(HasEndedError):
+    def _dispatch_events(self) -> None:
+        with suppress(JvmExitedError):
             while (body := self._events.get()) is not None:
                 try:
-                    self._happened(Data(body))
+                    self._on_composite_event(PacketReader(body))
                 except DebuggerError as error:
                     self.failure = self.failure or str(error)
 
-    def _happened(self, event: Data) -> None:
+    def _on_composite_event(self, event: PacketReader) -> None:
         """Handle what happened at one moment to one thread, which then goes on, or stands at a place.
 
         A class with several places is told of once for each; its thread may go on when all of them are set, and once:
         it could stand somewhere else by the second time.
         """
-        event.take("B")
+        event.read("B")
         loading = 0
-        for _ in range(event.take("i")):
-            kind, request = event.take("B"), event.take("i")
+        for _ in range(event.read("i")):
+            kind, request = event.read("B"), event.read("i")
             if kind == BREAKPOINT:
-                thread = event.take("Q")
-                event.place()
-                self._came(thread, self._places[request])
+                thread = event.read("Q")
+                event.read_location()
+                self._on_breakpoint(thread, self._breakpoints[request])
             elif kind == CLASS_PREPARED:
-                loading, _, owner = event.take("Q"), event.take("B"), event.take("Q")
-                event.text()
-                event.take("i")
-                self._break_at(self._awaited[request], owner)
+                loading, _, owner = event.read("Q"), event.read("B"), event.read("Q")
+                event.read_string()
+                event.read("i")
+                self._install_breakpoint(self._deferred_breakpoints[request], owner)
             else:
                 if kind == VM_STARTED:
                     self._has_started.set()
                 return
         if loading:
-            self._resume(loading)
+            self._resume_thread(loading)
 
-    def _came(self, thread: int, place: Place) -> None:
+    def _on_breakpoint(self, thread: int, place: Breakpoint) -> None:
         """A thread has come to a place: it stands if it is wanted there, and goes on at once if not."""
-        name = self._ask(11, 1, struct.pack(">Q", thread)).text()
-        stop = Stop(self, thread, name, place)
-        if re.search(place.thread, name) and place.wanted(stop):
+        name = self._request(11, 1, struct.pack(">Q", thread)).read_string()
+        stop = BreakpointHit(self, thread, name, place)
+        if re.search(place.thread_pattern, name) and place.condition(stop):
             with self.changed:
-                place.standing.append(stop)
+                place.hits.append(stop)
                 self.changed.notify_all()
         else:
-            self._resume(thread)
+            self._resume_thread(thread)
 
 
-def _connected(host: str, port: int, is_running: Callable[[], bool]) -> socket.socket:
+def _connect(host: str, port: int, is_running: Callable[[], bool]) -> socket.socket:
     """The connection, once the process listens."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + JDWP_TIMEOUT
     while is_running() and time.monotonic() < end:
         with suppress(OSError):
-            made = socket.create_connection((host, port), timeout=PATIENCE)
+            made = socket.create_connection((host, port), timeout=JDWP_TIMEOUT)
             made.sendall(HANDSHAKE)
             if made.recv(len(HANDSHAKE), socket.MSG_WAITALL) == HANDSHAKE:
                 made.settimeout(None)

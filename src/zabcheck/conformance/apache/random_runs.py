@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.evaluation.evaluator import Taken
-from zabcheck.conformance.apache.steps import Steps
+from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.conformance.apache.steps import StepExecutor
 from zabcheck.model.zookeeper.state.messages import End
 
 if TYPE_CHECKING:
@@ -16,68 +16,72 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
 
-FAULTS = 0.15
+FAULT_PROBABILITY = 0.15
 """The share of steps that are faults, where one is possible."""
-CALM = 0.75
+DELAYED_FAULTS_PROBABILITY = 0.75
 """The share of runs without a fault until a write is on some disk: faults that come at once leave none for later."""
-PACES = (1, 10, 10)
+TRANSITION_RATES = (1, 10, 10)
 """The paces of which each thread and link has one for a whole run; TRUNC takes one that is slow."""
 
 
 @dataclass(frozen=True)
-class Run:
+class ModelRun:
     """Steps of the model, with the states before and after them."""
 
     evaluator: Evaluator
-    path: tuple[Taken, ...]
+    path: tuple[PathStep, ...]
     states: tuple[State, ...]
 
-    def until(self, number: int) -> Run:
+    def truncate(self, number: int) -> ModelRun:
         """The first steps alone."""
-        return Run(self.evaluator, self.path[:number], self.states[: number + 1])
+        return ModelRun(self.evaluator, self.path[:number], self.states[: number + 1])
 
-    def without(self, first: int, last: int) -> Run:
+    def remove_steps(self, first: int, last: int) -> ModelRun:
         """The run without some steps, and without those that are not possible then."""
         path, states = list(self.path[:first]), list(self.states[: first + 1])
         for step in self.path[last:]:
-            if _is_sure(self.evaluator.view(states[-1]), step.instance):
-                after = self.evaluator.take(states[-1], step)
+            if _is_reliably_replayable(self.evaluator.load_proxy(states[-1]), step.instance):
+                after = self.evaluator.take_step(states[-1], step)
                 if after is not None:
                     path.append(step)
                     states.append(after)
-        return Run(self.evaluator, tuple(path), tuple(states))
+        return ModelRun(self.evaluator, tuple(path), tuple(states))
 
 
-def random_run(evaluator: Evaluator, random: Random, length: int) -> Run:
+def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
     """A run of at most so many steps, of those that real servers can be asked for."""
-    states, path = [random.choice(evaluator.initial)], list[Taken]()
+    states, path = [random.choice(evaluator.initial)], list[PathStep]()
     other = random.choice((0, 1))  # servers send their log on disk always or never
-    is_calm = random.random() < CALM
-    paces = [(each, random.choice(PACES)) for each in evaluator.selection.transitions]
+    is_calm = random.random() < DELAYED_FAULTS_PROBABILITY
+    paces = [(each, random.choice(TRANSITION_RATES)) for each in evaluator.selection.transitions]
     declared = evaluator.model.transitions
     while len(path) < length:
-        wants_fault = not is_calm and random.random() < FAULTS
+        wants_fault = not is_calm and random.random() < FAULT_PROBABILITY
         race = sorted(
             paces, key=lambda p: (declared[p[0].name].fault != wants_fault, random.expovariate(p[1]))
         )
-        ways = _ways(evaluator, states[-1], (instance for instance, _ in race))
+        ways = _list_replayable_steps(evaluator, states[-1], (instance for instance, _ in race))
         if (way := next((way for way in ways if other not in way[0].choices), None)) is None:
             break
         path.append(way[0])
         states.append(way[1])
         is_calm &= way[0].instance.name != "log_thread_write"
-    return Run(evaluator, tuple(path), tuple(states))
+    return ModelRun(evaluator, tuple(path), tuple(states))
 
 
-def _ways(evaluator: Evaluator, state: State, instances: Iterable[Instance]) -> Iterator[tuple[Taken, State]]:
+def _list_replayable_steps(
+    evaluator: Evaluator, state: State, instances: Iterable[Instance]
+) -> Iterator[tuple[PathStep, State]]:
     """The steps of these instances that servers can be asked for."""
     for instance in instances:
-        if hasattr(Steps, instance.name) and _is_sure(evaluator.view(state), instance):
+        if hasattr(StepExecutor, instance.name) and _is_reliably_replayable(
+            evaluator.load_proxy(state), instance
+        ):
             for choices, after in evaluator.successors(state, instance):
-                yield Taken(instance, choices), after
+                yield PathStep(instance, choices), after
 
 
-def _is_sure(state: Any, instance: Instance) -> bool:
+def _is_reliably_replayable(state: Any, instance: Instance) -> bool:
     """False for steps that servers would take, and that they cannot be brought to soon.
 
     A log thread that writes when the connection with the leader has ended may fail by a null pointer

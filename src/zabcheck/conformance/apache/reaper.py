@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pathlib import Path
 
-WAITS = """
+REAPER_SCRIPT = """
 import os, sys, time
 sys.stdin.read()
 home = os.fsencode(sys.argv[1]) + b"/"
@@ -27,12 +27,12 @@ for pause in (0, 1):  # one may just have been started
 """Waits for the end of its input, which comes when nobody has the other end of it any more."""
 
 
-class Reaper:
+class OrphanReaper:
     """The end of all servers whose files are in a folder."""
 
     def __init__(self, folder: Path) -> None:
         self._process = subprocess.Popen(  # noqa: S603 - ourselves
-            [sys.executable, "-S", "-c", WAITS, folder.resolve()],
+            [sys.executable, "-S", "-c", REAPER_SCRIPT, folder.resolve()],
             stdin=subprocess.PIPE,
             start_new_session=True,
         )

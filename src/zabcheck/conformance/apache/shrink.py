@@ -8,33 +8,35 @@ from typing import TYPE_CHECKING, NamedTuple
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from zabcheck.conformance.apache.random_runs import Run
-    from zabcheck.conformance.result import Reenactment
+    from zabcheck.conformance.apache.random_runs import ModelRun
+    from zabcheck.conformance.result import ServerReplayResult
 
-TRIES = 40
+MAX_SHRINK_REPLAYS = 40
 """Runs that servers take to make one shorter: some minutes."""
 
 
-class Parting(NamedTuple):
+class DivergingRun(NamedTuple):
     """A run up to the step in which servers do something else."""
 
-    run: Run
-    said: str
+    run: ModelRun
+    message: str
 
     @property
     def kind(self) -> str:
         """The transition and the thing that differs, without the servers and values of this run."""
-        what = re.split(r" is |;", self.said.rpartition("): ")[2])[0]
+        what = re.split(r" is |;", self.message.rpartition("): ")[2])[0]
         name = self.run.path[-1].instance.name if self.run.path else ""
         return f"{name}: {re.sub(r'[0-9]+', 'N', what)}"
 
 
-def parting(run: Run, played: Reenactment) -> Parting | None:
+def truncate_at_divergence(run: ModelRun, played: ServerReplayResult) -> DivergingRun | None:
     """The step in which servers parted from ``run``, if they did."""
-    return Parting(run.until(played.steps + 1), played.difference) if played.difference else None
+    return DivergingRun(run.truncate(played.steps + 1), played.difference) if played.difference else None
 
 
-def shorter(found: Parting, differs: Callable[[Run], Parting | None]) -> Iterator[tuple[Parting, bool]]:
+def shrink(
+    found: DivergingRun, differs: Callable[[ModelRun], DivergingRun | None]
+) -> Iterator[tuple[DivergingRun, bool]]:
     """The same difference after ever fewer steps; true with the last one, if no single step can be left out of it.
 
     Ever smaller parts are left out (delta debugging), with all that is not possible without them. The model says at
@@ -44,11 +46,11 @@ def shorter(found: Parting, differs: Callable[[Run], Parting | None]) -> Iterato
     while size:
         first = 0
         while first + size < len(found.run.path):
-            tried = found.run.without(first, first + size)
+            tried = found.run.remove_steps(first, first + size)
             first += size
             if tried.path[-1:] != found.run.path[-1:]:
                 continue
-            if tries == TRIES:
+            if tries == MAX_SHRINK_REPLAYS:
                 return
             tries += 1
             other = differs(tried)

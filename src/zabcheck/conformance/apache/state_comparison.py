@@ -5,17 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.conformance.in_process.writes import path_of
+from zabcheck.conformance.in_process.writes import get_znode_path
 from zabcheck.formats.config import dynamic_files
-from zabcheck.formats.transactions import Create, decode_body
-from zabcheck.formats.zxids import zxid
+from zabcheck.formats.transactions import CreateTxn, decode_body
+from zabcheck.formats.zxids import unpack_zxid
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.disk.log_files import TransactionLog
-from zabcheck.implementation.disk.snapshot_files import load_newest
-from zabcheck.implementation.disk.storage import epochs_in
-from zabcheck.model.configuration import Reconfig, configuration_in
-from zabcheck.model.transaction import NONE, Txn, Zxid
-from zabcheck.model.zookeeper.state.log import Log, log_of
+from zabcheck.implementation.disk.snapshot_files import load_newest_snapshot
+from zabcheck.implementation.disk.storage import read_epoch_files
+from zabcheck.model.configuration import Reconfig, get_proposed_configuration
+from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
+from zabcheck.model.zookeeper.state.log import Log, make_log
 from zabcheck.model.zookeeper.state.messages import End, LeaderInfo, Role, Snap
 from zabcheck.model.zookeeper.state.storage import Files
 
@@ -23,15 +23,15 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from zabcheck.conformance.apache.server import DebuggedServer
-    from zabcheck.implementation.replication import Entry
+    from zabcheck.implementation.replication import TxnEntry
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.proposals import Outstanding
 
-WRITES = {path_of(write): write for write in range(-99, 100) if write}
+WRITE_BY_PATH = {get_znode_path(write): write for write in range(-99, 100) if write}
 
 
-def differences(state: State, sid: int, folder: Path, server: DebuggedServer | None) -> list[str]:
+def compare_server(state: State, sid: int, folder: Path, server: DebuggedServer | None) -> list[str]:
     """The differences of one server from the model; ``server`` is the process, if there is one.
 
     A learner whose leader is gone notices that at once, and in the model with a step of its own: until then its memory
@@ -39,58 +39,67 @@ def differences(state: State, sid: int, folder: Path, server: DebuggedServer | N
     """
     me = state.servers[sid]
     is_alone = me.connected and me.leader is not None and state.links[sid][me.leader].next_is(End)
-    files, said_files = files_in(folder), me.disk.value.files
-    accepted, current = epochs_in(folder)
+    files, said_files = read_files(folder), me.disk.value.files
+    accepted, current = read_epoch_files(folder)
     pairs: list[tuple[str, object, object]] = [
         ("acceptedEpoch", me.accepted_epoch, accepted),
         ("currentEpoch", me.current_epoch, current),
-        ("the transactions on disk", _writes(me.disk.log), _writes(files.restore().log)),
+        ("the transactions on disk", _normalize_log(me.disk.log), _normalize_log(files.restore().log)),
     ]
     if said_files:
         pairs += [
             ("the log on disk", said_files.records, files.records),
             ("the zxid of the newest snapshot", said_files.snapshot_zxid, files.snapshot_zxid),
-            ("the newest snapshot", _writes(said_files.snapshot), files.snapshot),
+            ("the newest snapshot", _normalize_log(said_files.snapshot), files.snapshot),
         ]
     if me.membership:
         committed, seen = (
-            replace(each, lines=()) for each in dynamic_files.read(folder.parents[1] / "zoo.cfg")
+            replace(each, lines=())
+            for each in dynamic_files.read_configurations(folder.parents[1] / "zoo.cfg")
         )
         pairs.append(("the configuration", me.membership.committed, committed))
         saved = me.configuration if me.membership.is_unsaved else me.membership.last_seen
-        if committed.version != NONE:
+        if committed.version != ZERO_ZXID:
             pairs.append(("the last seen configuration on disk", saved, seen))
     if server is None:
         pairs.append(("the role", me.role, Role.DOWN))
     elif me.role is not Role.DOWN and not is_alone:
         pairs.append(("the role", me.role, server.role))
-        if server.vm.look(server.peer, "zkDb.initialized"):
-            last = server.vm.look(server.peer, "zkDb.dataTree.lastProcessedZxid")
-            pairs.append(("lastProcessedZxid", me.tree.zxid, zxid(last)))
+        if server.vm.read_field(server.peer, "zkDb.initialized"):
+            last = server.vm.read_field(server.peer, "zkDb.dataTree.lastProcessedZxid")
+            pairs.append(("lastProcessedZxid", me.tree.zxid, unpack_zxid(last)))
         elif me.role is Role.LOOKING:  # it loads what is on disk for its next vote
             pairs.append(("lastProcessedZxid", me.tree.zxid, files.restore().zxid))
         if me.is_leading:
-            pairs.append(("what is outstanding", waiting(me.outstanding.value), outstanding(server)))
             pairs.append(
-                ("allowedToCommit", me.may_commit, server.vm.look(server.peer, "leader.allowedToCommit"))
+                ("what is outstanding", format_outstanding(me.outstanding.value), read_outstanding(server))
+            )
+            pairs.append(
+                (
+                    "allowedToCommit",
+                    me.may_commit,
+                    server.vm.read_field(server.peer, "leader.allowedToCommit"),
+                )
             )
             for learner, links in state.links.items():
-                sent = queued(links[sid].value) if learner != sid else 0
-                if sent and sent > (real := server.queued(learner)):  # a handler without packets may be gone
+                sent = count_expected_packets(links[sid].value) if learner != sid else 0
+                if sent and sent > (
+                    real := server.count_queued_packets(learner)
+                ):  # a handler without packets may be gone
                     pairs.append((f"the number of packets on their way to server {learner}", sent, real))
     return [
-        f"server {me.sid}: {what} is {shown(real)}, in the model {shown(said)}"
+        f"server {me.sid}: {what} is {format_value(real)}, in the model {format_value(said)}"
         for what, said, real in pairs
         if real != said
     ]
 
 
-def shown(value: object) -> str:
+def format_value(value: object) -> str:
     """A value for people."""
     return value.value if isinstance(value, Role) else str(value)
 
 
-def queued(packets: tuple[Packet | End, ...]) -> int:
+def count_expected_packets(packets: tuple[Packet | End, ...]) -> int:
     """The packets for a learner that stand in a queue of its leader: not those behind a snapshot.
 
     A leader may have queued more of them. Less means that one of its threads is still about to do so.
@@ -100,40 +109,46 @@ def queued(packets: tuple[Packet | End, ...]) -> int:
     return sum(not isinstance(packet, (LeaderInfo, End)) for packet in packets)
 
 
-def waiting(proposals: tuple[Outstanding, ...]) -> str:
+def format_outstanding(proposals: tuple[Outstanding, ...]) -> str:
     """Proposals of a leader, each with the servers that have acknowledged it."""
     return ", ".join(f"{each.txn.zxid} ({', '.join(map(str, sorted(each.acks)))})" for each in proposals)
 
 
-def outstanding(server: DebuggedServer) -> str:
+def read_outstanding(server: DebuggedServer) -> str:
     """The same, of a process (``Leader.outstandingProposals``)."""
     vm, found = server.vm, dict[Zxid, list[int]]()
-    for _, proposal in vm.entries(vm.look(server.peer, "leader.outstandingProposals")):
-        pairs = vm.elements(vm.look(proposal, "qvAcksetPairs.elementData"))
-        acks = {vm.look(sid, "value") for pair in pairs for sid, _ in vm.entries(vm.look(pair, "ackset.map"))}
-        found[zxid(vm.look(proposal, "packet.zxid"))] = sorted(acks)
+    for _, proposal in vm.read_map(vm.read_field(server.peer, "leader.outstandingProposals")):
+        pairs = vm.read_array(vm.read_field(proposal, "qvAcksetPairs.elementData"))
+        acks = {
+            vm.read_field(sid, "value")
+            for pair in pairs
+            for sid, _ in vm.read_map(vm.read_field(pair, "ackset.map"))
+        }
+        found[unpack_zxid(vm.read_field(proposal, "packet.zxid"))] = sorted(acks)
     return ", ".join(f"{at} ({', '.join(map(str, acks))})" for at, acks in sorted(found.items()))
 
 
-def files_in(folder: Path) -> Files:
+def read_files(folder: Path) -> Files:
     """The writes in the log, and in the newest snapshot."""
     database = Database()
-    newest = load_newest(folder, database) or 0
-    records = log_of(*(Txn(txn.zxid, _write(txn.value)) for txn in TransactionLog(folder).read()))
+    newest = load_newest_snapshot(folder, database) or 0
+    records = make_log(*(Txn(txn.zxid, _decode_value(txn.value)) for txn in TransactionLog(folder).read()))
     made = sorted(
-        (node.stat.czxid, WRITES[path]) for path, node in database.tree.nodes.items() if path in WRITES
+        (node.stat.czxid, WRITE_BY_PATH[path])
+        for path, node in database.tree.nodes.items()
+        if path in WRITE_BY_PATH
     )
-    return Files(records, log_of(*(Txn(zxid(at), write) for at, write in made)), zxid(newest))
+    return Files(records, make_log(*(Txn(unpack_zxid(at), write) for at, write in made)), unpack_zxid(newest))
 
 
-def _writes(log: Log) -> Log:
+def _normalize_log(log: Log) -> Log:
     """A history as a snapshot shows it: no change of the ensemble, and once what was logged twice (ZOOKEEPER-4712)."""
-    return log_of(*(txn for txn in dict.fromkeys(log) if not configuration_in(txn)))
+    return make_log(*(txn for txn in dict.fromkeys(log) if not get_proposed_configuration(txn)))
 
 
-def _write(entry: Entry) -> Reconfig | int | None:
+def _decode_value(entry: TxnEntry) -> Reconfig | int | None:
     """The value of a record in the model: a configuration, or the number of a write by the node that it makes."""
     if new := entry.configuration:
         return Reconfig(replace(new, lines=()))
     body = decode_body(entry.type, entry.body)
-    return WRITES.get(body.path) if isinstance(body, Create) else None
+    return WRITE_BY_PATH.get(body.path) if isinstance(body, CreateTxn) else None

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.conformance.in_process.writes import SESSION, path_of
-from zabcheck.formats.zxids import number
+from zabcheck.conformance.in_process.writes import SESSION_ID, get_znode_path
+from zabcheck.formats.zxids import pack_zxid
 from zabcheck.traces.readers.client_history import format_line
 
 if TYPE_CHECKING:
@@ -17,46 +17,46 @@ if TYPE_CHECKING:
 
     from zabcheck.model.transaction import Txn
 
-NAME = "client.jsonl"
+HISTORY_FILE = "client.jsonl"
 
 
-class StagedClient:
+class InProcessClient:
     """The writes that wait for an answer, and the history of those that got one."""
 
     def __init__(self, folder: Path) -> None:
-        self._path = folder / NAME
-        self._asked: dict[tuple[int, int], int] = {}
+        self._path = folder / HISTORY_FILE
+        self._pending: dict[tuple[int, int], int] = {}
         """the moment, by leader and zxid"""
-        self._moment = 0
+        self._clock = 0
 
-    def asked(self, leader: int, txn: Txn) -> None:
+    def on_proposed(self, leader: int, txn: Txn) -> None:
         """A leader has proposed a write."""
-        self._moment += 1
-        self._asked[leader, number(txn.zxid)] = self._moment
+        self._clock += 1
+        self._pending[leader, pack_zxid(txn.zxid)] = self._clock
 
-    def told(self, server: int, txn: Txn) -> None:
+    def on_applied(self, server: int, txn: Txn) -> None:
         """Answer the write that a server has applied, if it is the one that proposed it."""
-        start = self._asked.pop((server, number(txn.zxid)), None)
+        start = self._pending.pop((server, pack_zxid(txn.zxid)), None)
         if start is None:
             return
-        self._moment += 1
+        self._clock += 1
         line = {
             "client": "client",
             "op": "create",
             "server": server,
             "start": start,
-            "end": self._moment,
+            "end": self._clock,
             "ok": True,
-            "path": path_of(txn.value.cxid),
+            "path": get_znode_path(txn.value.cxid),
             "value": str(txn.value.cxid),
-            "zxid": hex(number(txn.zxid)),
-            "session": hex(SESSION),
+            "zxid": hex(pack_zxid(txn.zxid)),
+            "session": hex(SESSION_ID),
         }
         with self._path.open(
             "ab"
         ) as file:  # created here, because `validate` does not recognise an empty file
             file.write(format_line(line).encode())
 
-    def left(self, server: int) -> None:
+    def drop_pending(self, server: int) -> None:
         """A server leads no more: what it was asked for is not answered."""
-        self._asked = {key: moment for key, moment in self._asked.items() if key[0] != server}
+        self._pending = {key: moment for key, moment in self._pending.items() if key[0] != server}

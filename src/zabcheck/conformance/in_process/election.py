@@ -15,23 +15,23 @@ from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.log import Stored
 from zabcheck.model.zookeeper.state.messages import Notification, Role
 from zabcheck.model.zookeeper.state.server import Phase
-from zabcheck.traces.membership.members import LARGE
+from zabcheck.traces.membership.members import UNBOUNDED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from zabcheck.conformance.in_process.server import StagedServer
+    from zabcheck.conformance.in_process.server import InProcessServer
     from zabcheck.model.zookeeper.state.events import Event
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.server import Server
 
 
-class _Ballot:
+class _VoteOutbox:
     """The outbox of a candidate, from which only votes leave."""
 
     def __init__(self, sid: int, cast: Callable[[int, int, Notification], None]) -> None:
         self._sid = sid
-        self._cast = cast
+        self._send_vote = cast
 
     def send(self, to: int, packet: Packet) -> None:
         """A candidate has no connection yet."""
@@ -44,50 +44,50 @@ class _Ballot:
 
     def notify(self, to: int, notification: Notification) -> None:
         """Send a vote."""
-        self._cast(self._sid, to, notification)
+        self._send_vote(self._sid, to, notification)
 
     def observe(self, event: Event) -> None:
         """Drop an event: the record tells of it, when it takes the role."""
 
 
-class HeldElection:
+class ExpandedElection:
     """The candidates, and the votes that are on their way."""
 
     def __init__(
-        self, processes: Iterable[StagedServer], transmitted: Callable[[int, Notification], Notification]
+        self, processes: Iterable[InProcessServer], transmitted: Callable[[int, Notification], Notification]
     ) -> None:
         self._processes = {process.me.sid: process for process in processes}
-        self._transmitted = transmitted
-        self._candidates = {sid: _candidate(process) for sid, process in self._processes.items()}
+        self._transmit = transmitted
+        self._candidates = {sid: _make_candidate(process) for sid, process in self._processes.items()}
         self._votes: deque[tuple[int, int, Notification]] = deque()
 
-    def hold(self) -> None:
+    def run(self) -> None:
         """Begin a round at the servers that look for a leader, and let all answer until no vote is left."""
         for sid, me in self._candidates.items():
             if me.role is Role.LOOKING:
-                election.begin(me, self._ballot(sid))
-                self._processes[sid].diary.compare(me)
+                election.start_round(me, self._make_outbox(sid))
+                self._processes[sid].tracer.trace_state_changes(me)
         while self._votes:
             sender, to, notification = self._votes.popleft()
-            me, diary = self._candidates[to], self._processes[to].diary
-            diary.heard(me, sender, notification)
-            election.on_notification(me, sender, notification, self._ballot(to))
+            me, diary = self._candidates[to], self._processes[to].tracer
+            diary.on_notification(me, sender, notification)
+            election.on_notification(me, sender, notification, self._make_outbox(to))
             if me.role is Role.LOOKING:
-                diary.compare(me)
+                diary.trace_state_changes(me)
 
-    def _ballot(self, sid: int) -> _Ballot:
-        return _Ballot(sid, self._cast)
+    def _make_outbox(self, sid: int) -> _VoteOutbox:
+        return _VoteOutbox(sid, self._send_vote)
 
-    def _cast(self, sender: int, to: int, notification: Notification) -> None:
+    def _send_vote(self, sender: int, to: int, notification: Notification) -> None:
         if to in self._candidates:
-            self._votes.append((sender, to, self._transmitted(sender, notification)))
+            self._votes.append((sender, to, self._transmit(sender, notification)))
 
-    def has_won(self, leader: int, *sids: int) -> bool:
+    def try_finalize(self, leader: int, *sids: int) -> bool:
         """True if these servers found this leader; then they answer with it from now on."""
         for sid in sids:
             me = self._candidates[sid]
             if me.role is Role.LOOKING and me.finalizing:
-                election.finalize(me, self._ballot(sid))
+                election.finalize(me, self._make_outbox(sid))
             if me.elected is None or me.elected.vote.leader != leader:
                 return False
         for sid in sids:
@@ -98,10 +98,10 @@ class HeldElection:
         return True
 
 
-def _candidate(process: StagedServer) -> Server:
+def _make_candidate(process: InProcessServer) -> Server:
     """A server in its part as a candidate, or as one that answers candidates."""
     record = process.me
-    me = new_server(replace(record.scope, election="fine", rounds=LARGE, reduced=False), record.sid)
+    me = new_server(replace(record.scope, election="fine", rounds=UNBOUNDED, reduced=False), record.sid)
     me.tree.value = Stored(zxid=record.tree.zxid)
     me.accepted_epoch, me.current_epoch, me.round = (
         record.accepted_epoch,
@@ -112,5 +112,5 @@ def _candidate(process: StagedServer) -> Server:
     if record.role is not Role.LOOKING:
         me.elected = process.elected
         if record.phase is Phase.BROADCAST:
-            me.renew_vote(record.epoch if record.is_leading else record.promised_epoch)
+            me.update_election_vote(record.epoch if record.is_leading else record.promised_epoch)
     return me

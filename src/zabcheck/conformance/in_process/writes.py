@@ -8,63 +8,65 @@ from __future__ import annotations
 import io
 from typing import Any
 
-from zabcheck.checker.dsl.values import field_names, is_frozen_dataclass
-from zabcheck.formats.jute import Cursor
-from zabcheck.formats.transactions import Create, encode_body
-from zabcheck.formats.zxids import number, zxid
-from zabcheck.implementation.clients.acl import OPEN
+from zabcheck.checker.dsl.values import get_field_names, is_frozen_dataclass
+from zabcheck.formats.jute import JuteReader
+from zabcheck.formats.transactions import CreateTxn, encode_body
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
+from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE
 from zabcheck.implementation.clients.database import Database
-from zabcheck.implementation.clients.opcodes import Op
-from zabcheck.implementation.replication import Entry
-from zabcheck.implementation.wire.quorum_messages import ReceivedTree
+from zabcheck.implementation.clients.opcodes import OpCode
+from zabcheck.implementation.replication import TxnEntry
+from zabcheck.implementation.wire.quorum_messages import ReceivedSnapshot
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.state.log import Log, Stored, log_of
+from zabcheck.model.zookeeper.state.log import Log, Stored, make_log
 
-SESSION = 0x100000000000000
+SESSION_ID = 0x100000000000000
 """The session of the one client."""
-TIME = 1_600_000_000_000
+TIMESTAMP_MS = 1_600_000_000_000
 """The time of every write: a replay is the same whenever it is made."""
 
 
-def path_of(write: int) -> str:
+def get_znode_path(write: int) -> str:
     """The node that a write creates."""
     return f"/write-{write}" if write > 0 else f"/first-{-write}"
 
 
-def entry_of(write: int) -> Entry:
+def make_entry(write: int) -> TxnEntry:
     """The transaction that a write becomes."""
-    body = Create(path_of(write), str(write).encode(), OPEN)
-    return Entry(SESSION, write, TIME, Op.CREATE, encode_body(Op.CREATE, body))
+    body = CreateTxn(get_znode_path(write), str(write).encode(), OPEN_ACL_UNSAFE)
+    return TxnEntry(SESSION_ID, write, TIMESTAMP_MS, OpCode.CREATE, encode_body(OpCode.CREATE, body))
 
 
-def log_in(database: Database) -> Log:
+def reconstruct_log(database: Database) -> Log:
     """The transactions that made a database, by the nodes that are in it."""
     made = sorted((node.stat.czxid, node.data) for path, node in database.tree.nodes.items() if node.data)
-    return log_of(*(Txn(zxid(at), entry_of(int(data or b""))) for at, data in made))
+    return make_log(*(Txn(unpack_zxid(at), make_entry(int(data or b""))) for at, data in made))
 
 
-def received(tree: Stored) -> Stored:
+def decode_snapshot(tree: Stored) -> Stored:
     """A tree that SNAP brought, with the transactions in it, which are known here by its bytes."""
-    if not isinstance(tree, ReceivedTree):
+    if not isinstance(tree, ReceivedSnapshot):
         return tree
     database = Database()
-    database.deserialize(Cursor("SNAP", stream=io.BytesIO(tree.body)), number(tree.zxid))
-    return ReceivedTree(log_in(database), tree.zxid, body=tree.body)
+    database.deserialize(JuteReader("SNAP", stream=io.BytesIO(tree.body)), pack_zxid(tree.zxid))
+    return ReceivedSnapshot(reconstruct_log(database), tree.zxid, body=tree.body)
 
 
-def as_modelled(value: Any) -> Any:
+def to_model_value(value: Any) -> Any:
     """A value of a server as the model has it: with the number of a write in the place of its transaction."""
     match value:
         case Zxid():
             return value
-        case Entry():
+        case TxnEntry():
             return value.cxid
         case Log():
-            return log_of(*(Txn(txn.zxid, as_modelled(txn.value)) for txn in value))
-        case ReceivedTree():
-            return Stored(as_modelled(value.log), value.zxid)
+            return make_log(*(Txn(txn.zxid, to_model_value(txn.value)) for txn in value))
+        case ReceivedSnapshot():
+            return Stored(to_model_value(value.log), value.zxid)
         case tuple() | frozenset():
-            return type(value)(map(as_modelled, value))
+            return type(value)(map(to_model_value, value))
     if is_frozen_dataclass(value):
-        return type(value)(**{name: as_modelled(getattr(value, name)) for name in field_names(type(value))})
+        return type(value)(
+            **{name: to_model_value(getattr(value, name)) for name in get_field_names(type(value))}
+        )
     return value

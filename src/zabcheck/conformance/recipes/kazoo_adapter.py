@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from kazoo import exceptions
 
-from zabcheck.conformance.recipes.paths import read, written
+from zabcheck.conformance.recipes.paths import format_path, parse_path
 from zabcheck.model.recipes import requests as ask
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from kazoo.client import KazooClient
     from kazoo.protocol.states import WatchedEvent, ZnodeStat
 
-TOLD = {
+RECIPE_ERRORS = {
     exceptions.ConnectionLoss: ask.ConnectionLoss,
     exceptions.ConnectionClosedError: ask.ConnectionLoss,
     exceptions.SessionMovedError: ask.ConnectionLoss,
@@ -29,7 +29,7 @@ TOLD = {
 """kazoo's errors, and what a recipe is told."""
 
 
-class Translation:
+class KazooAdapter:
     """The words of one run of a recipe.
 
     Args:
@@ -38,10 +38,10 @@ class Translation:
     """
 
     def __init__(self, below: str, names: Mapping[str, Any]) -> None:
-        self._below = below
+        self._root = below
         self._names = names
 
-    def answer(
+    def execute(
         self, client: KazooClient, request: Any, watcher: Callable[..., None], line: dict[str, Any]
     ) -> Any:
         """The answer of a server; what a history tells of it is put into ``line``."""
@@ -50,8 +50,8 @@ class Translation:
         if isinstance(request, ask.Sync):
             return client.sync("/") and None
         if isinstance(request, ask.Multi):
-            return self._ask_all(client, request)
-        path = self.written(request.path)
+            return self._execute_multi(client, request)
+        path = self.encode_path(request.path)
         line["args"] = {"path": path}
         watch = watcher if getattr(request, "watch", False) else None
         match request:
@@ -65,7 +65,7 @@ class Translation:
                     include_data=True,
                 )
                 line |= {"path": made, "zxid": stat.czxid}
-                return self._read(made)
+                return self._decode_path(made)
             case ask.Delete(_, version):
                 client.delete(path, version)
                 line["zxid"] = client.last_zxid
@@ -76,20 +76,22 @@ class Translation:
                 line |= {"zxid": stat.mzxid, "version": stat.version}
                 return stat.version
             case ask.GetChildren():
-                return frozenset(self._read(f"{path}/{name}") for name in client.get_children(path, watch))
+                return frozenset(
+                    self._decode_path(f"{path}/{name}") for name in client.get_children(path, watch)
+                )
             case ask.Exists():
                 found = client.exists(path, watch)
-                return found and self._node(path, b"", found)
+                return found and self._convert_node(path, b"", found)
             case ask.GetData():
                 data, stat = client.get(path, watch)
                 line |= {"value": data.decode(), "mzxid": stat.mzxid, "version": stat.version}
-                return self._node(path, data, stat)
+                return self._convert_node(path, data, stat)
         return None
 
-    def _ask_all(self, client: KazooClient, request: ask.Multi) -> tuple[Any, ...]:
+    def _execute_multi(self, client: KazooClient, request: ask.Multi) -> tuple[Any, ...]:
         transaction = client.transaction()
         for one in request.requests:
-            path = self.written(one.path)
+            path = self.encode_path(one.path)
             match one:
                 case ask.Create(_, data, ephemeral, sequential):
                     transaction.create(
@@ -103,22 +105,26 @@ class Translation:
                     transaction.check(path, version)
         answers = transaction.commit()
         for answer in answers:
-            if type(answer) in TOLD:
+            if type(answer) in RECIPE_ERRORS:
                 raise answer
-        return tuple(self._read(a) if isinstance(a, str) else getattr(a, "version", None) for a in answers)
+        return tuple(
+            self._decode_path(a) if isinstance(a, str) else getattr(a, "version", None) for a in answers
+        )
 
-    def written(self, path: ask.Path) -> str:
+    def encode_path(self, path: ask.Path) -> str:
         """A path as servers have it."""
-        return self._below + written(path)
+        return self._root + format_path(path)
 
-    def event(self, event: WatchedEvent) -> ask.Event:
+    def convert_event(self, event: WatchedEvent) -> ask.Event:
         """An event of a watch."""
-        return ask.Event("children" if event.type == "CHILD" else event.type.lower(), self._read(event.path))
+        return ask.Event(
+            "children" if event.type == "CHILD" else event.type.lower(), self._decode_path(event.path)
+        )
 
-    def _node(self, path: str, data: bytes, stat: ZnodeStat) -> ask.Node:
+    def _convert_node(self, path: str, data: bytes, stat: ZnodeStat) -> ask.Node:
         owner = f"{stat.ephemeralOwner:x}" if stat.ephemeralOwner else None
         text = data.decode()
-        return ask.Node(self._read(path), self._names.get(text, text), stat.version, owner)
+        return ask.Node(self._decode_path(path), self._names.get(text, text), stat.version, owner)
 
-    def _read(self, path: str) -> ask.Path:
-        return read(path.removeprefix(self._below), self._names)
+    def _decode_path(self, path: str) -> ask.Path:
+        return parse_path(path.removeprefix(self._root), self._names)

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Address:
+class PeerAddress:
     """The address of a server for its peers, with the ports of quorum and election."""
 
     host: str
@@ -27,14 +27,14 @@ class QuorumServer:
     """One server of an ensemble, as its line ``server.N`` describes it (``QuorumPeer.QuorumServer``)."""
 
     sid: int
-    addresses: tuple[Address, ...]
+    addresses: tuple[PeerAddress, ...]
     is_observer: bool
     client: tuple[str, int] | None = None
     """host and port for clients, where the line has them; without a host, the host is empty"""
 
 
 @dataclass(frozen=True)
-class Ensemble:
+class EnsembleConfig:
     """The servers of a configuration, and what is a quorum of them."""
 
     files: tuple[str, ...]
@@ -48,6 +48,6 @@ class Ensemble:
     """warnings of ZooKeeper, and remarks on lines without the effect that they seem to have"""
 
     @property
-    def endpoints(self) -> dict[int, Address]:
+    def endpoints(self) -> dict[int, PeerAddress]:
         """The first address of each server."""
         return {server.sid: server.addresses[0] for server in (*self.voters, *self.observers)}

@@ -19,13 +19,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 BLANKS = " \t\f"
-TRIMMED = "".join(map(chr, range(33)))
-LARGEST_FILE = 2**20
+JAVA_TRIM_CHARS = "".join(map(chr, range(33)))
+MAX_FILE_SIZE = 2**20
 """Bytes; what has more is something else, such as a device without an end."""
 
-_PARTS = re.compile(r"((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
+_KEY_VALUE = re.compile(r"((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
-_CONTROL = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
+_CONTROL_ESCAPES = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 
 
 @dataclass(frozen=True)
@@ -34,60 +34,60 @@ class JavaProperty:
 
     key: str
     value: str
-    where: str
+    location: str
     """``file:line``"""
 
     @property
     def trimmed(self) -> str:
         """The value without what Java takes for white space around it (``String.trim``)."""
-        return self.value.strip(TRIMMED)
+        return self.value.strip(JAVA_TRIM_CHARS)
 
-    def refusal(self, message: str) -> UsageError:
+    def make_error(self, message: str) -> UsageError:
         """The error that says what is wrong here."""
-        return UsageError(f"{self.where}: {self.key}: {message}")
+        return UsageError(f"{self.location}: {self.key}: {message}")
 
-    def integer(self, text: str, *, bits: int = 64, base: int = 10) -> int:
+    def parse_int(self, text: str, *, bits: int = 64, base: int = 10) -> int:
         """The number that Java's ``parseLong`` or ``parseInt`` makes of a part of the key or value."""
-        if (number := java_compat.integer(text, bits=bits, base=base)) is not None:
+        if (number := java_compat.parse_int(text, bits=bits, base=base)) is not None:
             return number
         kind = "whole" if base == 10 else "hexadecimal"
         blank = "; remove the white space" if text != text.strip() else ""
-        raise self.refusal(f"expected a {kind} number of {bits} bits, not {text!r}{blank}")
+        raise self.make_error(f"expected a {kind} number of {bits} bits, not {text!r}{blank}")
 
-    def boolean(self) -> bool:
+    def parse_bool(self) -> bool:
         """The switch that the value is."""
         if (word := self.trimmed.lower()) not in ("true", "false"):
-            raise self.refusal(f"expected true or false, not {self.value!r}")
+            raise self.make_error(f"expected true or false, not {self.value!r}")
         return word == "true"
 
 
-def load(path: Path) -> dict[str, JavaProperty]:
+def load_properties(path: Path) -> dict[str, JavaProperty]:
     """The properties in the file at ``path``."""
     try:
         with path.open("rb") as file:
-            content = file.read(LARGEST_FILE + 1)
+            content = file.read(MAX_FILE_SIZE + 1)
     except (OSError, ValueError) as error:
         reason = (isinstance(error, OSError) and error.strerror) or error
         raise UsageError(f"cannot read {path}: {reason}") from error
-    if len(content) > LARGEST_FILE:
+    if len(content) > MAX_FILE_SIZE:
         raise UsageError(f"cannot read {path}: it is larger than 1 MiB, so it is no configuration")
-    return parse(content.decode("latin-1"), str(path))
+    return parse_properties(content.decode("latin-1"), str(path))
 
 
-def parse(text: str, name: str) -> dict[str, JavaProperty]:
+def parse_properties(text: str, name: str) -> dict[str, JavaProperty]:
     """The properties in a text; ``name`` is what errors call it."""
     found = {}
-    for number, line in _logical_lines(text):
+    for number, line in _iter_logical_lines(text):
         where = f"{name}:{number}"
-        match = _PARTS.fullmatch(line)
+        match = _KEY_VALUE.fullmatch(line)
         if match is None:
             raise AssertionError(line)
-        key, value = (_unescaped(part, where) for part in match.groups())
+        key, value = (_unescape(part, where) for part in match.groups())
         found[key] = JavaProperty(key, value, where)
     return found
 
 
-def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
+def _iter_logical_lines(text: str) -> Iterator[tuple[int, str]]:
     """Lines with what they go on with, each with the number of its first; without comments and empty ones."""
     lines = enumerate(re.split(r"\r\n|\r|\n", text), 1)
     for number, first in lines:
@@ -100,13 +100,13 @@ def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
             yield number, line
 
 
-def _unescaped(text: str, where: str) -> str:
+def _unescape(text: str, where: str) -> str:
     def character(match: re.Match[str]) -> str:
         code = match[1]
         if len(code) > 1:
             return chr(int(code[1:], 16))
         if code == "u":
             raise UsageError(f"{where}: \\u needs four hexadecimal digits after it")
-        return _CONTROL.get(code, code)
+        return _CONTROL_ESCAPES.get(code, code)
 
     return _ESCAPE.sub(character, text)

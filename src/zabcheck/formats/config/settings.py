@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from zabcheck.formats.config.java_properties import JavaProperty
 
-INTEGERS = frozenset(
+INT_KEYS = frozenset(
     {
         "autopurge.snapRetainCount",
         "clientPort",
@@ -31,8 +31,10 @@ INTEGERS = frozenset(
         "tickTime",
     }
 )
-LONGS = frozenset({"jvm.pause.info-threshold.ms", "jvm.pause.sleep.time.ms", "jvm.pause.warn-threshold.ms"})
-BOOLEANS = frozenset(
+LONG_KEYS = frozenset(
+    {"jvm.pause.info-threshold.ms", "jvm.pause.sleep.time.ms", "jvm.pause.warn-threshold.ms"}
+)
+BOOLEAN_KEYS = frozenset(
     {
         "jvm.pause.monitor",
         "localSessionsEnabled",
@@ -53,30 +55,30 @@ BOOLEANS = frozenset(
 )
 
 
-PURGE_INTERVAL = "autopurge.purgeInterval"
+PURGE_INTERVAL_KEY = "autopurge.purgeInterval"
 _INTERVAL = re.compile(r"(.*?)(ms|MS|[smhdSMHD]?)", re.DOTALL)
-_UNITS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
+_MS_PER_UNIT = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 
 
-def purge_interval(setting: JavaProperty) -> int:
+def parse_purge_interval(setting: JavaProperty) -> int:
     """The milliseconds in a number with a unit, or in one of hours (``Time.parseTimeInterval``)."""
     match = _INTERVAL.fullmatch(setting.trimmed)
     number, unit = match.groups() if match else ("", "")
-    return setting.integer(number, bits=32) * _UNITS[unit.lower() or "h"]
+    return setting.parse_int(number, bits=32) * _MS_PER_UNIT[unit.lower() or "h"]
 
 
 def check_settings(properties: dict[str, JavaProperty]) -> None:
     """Refuse the first setting whose value ZooKeeper could not convert."""
     for key, setting in properties.items():
-        if key in INTEGERS or key in LONGS:
-            number = setting.integer(setting.trimmed, bits=32 if key in INTEGERS else 64)
+        if key in INT_KEYS or key in LONG_KEYS:
+            number = setting.parse_int(setting.trimmed, bits=32 if key in INT_KEYS else 64)
             if key == "electionAlg" and number != 3:
-                raise setting.refusal("only 3 is supported; remove the line")
+                raise setting.make_error("only 3 is supported; remove the line")
             if key == "tickTime" and number == 0:
-                raise setting.refusal("it must not be 0")
-        elif key == PURGE_INTERVAL:
-            purge_interval(setting)
-        elif key in BOOLEANS:
-            setting.boolean()
+                raise setting.make_error("it must not be 0")
+        elif key == PURGE_INTERVAL_KEY:
+            parse_purge_interval(setting)
+        elif key in BOOLEAN_KEYS:
+            setting.parse_bool()
         elif key == "peerType" and setting.trimmed.lower() not in ("observer", "participant"):
-            raise setting.refusal(f"unknown peer type {setting.value!r}; it is participant or observer")
+            raise setting.make_error(f"unknown peer type {setting.value!r}; it is participant or observer")

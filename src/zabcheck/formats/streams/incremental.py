@@ -18,12 +18,12 @@ class DecodeError(ValueError):
     """A stream does not say what its protocol says; nothing after that can be understood."""
 
 
-class Incremental(Generic[T]):
+class IncrementalDecoder(Generic[T]):
     """One stream and its decoder."""
 
     def __init__(self, parser: Callable[[list[T]], Parser[None]]) -> None:
-        self._found: list[T] = []
-        self._parser = parser(self._found)
+        self._decoded: list[T] = []
+        self._parser = parser(self._decoded)
         self._buffer = bytearray()
         self._need = next(self._parser)
 
@@ -49,15 +49,15 @@ class Incremental(Generic[T]):
         finally:
             self._need = need
             del buffer[:at]
-        return self.taken()
+        return self.take_decoded()
 
-    def taken(self) -> list[T]:
+    def take_decoded(self) -> list[T]:
         """The items recognised since the last call."""
-        found = self._found[:]
-        self._found.clear()
+        found = self._decoded[:]
+        self._decoded.clear()
         return found
 
     @property
-    def waiting(self) -> int:
+    def buffered_bytes(self) -> int:
         """The number of bytes that have arrived and complete nothing yet."""
         return len(self._buffer)

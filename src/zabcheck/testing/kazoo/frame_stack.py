@@ -14,12 +14,12 @@ from functools import cache
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.live_variables import ENDS
+from zabcheck.checker.dsl.live_variables import NO_FALLTHROUGH_OPS
 
 if TYPE_CHECKING:
     from types import CodeType, FrameType
 
-KNOWN = (
+CAN_READ_FRAMES = (
     sys.implementation.name == "cpython"
     and (3, 11) <= sys.version_info[:2] <= (3, 13)
     and object.__basicsize__ == 16  # 64 bits, and neither a debug build nor one without the global lock
@@ -30,10 +30,10 @@ F_FRAME, STACKTOP, LOCALSPLUS = 24, 64, 72
 """Offsets in bytes: of the interpreter's frame in a frame object, and of two fields in that."""
 
 
-def unfinished(frame: FrameType) -> tuple[int, list[Any]]:
+def read_value_stack(frame: FrameType) -> tuple[int, list[Any]]:
     """The offset of the instruction at which a frame waits, and the values on its stack; ``None`` where it is empty."""
     code = frame.f_code
-    offsets, depths = _depths(code)
+    offsets, depths = _compute_stack_depths(code)
     at = offsets[bisect_right(offsets, frame.f_lasti) - 1]
     inner = ctypes.c_void_p.from_address(id(frame) + F_FRAME).value or 0
     top = ctypes.c_int.from_address(inner + STACKTOP).value
@@ -45,7 +45,7 @@ def unfinished(frame: FrameType) -> tuple[int, list[Any]]:
 
 
 @cache
-def _depths(code: CodeType) -> tuple[list[int], dict[int, int]]:
+def _compute_stack_depths(code: CodeType) -> tuple[list[int], dict[int, int]]:
     """The offsets of a function's instructions, and how many values are on the stack before each."""
     instructions = {one.offset: one for one in dis.get_instructions(code)}
     offsets = list(instructions)
@@ -62,6 +62,6 @@ def _depths(code: CodeType) -> tuple[list[int], dict[int, int]]:
         argument = one.arg if one.opcode >= dis.HAVE_ARGUMENT else None
         if one.opcode in dis.hasjrel or one.opcode in dis.hasjabs:
             todo.append((one.argval, depth + dis.stack_effect(one.opcode, argument, jump=True)))
-        if at in after and not one.opname.startswith(ENDS):
+        if at in after and not one.opname.startswith(NO_FALLTHROUGH_OPS):
             todo.append((after[at], depth + dis.stack_effect(one.opcode, argument, jump=False)))
     return offsets, depths

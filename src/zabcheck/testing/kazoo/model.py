@@ -10,16 +10,16 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck import testing
 from zabcheck.checker import Answer, ContractError, Id, Model, Task, because, choose, narrate, require
-from zabcheck.checker.errors import line_of
-from zabcheck.model.properties import OF_MODELS
+from zabcheck.checker.errors import locate_function
+from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.recipes import service
-from zabcheck.model.recipes.lifecycle import standing
-from zabcheck.model.recipes.narration import does, result
-from zabcheck.model.recipes.replica import Replica, Server, answer_to
+from zabcheck.model.recipes.lifecycle import summarize_client
+from zabcheck.model.recipes.narration import describe_request, describe_response
+from zabcheck.model.recipes.replica import Replica, Server, answer_read
 from zabcheck.model.recipes.requests import READS, WRITES, Event, Node, Use
 from zabcheck.model.recipes.service import Bounds, Client, Session, State, clients, pairs
 from zabcheck.model.recipes.tree import Leader, Tree
-from zabcheck.testing.kazoo.process import FAILED, TIME_IS_UP, Code, Idle, Turn
+from zabcheck.testing.kazoo.process import FAILURE_PREFIX, TIMEOUT_ERROR, Idle, KazooProcess, Turn
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -27,11 +27,13 @@ if TYPE_CHECKING:
     Function = Callable[..., object]
 
 
-NEVER_ALONE = "no client ever gets into a block that is exclusive()"
-ALONE = "it has ZooKeeper for itself, and nothing to wait for"
+NEVER_EXCLUSIVE = "no client ever gets into a block that is exclusive()"
+SETUP_REMEDY = "it has ZooKeeper for itself, and nothing to wait for"
 
 
-def model_of(work: Function, before: Function | None = None, after: Function | None = None) -> Model[Any]:
+def build_kazoo_model(
+    work: Function, before: Function | None = None, after: Function | None = None
+) -> Model[Any]:
     """A model of clients that each run ``work(client, me)``.
 
     Args:
@@ -43,18 +45,18 @@ def model_of(work: Function, before: Function | None = None, after: Function | N
     if work.__code__.co_flags & (inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
         raise ContractError(
             f"{work.__name__} is async or yields, and would not run",
-            where=line_of(work),
+            where=locate_function(work),
             remedy="make it an ordinary function",
         )
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
-    model: Model[Any] = Model(work.__name__, sentence, Bounds, OF_MODELS)
-    code = Code(work)
+    model: Model[Any] = Model(work.__name__, sentence, Bounds, MODEL_GLOSSARY)
+    code = KazooProcess(work)
     tree = Tree(frozenset({Node("")}))
     if before:
-        tree, task = alone(Code(lambda client, _: before(client)), Id("c0"), tree)
+        tree, task = run_in_isolation(KazooProcess(lambda client, _: before(client)), Id("c0"), tree)
         if task.place != "returned":
             raise ContractError(
-                f"before does not come to its end: {task}", where=line_of(before), remedy=ALONE
+                f"before does not come to its end: {task}", where=locate_function(before), remedy=SETUP_REMEDY
             )
 
     @model.initial
@@ -62,25 +64,25 @@ def model_of(work: Function, before: Function | None = None, after: Function | N
         """Every client is connected, and about to begin."""
         s = State(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, code)
         for c in clients(scope):
-            alone(code, c, tree)  # refuses what never ends, before there are many states of it
+            run_in_isolation(code, c, tree)  # refuses what never ends, before there are many states of it
             s.clients[c] = client = Client(code.begin(c), Session(c), Server(Replica(tree.nodes)), c)
-            settle(client, client.task)
+            set_task(client, client.task)
         if all(client.ended == "returned" for client in s.clients.values()):
             raise ContractError(
                 f"{work.__name__} asks ZooKeeper for nothing",
-                where=line_of(work),
+                where=locate_function(work),
                 remedy="use the client that it is given",
             )
         return s
 
-    model.follow()(standing)
+    model.follow()(summarize_client)
     for step in (service.decide, listen, use, time_out, notice, arrive, service.reap):
         model.transition(over=clients)(step)
     for fault in (lose, service.expire, reset):
         model.transition(over=clients, fault=True)(fault)
-    idle = NEVER_ALONE if names_exclusive(work) else ""
-    model.invariant(over=pairs, name="MutualExclusion", idle=idle)(exclusive)
-    model.invariant(over=clients, name="NoFailure")(works)
+    idle = NEVER_EXCLUSIVE if references_exclusive(work) else ""
+    model.invariant(over=pairs, name="MutualExclusion", idle=idle)(is_mutually_exclusive)
+    model.invariant(over=clients, name="NoFailure")(has_not_failed)
     service.must_end(model)
     if after:
 
@@ -91,14 +93,14 @@ def model_of(work: Function, before: Function | None = None, after: Function | N
                 return True
             ends = {c.name: client.task.answers for c, client in s.clients.items()}
             results = {name: pickle.loads(end[0].value) if end else None for name, end in ends.items()}  # noqa: S301 - our own
-            look = Code(lambda client, _: after(client, results))
-            _, task = alone(look, Id("c0"), s.leader.value)
-            return task.place == "returned" or because(str(task).removeprefix(FAILED).strip())
+            look = KazooProcess(lambda client, _: after(client, results))
+            _, task = run_in_isolation(look, Id("c0"), s.leader.value)
+            return task.place == "returned" or because(str(task).removeprefix(FAILURE_PREFIX).strip())
 
     return model
 
 
-def names_exclusive(work: Function) -> bool:
+def references_exclusive(work: Function) -> bool:
     """True if a function, or a function or class of its file that it leads to, names `exclusive`."""
     ahead: list[Any] = [work.__code__]
     seen = set()
@@ -116,7 +118,7 @@ def names_exclusive(work: Function) -> bool:
     return False
 
 
-def alone(code: Code, me: Id, tree: Tree) -> tuple[Tree, Task]:
+def run_in_isolation(code: KazooProcess, me: Id, tree: Tree) -> tuple[Tree, Task]:
     """The nodes when a client that has ZooKeeper for itself is gone, and where it has got, if it waits for others."""
     leader = Leader(tree)
     task, seen = code.begin(me), set()
@@ -128,30 +130,30 @@ def alone(code: Code, me: Id, tree: Tree) -> tuple[Tree, Task]:
         elif isinstance(request, WRITES):
             task = code.resume(task, Answer((leader.decide(Session(me), request).answer,)), me)
         elif isinstance(request, READS):
-            task = code.resume(task, Answer((answer_to(leader.nodes, request),)), me)
+            task = code.resume(task, Answer((answer_read(leader.nodes, request),)), me)
         elif isinstance(request, Use):
             task = code.resume(task, Answer((Answer(),)), me)
     leader.end(Session(me))
     return leader.value, task
 
 
-def settle(client: Client, task: Any) -> None:
+def set_task(client: Client, task: Any) -> None:
     """A client has come to its next request, or to its end."""
     client.task = task
     client.beliefs = frozenset() if task.ended else task.beliefs
     if task.ended:
         client.ended = task.place
-        client.server.leave()
+        client.server.discard()
 
 
-def told(s: State, client: Client, *messages: Answer) -> None:
+def resume_client(s: State, client: Client, *messages: Answer) -> None:
     """A client goes on with what it was told; where several of its threads can, any of them is the first."""
     task = client.task
     if messages:
         task = s.process.resume(task, Answer(messages), client.name)
     while isinstance(task.request, Turn) and not task.ended:
         task = s.process.resume(task, Answer(choose(task.request.threads)), client.name)
-    settle(client, task)
+    set_task(client, task)
 
 
 def listen(s: State, c: Id, *then: Answer) -> None:
@@ -160,42 +162,44 @@ def listen(s: State, c: Id, *then: Answer) -> None:
     request, server = client.task.request, client.server
     require(not client.ended)
     if isinstance(request, Turn):
-        told(s, client)
+        resume_client(s, client)
         return
     messages: tuple[Answer, ...] = ()
     if client.asked:
-        found, events = server.answer()
+        found, events = server.answer_write()
         client.asked = False
-        narrate(partial(_answered, c, request, found))
+        narrate(partial(_describe_reply, c, request, found))
         messages = (*map(Answer, events), found)
     elif isinstance(request, READS):
         found, events = server.read(client.session, request)
         client.late = None
-        narrate(partial(_read, c, request, found, server))
+        narrate(partial(_describe_read, c, request, found, server))
         messages = (*map(Answer, events), found)
     else:
         require(isinstance(request, Idle))
     if not messages or (not then and choose((False, True))):
-        messages += tuple(map(Answer, server.next_events(client.session)))
+        messages += tuple(map(Answer, server.take_events(client.session)))
     for event in (message.value for message in messages if isinstance(message.value, Event)):
         narrate(partial("{} is told: {}".format, c, event))
-    told(s, client, *messages, *then)
+    resume_client(s, client, *messages, *then)
 
 
-def _answered(c: Id, request: Any, found: Answer) -> str:
-    return f"{c} gets the answer: {result(found, request)}"
+def _describe_reply(c: Id, request: Any, found: Answer) -> str:
+    return f"{c} gets the answer: {describe_response(found, request)}"
 
 
-def _read(c: Id, request: Any, found: Answer, server: Server) -> str:
-    return f"{does(c, request)}: {result(found, request)}{server.lacks(request)}"
+def _describe_read(c: Id, request: Any, found: Answer, server: Server) -> str:
+    return (
+        f"{describe_request(c, request)}: {describe_response(found, request)}{server.describe_lag(request)}"
+    )
 
 
 def use(s: State, c: Id) -> None:
     """A client has done with what it had for itself."""
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, Use))
-    narrate(lambda: does(c, client.task.request))
-    told(s, client, Answer())
+    narrate(lambda: describe_request(c, client.task.request))
+    resume_client(s, client, Answer())
 
 
 def time_out(s: State, c: Id) -> None:
@@ -204,7 +208,7 @@ def time_out(s: State, c: Id) -> None:
     require(isinstance(client.task.request, Idle))
     thread = choose(client.task.request.timed)
     narrate(lambda: f"{c} has waited for long enough")
-    told(s, client, Answer(thread, TIME_IS_UP))
+    resume_client(s, client, Answer(thread, TIMEOUT_ERROR))
 
 
 def lose(s: State, c: Id) -> None:
@@ -227,7 +231,7 @@ def lose(s: State, c: Id) -> None:
     client.late = (client.session, *writes) if writes else None
     client.asked = False
     client.server.disconnect()
-    told(s, client, loss)
+    resume_client(s, client, loss)
 
 
 def arrive(s: State, c: Id) -> None:
@@ -245,7 +249,7 @@ def notice(s: State, c: Id) -> None:
     client = s.clients[c]
     require(not isinstance(client.task.request, Turn))
     service.notice(s, c)
-    told(s, client)
+    resume_client(s, client)
 
 
 def reset(s: State, c: Id) -> None:
@@ -253,10 +257,10 @@ def reset(s: State, c: Id) -> None:
     client = s.clients[c]
     require(not isinstance(client.task.request, Turn))
     service.reset(s, c)
-    told(s, client)
+    resume_client(s, client)
 
 
-def exclusive(s: State, a: Id, b: Id) -> bool | because:
+def is_mutually_exclusive(s: State, a: Id, b: Id) -> bool | because:
     """No two clients have for themselves what only one may, in sessions that are open."""
     one, other = s.clients[a], s.clients[b]
     if not (one.beliefs and other.beliefs and one.open and other.open):
@@ -268,7 +272,7 @@ def exclusive(s: State, a: Id, b: Id) -> bool | because:
     return True
 
 
-def works(s: State, c: Id) -> bool | because:
+def has_not_failed(s: State, c: Id) -> bool | because:
     """No client ends with an error, but for one that its connection or a time-out explains."""
     ended = s.clients[c].ended
-    return not ended.startswith(FAILED) or because(f"{c} {ended}")
+    return not ended.startswith(FAILURE_PREFIX) or because(f"{c} {ended}")

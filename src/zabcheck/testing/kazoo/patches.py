@@ -25,13 +25,13 @@ from kazoo.client import KazooClient
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.retry import RetryFailedError
 
-from zabcheck.testing.kazoo.scheduler import Condition, Event, Lock, Refused, RLock, running
+from zabcheck.testing.kazoo.scheduler import Condition, Event, Lock, Refused, RLock, get_scheduler
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import FrameType
 
-TROUBLE = (
+EXPECTED_ERRORS = (
     exceptions.ConnectionLoss,
     exceptions.SessionExpiredError,
     exceptions.OperationTimeoutError,
@@ -43,7 +43,7 @@ TROUBLE = (
 """Errors with which code may end when its connection does, or its patience."""
 
 
-class Nowhere(io.TextIOBase):
+class NullStream(io.TextIOBase):
     """A stream that drops what clients print: there are too many runs for it to tell anything."""
 
     def write(self, text: str) -> int:
@@ -51,35 +51,35 @@ class Nowhere(io.TextIOBase):
         return len(text)
 
 
-def _start(thread: Any) -> None:
+def _start_thread(thread: Any) -> None:
     def run() -> None:
         try:
             thread.run()
-        except TROUBLE:
+        except EXPECTED_ERRORS:
             pass
         except Exception as error:  # noqa: BLE001 - nobody else would hear of it
-            running().denied = running().denied or error
+            get_scheduler().user_error = get_scheduler().user_error or error
 
-    thread.greenlet = running().spawn(run)
+    thread.greenlet = get_scheduler().spawn(run)
 
 
-def _join(thread: Any, timeout: float | None = None) -> None:
+def _join_thread(thread: Any, timeout: float | None = None) -> None:
     thread.greenlet.join(timeout)
 
 
-def _is_alive(thread: Any) -> bool:
+def _is_thread_alive(thread: Any) -> bool:
     return hasattr(thread, "greenlet") and thread.greenlet.is_alive()
 
 
 def _sleep(_seconds: float) -> None:
-    running().give_way()
+    get_scheduler().yield_control()
 
 
-def _unknown(name: str, for_kazoo: Any) -> Callable[..., Any]:
+def _make_nondeterminism_stub(name: str, for_kazoo: Any) -> Callable[..., Any]:
     """A function in place of one that asks a clock or chance; kazoo may, and is told no news."""
 
     def answer(*_: Any, **__: Any) -> Any:
-        running().alive()
+        get_scheduler().raise_if_shut_down()
         if sys._getframe(1).f_globals.get("__name__", "").startswith("kazoo."):  # noqa: SLF001 - who asks
             return for_kazoo
         raise Refused(f"{name}() differs from run to run", "leave clocks and chance out of what is checked")
@@ -87,11 +87,11 @@ def _unknown(name: str, for_kazoo: Any) -> Callable[..., Any]:
     return answer
 
 
-def _refused(what: str, remedy: str) -> Callable[..., Any]:
+def _make_forbidden_stub(what: str, remedy: str) -> Callable[..., Any]:
     """A function in place of one that would reach what is outside of the model, in each of the runs."""
 
     def refuse(*_: Any, **__: Any) -> Any:
-        running().alive()
+        get_scheduler().raise_if_shut_down()
         raise Refused(what, remedy)
 
     return refuse
@@ -105,8 +105,8 @@ def _start_client(client: Any, _start: Any = KazooClient.start_async) -> Any:
     )
 
 
-_CLOCKS = ("time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "perf_counter_ns")
-_CHANCES = (
+_CLOCK_FUNCTIONS = ("time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "perf_counter_ns")
+_RANDOM_FUNCTIONS = (
     "random",
     "uniform",
     "randint",
@@ -118,55 +118,65 @@ _CHANCES = (
     "getrandbits",
 )
 
-_IN_PLACE: list[tuple[Any, str, Any]] = [
+_PATCHES: list[tuple[Any, str, Any]] = [
     (threading, "Lock", Lock),
     (threading, "RLock", RLock),
     (threading, "Condition", Condition),
     (threading, "Event", Event),
-    (threading.Thread, "start", _start),
-    (threading.Thread, "join", _join),
-    (threading.Thread, "is_alive", _is_alive),
+    (threading.Thread, "start", _start_thread),
+    (threading.Thread, "join", _join_thread),
+    (threading.Thread, "is_alive", _is_thread_alive),
     (time, "sleep", _sleep),
-    (uuid, "uuid4", lambda: running().name()),
+    (uuid, "uuid4", lambda: get_scheduler().generate_uuid()),
     (logging.Logger, "isEnabledFor", lambda *_: False),
-    (logging.Logger, "exception", lambda *_, **__: running().forgive(sys.exc_info()[1])),
+    (logging.Logger, "exception", lambda *_, **__: get_scheduler().on_swallowed_error(sys.exc_info()[1])),
     (KazooClient, "start_async", _start_client),
-    (builtins, "input", _refused("input() waits for a person", "call what is checked with a value")),
+    (
+        builtins,
+        "input",
+        _make_forbidden_stub("input() waits for a person", "call what is checked with a value"),
+    ),
     (
         sys,
         "exit",
-        _refused("sys.exit() ends the process, and the checker with it", "return, or raise an error"),
+        _make_forbidden_stub(
+            "sys.exit() ends the process, and the checker with it", "return, or raise an error"
+        ),
     ),
-    (socket, "socket", _refused("a socket reaches outside of the model", "leave it out of what is checked")),
+    (
+        socket,
+        "socket",
+        _make_forbidden_stub("a socket reaches outside of the model", "leave it out of what is checked"),
+    ),
     (
         subprocess,
         "Popen",
-        _refused("a process would be started in every run", "leave it out of what is checked"),
+        _make_forbidden_stub("a process would be started in every run", "leave it out of what is checked"),
     ),
-    (sys, "stdout", Nowhere()),
-    (sys, "stderr", Nowhere()),
-    *((time, name, _unknown(f"time.{name}", 0)) for name in _CLOCKS),
-    *((random, name, _unknown(f"random.{name}", 1)) for name in _CHANCES),
+    (sys, "stdout", NullStream()),
+    (sys, "stderr", NullStream()),
+    *((time, name, _make_nondeterminism_stub(f"time.{name}", 0)) for name in _CLOCK_FUNCTIONS),
+    *((random, name, _make_nondeterminism_stub(f"random.{name}", 1)) for name in _RANDOM_FUNCTIONS),
 ]
 
 
-PATIENCE = 10.0
+RUN_TIMEOUT = 10.0
 """Seconds that one run may take, of which most take a thousandth."""
 
 
 @contextmanager
-def patience() -> Iterator[None]:
+def limit_run_time() -> Iterator[None]:
     """Refuse code that does not come to a request or a wait, at the line where it is; only in the main thread."""
 
     def refuse(_number: int, frame: FrameType | None) -> None:
-        what = f"nothing is asked or waited for within {PATIENCE:.0f} seconds"
+        what = f"nothing is asked or waited for within {RUN_TIMEOUT:.0f} seconds"
         raise Refused(what, "let loops wait, and make locks and events inside the function", frame)
 
     if threading.current_thread() is not threading.main_thread() or any(signal.getitimer(signal.ITIMER_REAL)):
         yield
         return
     before = signal.signal(signal.SIGALRM, refuse)
-    signal.setitimer(signal.ITIMER_REAL, PATIENCE)
+    signal.setitimer(signal.ITIMER_REAL, RUN_TIMEOUT)
     try:
         yield
     finally:
@@ -175,14 +185,14 @@ def patience() -> Iterator[None]:
 
 
 @contextmanager
-def surroundings() -> Iterator[None]:
+def apply_patches() -> Iterator[None]:
     """Let these functions take the place of Python's."""
-    pythons = [getattr(owner, name) for owner, name, _ in _IN_PLACE]
-    for owner, name, ours in _IN_PLACE:
+    pythons = [getattr(owner, name) for owner, name, _ in _PATCHES]
+    for owner, name, ours in _PATCHES:
         setattr(owner, name, ours)
     try:
-        with patience():
+        with limit_run_time():
             yield
     finally:
-        for (owner, name, _), python in zip(_IN_PLACE, pythons, strict=True):
+        for (owner, name, _), python in zip(_PATCHES, pythons, strict=True):
             setattr(owner, name, python)

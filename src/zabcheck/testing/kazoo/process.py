@@ -17,25 +17,32 @@ from typing import TYPE_CHECKING, Any
 from zabcheck import testing
 from zabcheck.checker import Answer, Process, Task
 from zabcheck.checker.dsl.values import Exact
-from zabcheck.checker.errors import line_of
+from zabcheck.checker.errors import locate_function
 from zabcheck.model.recipes.requests import Event, Use
-from zabcheck.testing.kazoo.connection import Connection
-from zabcheck.testing.kazoo.patches import TROUBLE, surroundings
-from zabcheck.testing.kazoo.scheduler import Pictured, Refused, Scheduler, line, place, run_with
-from zabcheck.testing.kazoo.state_hash import picture
+from zabcheck.testing.kazoo.connection import ModelConnection
+from zabcheck.testing.kazoo.patches import EXPECTED_ERRORS, apply_patches
+from zabcheck.testing.kazoo.scheduler import (
+    Refused,
+    Scheduler,
+    StateHashable,
+    locate_user_call,
+    locate_user_line,
+    use_scheduler,
+)
+from zabcheck.testing.kazoo.state_hash import hash_state
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from zabcheck.checker import Id
 
-TIME_IS_UP = "time is up"
+TIMEOUT_ERROR = "time is up"
 """The error of a wait that has a time-out."""
 
-FAILED = "failed:"
+FAILURE_PREFIX = "failed:"
 """The beginning of how code has ended that raised anything else."""
 
-LONGEST = 200
+MAX_MESSAGES = 200
 """Messages that a client may need to get where it is."""
 
 
@@ -84,7 +91,7 @@ class Running(Task):
     """all requests that are not answered, in their order"""
 
 
-class Code(Process):
+class KazooProcess(Process):
     """A function of a `KazooClient` and of a client's name.
 
     Its answers are tuples of messages that are there before any thread goes on: events, and the answer to the first
@@ -97,145 +104,149 @@ class Code(Process):
     def resume(self, task: Task, answer: Answer, *arguments: Any) -> Task:
         """The process after an answer. Where it has no picture, it is told apart by how it got there."""
         key = Exact((task.place, answer, *arguments))
-        after = self._known.get(key)
+        after = self._memoized_steps.get(key)
         if after is None:
-            after = self._play(arguments, (*task.answers, answer), task.request)
+            after = self._replay(arguments, (*task.answers, answer), task.request)
             if not after.place:
                 after = replace(after, place=(task.place, answer))
-            self._known[key] = after
+            self._memoized_steps[key] = after
         return after
 
-    def _play(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
+    def _replay(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
         """The process after all answers; before the last one it must have made the request ``expected``."""
         (me,) = arguments
         threads = Scheduler(int(me.name[1:]))
-        with run_with(threads), surroundings():
+        with use_scheduler(threads), apply_patches():
             try:
-                return _Run(self.function, me, answers, threads).task(expected)
+                return _ClientRun(self.function, me, answers, threads).replay(expected)
             except Refused as refused:
                 raise refused.error from None
             finally:
                 testing.observer = None
-                threads.clear()
+                threads.shut_down()
 
 
-def shown(error: BaseException) -> str:
+def format_error(error: BaseException) -> str:
     """An error with the line of the user's code that raised it."""
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-    where = line(frames[-1])
+    where = locate_user_line(frames[-1])
     file, _, number = where.rpartition(":")
     text = str(error) or linecache.getline(file, int(number)).strip()
     return f"{type(error).__name__}: {text} ({Path(file).name}:{number})"
 
 
-class _Run(Pictured):
+class _ClientRun(StateHashable):
     """One run of a client's function from its beginning."""
 
     def __init__(self, function: Any, me: Id, answers: tuple[Answer, ...], threads: Scheduler) -> None:
         self._function = function
         self._answers = answers
-        self._left = deque(answers)
-        self._threads = threads
-        self._places: list[Inside] = []
-        self._beliefs: dict[str, int] = {}
-        self._end: Task | None = None
-        self._connection = Connection(threads)
-        self._main = threads.spawn(self._work, self._connection.client, me.name)
-        testing.observer = self._entered
+        self._remaining = deque(answers)
+        self._scheduler = threads
+        self._entered_sections: list[Inside] = []
+        self._held_resources: dict[str, int] = {}
+        self._final_task: Task | None = None
+        self._connection = ModelConnection(threads)
+        self._main = threads.spawn(self._run_main_thread, self._connection.client, me.name)
+        testing.observer = self._on_exclusive
 
-    def ahead(self) -> list[Any]:
+    def list_state(self) -> list[Any]:
         """The threads, the connection, and what the client has for itself."""
-        return [self._threads, self._connection, self._places, self._beliefs]
+        return [self._scheduler, self._connection, self._entered_sections, self._held_resources]
 
-    def task(self, expected: Any) -> Task:
+    def replay(self, expected: Any) -> Task:
         """The function, when all messages are told."""
-        request = self._next()
-        while self._left:
-            answer = self._left.popleft()
-            if not self._left and request != expected:
-                raise self._differs(request, expected)
-            self._tell(answer.value if isinstance(answer.value, tuple) else (answer,))
-            request = self._next()
-        if self._end:
-            return self._end
-        if len(self._answers) > LONGEST:
-            raise self._refused(
-                f"still does new things after {LONGEST} messages",
+        request = self._run_until_blocked()
+        while self._remaining:
+            answer = self._remaining.popleft()
+            if not self._remaining and request != expected:
+                raise self._make_nondeterminism_error(request, expected)
+            self._deliver(answer.value if isinstance(answer.value, tuple) else (answer,))
+            request = self._run_until_blocked()
+        if self._final_task:
+            return self._final_task
+        if len(self._answers) > MAX_MESSAGES:
+            raise self._make_error(
+                f"still does new things after {MAX_MESSAGES} messages",
                 "let it end: ask for one round of what a program repeats",
             )
-        seen = picture(self)
+        seen = hash_state(self)
         under_way = tuple(self._connection.requests)
-        return Running(request, seen and (seen,), self._answers, frozenset(self._beliefs.items()), under_way)
+        return Running(
+            request, seen and (seen,), self._answers, frozenset(self._held_resources.items()), under_way
+        )
 
-    def _differs(self, request: Any, expected: Any) -> Refused:
+    def _make_nondeterminism_error(self, request: Any, expected: Any) -> Refused:
         """The error of code that has asked for ``expected`` when it was told the same."""
         one, other = str(request), str(expected)
         change = f"wanted to {other} before" if one != other else "had other data before"
-        return self._refused(
+        return self._make_error(
             f"does not do the same when it is told the same: it wants to {one}, and {change}",
             "leave out what differs from run to run, and variables outside of the function",
         )
 
-    def _refused(self, what: str, remedy: str) -> Refused:
+    def _make_error(self, what: str, remedy: str) -> Refused:
         return Refused(f"{self._function.__name__} {what}", remedy, self._main.greenlet.gr_frame)
 
-    def _work(self, client: Any, me: str) -> None:
+    def _run_main_thread(self, client: Any, me: str) -> None:
         try:
             value = self._function(client, me)
-        except TROUBLE as error:
-            self._end = Task(None, type(error).__name__)
+        except EXPECTED_ERRORS as error:
+            self._final_task = Task(None, type(error).__name__)
         except Exception as error:  # noqa: BLE001 - it is what there is to report
-            self._end = Task(None, f"{FAILED} {shown(error)}")
+            self._final_task = Task(None, f"{FAILURE_PREFIX} {format_error(error)}")
         else:
-            kept = self._kept(value)
-            self._end = Task(kept, "returned", (Answer(kept),))
+            kept = self._pickle_result(value)
+            self._final_task = Task(kept, "returned", (Answer(kept),))
 
-    def _kept(self, value: Any) -> bytes:
+    def _pickle_result(self, value: Any) -> bytes:
         """The value that the function has returned, as bytes: `after` is given a copy, in any process."""
         try:
             return pickle.dumps(value)
         except Exception:  # noqa: BLE001 - each class has its own way to refuse
-            where = line_of(self._function)
+            where = locate_function(self._function)
             what = f"{self._function.__name__} returns a {type(value).__name__}, which cannot be kept"
             raise Refused(what, "return data", where=where) from None
 
-    def _tell(self, messages: tuple[Answer, ...]) -> None:
+    def _deliver(self, messages: tuple[Answer, ...]) -> None:
         """Answers and events that came together are all there before any thread goes on."""
         for message in messages:
             if isinstance(message.value, Event):
-                self._connection.hear(message.value)
+                self._connection.deliver_event(message.value)
             elif message.error == "ConnectionLoss":
-                self._connection.lose()
+                self._connection.lose_connection()
             elif message.error == "SessionExpired":
-                self._connection.expire()
-            elif message.error == TIME_IS_UP:
-                next(thread for thread in self._threads.threads if thread.name == message.value).late = True
-            elif self._places:
-                self._places.pop(0)
+                self._connection.expire_session()
+            elif message.error == TIMEOUT_ERROR:
+                next(
+                    thread for thread in self._scheduler.threads if thread.name == message.value
+                ).timed_out = True
+            elif self._entered_sections:
+                self._entered_sections.pop(0)
             else:
-                self._connection.answer(message)
+                self._connection.deliver_reply(message)
 
-    def _entered(self, what: str, shared: bool, comes: bool) -> None:  # noqa: FBT001 - as `exclusive` says it
-        self._beliefs.pop(what, None)
+    def _on_exclusive(self, what: str, shared: bool, comes: bool) -> None:  # noqa: FBT001 - as `exclusive` says it
+        self._held_resources.pop(what, None)
         if comes:
-            self._beliefs[what] = int(shared)
-            self._places.append(here := Inside(place=what))
-            self._threads.wait(lambda: here not in self._places)
+            self._held_resources[what] = int(shared)
+            self._entered_sections.append(here := Inside(place=what))
+            self._scheduler.wait(lambda: here not in self._entered_sections)
 
-    def _next(self) -> Any:
+    def _run_until_blocked(self) -> Any:
         """Let the threads run until all wait, or it is open which one goes on."""
-        while not self._end and (ready := self._threads.ready()):
+        while not self._final_task and (ready := self._scheduler.list_runnable()):
             if len(ready) > 1:
                 turn = Turn(tuple(thread.name for thread in ready))
-                if not self._left:
+                if not self._remaining:
                     return turn
-                chosen = self._left.popleft().value
+                chosen = self._remaining.popleft().value
                 ready = [thread for thread in ready if thread.name == chosen]
                 if not ready:
-                    raise self._differs(turn, chosen)
-            self._threads.go_on(ready[0])
-            if self._threads.denied:
-                self._end = Task(None, f"{FAILED} {shown(self._threads.denied)}")
-        timed = tuple(thread.name for thread in self._threads.threads if thread.timed)
-        idle = Idle(*place(self._main.greenlet.gr_frame), timed)
-        return (*self._places, *self._connection.requests, idle)[0]
+                    raise self._make_nondeterminism_error(turn, chosen)
+            self._scheduler.switch_to(ready[0])
+            if self._scheduler.user_error:
+                self._final_task = Task(None, f"{FAILURE_PREFIX} {format_error(self._scheduler.user_error)}")
+        timed = tuple(thread.name for thread in self._scheduler.threads if thread.has_timeout)
+        idle = Idle(*locate_user_call(self._main.greenlet.gr_frame), timed)
+        return (*self._entered_sections, *self._connection.requests, idle)[0]

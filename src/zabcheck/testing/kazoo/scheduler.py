@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from types import FrameType
 
 
-OURS = {"zabcheck", *sys.stdlib_module_names}
+LIBRARY_PACKAGES = {"zabcheck", *sys.stdlib_module_names}
 """Packages whose lines are never at fault."""
 
 
-def place(frame: FrameType | None) -> tuple[str, str]:
+def locate_user_call(frame: FrameType | None) -> tuple[str, str]:
     """``file:line`` of the innermost call in a user's file, and the function of kazoo that is called there.
 
     Without a user's file it is the innermost call in kazoo.
@@ -33,7 +33,7 @@ def place(frame: FrameType | None) -> tuple[str, str]:
     where = called = ""
     while frame is not None:
         module = frame.f_globals.get("__name__", "").partition(".")[0]
-        if module not in OURS:
+        if module not in LIBRARY_PACKAGES:
             where = where or f"{frame.f_code.co_filename}:{frame.f_lineno}"
             if module != "kazoo":
                 return f"{frame.f_code.co_filename}:{frame.f_lineno}", called
@@ -42,9 +42,9 @@ def place(frame: FrameType | None) -> tuple[str, str]:
     return where, called
 
 
-def line(frame: FrameType | None) -> str:
+def locate_user_line(frame: FrameType | None) -> str:
     """``file:line`` of what is at fault in a user's code."""
-    return place(frame)[0]
+    return locate_user_call(frame)[0]
 
 
 class Over(BaseException):
@@ -56,61 +56,61 @@ class Refused(BaseException):
 
     def __init__(self, what: str, remedy: str, frame: FrameType | None = None, where: str = "") -> None:
         super().__init__(what)
-        where = where or line(frame or sys._getframe(1))  # noqa: SLF001 - the stack is what there is
+        where = where or locate_user_line(frame or sys._getframe(1))  # noqa: SLF001 - the stack is what there is
         self.error = ContractError(what, where=where, remedy=remedy)
-        running().failure = self  # whoever may catch it
+        get_scheduler().fatal_error = self  # whoever may catch it
 
 
-class Pictured:
+class StateHashable:
     """An object of ours that says by itself what a client goes on with."""
 
-    def ahead(self) -> list[Any]:
+    def list_state(self) -> list[Any]:
         """The part of a thread that its future depends on."""
         raise NotImplementedError
 
 
-class Thread(Pictured):
+class CooperativeThread(StateHashable):
     """A thread, with what it waits for."""
 
     def __init__(self, name: str, run: Callable[[], object], parent: greenlet) -> None:
         self.name = name
         self.greenlet = greenlet(run, parent)
-        self.until: Callable[[], object] = lambda: True
+        self.wake_condition: Callable[[], object] = lambda: True
         """true when it can go on"""
-        self.timed = False
+        self.has_timeout = False
         """it waits no longer than some time"""
-        self.late = False
+        self.timed_out = False
         """that time is over"""
 
-    def ahead(self) -> list[Any]:
+    def list_state(self) -> list[Any]:
         """Its name, and where it waits for what."""
-        return [self.name, self.until, self.timed, self.greenlet]
+        return [self.name, self.wake_condition, self.has_timeout, self.greenlet]
 
     def join(self, timeout: float | None = None) -> None:
         """Wait for its end."""
-        running().wait(lambda: self.greenlet.dead, timeout)
+        get_scheduler().wait(lambda: self.greenlet.dead, timeout)
 
     def is_alive(self) -> bool:
         """True before its end."""
         return not self.greenlet.dead
 
 
-class Scheduler(Pictured):
+class Scheduler(StateHashable):
     """The threads of one client in one run of its code, and its random names."""
 
     def __init__(self, client: int) -> None:
-        self.threads: list[Thread] = []
-        self.client = client
-        self.names = 0
+        self.threads: list[CooperativeThread] = []
+        self.client_number = client
+        self.uuid_count = 0
         self._hub = getcurrent()
-        self._current: Thread | None = None
-        self.failure: BaseException | None = None
+        self._current: CooperativeThread | None = None
+        self.fatal_error: BaseException | None = None
         """the error that ends the run, whoever may catch it"""
-        self.denied: BaseException | None = None
+        self.user_error: BaseException | None = None
         """an assertion that failed in a callback, or what ended a thread of the user's"""
-        self._over = 0
+        self._shutdown_count = 0
 
-    def spawn(self, function: Callable[..., object], *arguments: Any, **named: Any) -> Thread:
+    def spawn(self, function: Callable[..., object], *arguments: Any, **named: Any) -> CooperativeThread:
         """A thread that runs ``function`` when its turn comes; an exception ends it, as in Python."""
 
         def run() -> None:
@@ -119,44 +119,44 @@ class Scheduler(Pictured):
             except Over:
                 pass
             except Exception as error:  # noqa: BLE001 - Python would print it
-                self.forgive(error)
+                self.on_swallowed_error(error)
             except BaseException as failure:  # noqa: BLE001 - raised again in `go_on`
-                self.failure = failure
+                self.fatal_error = failure
 
-        self.threads = self.left()
+        self.threads = self.list_live()
         taken = {thread.name for thread in self.threads}
         name = next(name for n in count(1) if (name := f"thread {n}") not in taken)
-        self.threads.append(thread := Thread(name, run, self._hub))
+        self.threads.append(thread := CooperativeThread(name, run, self._hub))
         return thread
 
-    def forgive(self, error: BaseException | None) -> None:
+    def on_swallowed_error(self, error: BaseException | None) -> None:
         """An error that is printed or logged, and forgotten; but not if it is what the user claims."""
         if isinstance(error, AssertionError):
-            self.denied = self.denied or error
+            self.user_error = self.user_error or error
 
-    def ahead(self) -> list[Any]:
+    def list_state(self) -> list[Any]:
         """The threads, and how many names there were."""
-        return [self.names, *self.left()]
+        return [self.uuid_count, *self.list_live()]
 
-    def left(self) -> list[Thread]:
+    def list_live(self) -> list[CooperativeThread]:
         """The threads that have not ended."""
         return [thread for thread in self.threads if not thread.greenlet.dead]
 
-    def ready(self) -> list[Thread]:
+    def list_runnable(self) -> list[CooperativeThread]:
         """The threads that can go on."""
-        return [thread for thread in self.left() if thread.late or thread.until()]
+        return [thread for thread in self.list_live() if thread.timed_out or thread.wake_condition()]
 
-    def go_on(self, thread: Thread) -> None:
+    def switch_to(self, thread: CooperativeThread) -> None:
         """Let a thread run until it waits or ends."""
         self._current = thread
         thread.greenlet.switch()
         self._current = None
-        if self.failure is not None:
-            raise self.failure
+        if self.fatal_error is not None:
+            raise self.fatal_error
 
     def wait(self, until: Callable[[], object], timeout: float | None = None) -> bool:
         """Let others run until ``until()`` is true; false if the time was up before."""
-        self.alive()
+        self.raise_if_shut_down()
         if until():
             return True
         if timeout == 0:
@@ -164,45 +164,47 @@ class Scheduler(Pictured):
         thread = self._current
         if thread is None:
             raise Refused("a listener waits, and the connection with it", "start a thread in the listener")
-        thread.until, thread.timed = until, timeout is not None and timeout > 0
+        thread.wake_condition, thread.has_timeout = until, timeout is not None and timeout > 0
         self._hub.switch()
-        thread.timed = thread.late = False
-        self.alive()
+        thread.has_timeout = thread.timed_out = False
+        self.raise_if_shut_down()
         return bool(until())
 
-    def give_way(self) -> None:
+    def yield_control(self) -> None:
         """Let others run that can, before or after what comes next: a sleep of unknown length."""
-        self.alive()
+        self.raise_if_shut_down()
         thread = self._current
-        if thread is not None and len(self.ready()) > 1:
-            thread.until = lambda: True
+        if thread is not None and len(self.list_runnable()) > 1:
+            thread.wake_condition = lambda: True
             self._hub.switch()
-            self.alive()
+            self.raise_if_shut_down()
 
-    def alive(self) -> None:
+    def raise_if_shut_down(self) -> None:
         """Raise `Over` in what is left when the run has been looked at."""
-        if self._over:
-            self._over += 1
-            if self._over > 100 * len(self.threads):  # it catches everything, and tries again for ever
+        if self._shutdown_count:
+            self._shutdown_count += 1
+            if self._shutdown_count > 100 * len(
+                self.threads
+            ):  # it catches everything, and tries again for ever
                 self._hub.switch()
             raise Over
 
-    def clear(self) -> None:
+    def shut_down(self) -> None:
         """End the threads that still wait."""
-        self._over = 1
+        self._shutdown_count = 1
         for thread in self.threads:
             if thread.greenlet:
                 thread.greenlet.throw(Over)
                 if thread.greenlet:
-                    _STUBBORN.append(thread)
+                    _UNKILLABLE_THREADS.append(thread)
 
-    def name(self) -> uuid.UUID:
+    def generate_uuid(self) -> uuid.UUID:
         """A name that nobody else has, in place of a random one."""
-        self.names += 1
-        return Name(int=self.client << 64 | self.names)
+        self.uuid_count += 1
+        return DeterministicUUID(int=self.client_number << 64 | self.uuid_count)
 
 
-class Name(uuid.UUID):
+class DeterministicUUID(uuid.UUID):
     """A UUID whose ``hex`` is short and says whose it is: ``c1``, ``c1x2``."""
 
     @property
@@ -212,26 +214,26 @@ class Name(uuid.UUID):
         return f"c{self.int >> 64}" + f"x{number}" * (number > 1)
 
 
-_STUBBORN: list[Thread] = []
+_UNKILLABLE_THREADS: list[CooperativeThread] = []
 """Threads that did not end; forgotten, they would run again."""
 
-_running: list[Scheduler] = []
+_scheduler_stack: list[Scheduler] = []
 """The threads of the client whose code runs, while one does."""
 
 
-def running() -> Scheduler:
+def get_scheduler() -> Scheduler:
     """The threads of the client whose code runs."""
-    return _running[-1]
+    return _scheduler_stack[-1]
 
 
 @contextmanager
-def run_with(scheduler: Scheduler) -> Iterator[None]:
+def use_scheduler(scheduler: Scheduler) -> Iterator[None]:
     """Let a client's code find its threads."""
-    _running.append(scheduler)
+    _scheduler_stack.append(scheduler)
     try:
         yield
     finally:
-        _running.pop()
+        _scheduler_stack.pop()
 
 
 class Lock:
@@ -242,7 +244,7 @@ class Lock:
 
     def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:  # noqa: FBT001, FBT002 - as Python's
         """Take it, when nobody has it."""
-        if not running().wait(lambda: not self._held, timeout if blocking else 0):
+        if not get_scheduler().wait(lambda: not self._held, timeout if blocking else 0):
             return False
         self._held = True
         return True
@@ -313,7 +315,7 @@ class Event:
 
     def wait(self, timeout: float | None = None) -> bool:
         """Wait until it is set."""
-        return running().wait(self.is_set, timeout)
+        return get_scheduler().wait(self.is_set, timeout)
 
 
 class Condition:
@@ -361,7 +363,7 @@ class Queue:
     def __init__(self) -> None:
         self._items: deque[Any] = deque()
 
-    def filled(self) -> bool:
+    def has_items(self) -> bool:
         """True if there is an item."""
         return bool(self._items)
 
@@ -371,7 +373,7 @@ class Queue:
 
     def get(self) -> Any:
         """Take the first item, when there is one."""
-        running().wait(self.filled)
+        get_scheduler().wait(self.has_items)
         return self._items.popleft()
 
     def task_done(self) -> None:

@@ -17,19 +17,19 @@ from kazoo.protocol.connection import ConnectionHandler
 from kazoo.retry import KazooRetry
 
 from zabcheck.checker import Id
-from zabcheck.checker.dsl.live_variables import live_variables
-from zabcheck.testing.kazoo.frame_stack import KNOWN, unfinished
-from zabcheck.testing.kazoo.scheduler import Pictured
+from zabcheck.checker.dsl.live_variables import compute_live_variables
+from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, read_value_stack
+from zabcheck.testing.kazoo.scheduler import StateHashable
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from types import FrameType
 
-ATOMS = frozenset({type(None), bool, int, float, str, bytes, Id})
-METHOD = type(str.join)
-ITERATORS = tuple(type(iter(kind())) for kind in (tuple, list, str, bytes, dict, set))
+ATOMIC_TYPES = frozenset({type(None), bool, int, float, str, bytes, Id})
+METHOD_DESCRIPTOR = type(str.join)
+ITERATOR_TYPES = tuple(type(iter(kind())) for kind in (tuple, list, str, bytes, dict, set))
 
-CHANGING = (
+MUTABLE_CLIENT_ATTRIBUTES = (
     "_state",
     "state",
     "_child_watchers",
@@ -41,8 +41,8 @@ CHANGING = (
 """The attributes of a connected `KazooClient` that change."""
 
 
-WRITTEN_IN_C = (BuiltinFunctionType, METHOD)
-HEAP = 1 << 9
+C_FUNCTION_TYPES = (BuiltinFunctionType, METHOD_DESCRIPTOR)
+HEAP_TYPE_FLAG = 1 << 9
 """``Py_TPFLAGS_HEAPTYPE``: of a class that was not written in C."""
 
 
@@ -50,11 +50,11 @@ class Unseen(Exception):  # noqa: N818 - not an error: without a picture there a
     """There is something whose parts cannot be looked at."""
 
 
-def picture(*things: object) -> str | None:
+def hash_state(*things: object) -> str | None:
     """A digest of ``things`` and all that they lead to; ``None`` where some of it cannot be looked at."""
-    if not KNOWN:
+    if not CAN_READ_FRAMES:
         return None
-    drawn = _Picture()
+    drawn = _GraphSerializer()
     try:
         drawn.add(things)
     except Unseen:
@@ -62,49 +62,49 @@ def picture(*things: object) -> str | None:
     return blake2b("\n".join(drawn.lines).encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
 
-class _Picture:
+class _GraphSerializer:
     """Objects by what they are made of; each that can change has a number, so that sharing is seen."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self._numbers: dict[int, int] = {}
-        self._kept: list[object] = []
+        self._object_ids: dict[int, int] = {}
+        self._keep_alive: list[object] = []
         """objects that were made for the picture, alive as long as their identity counts"""
 
     def add(self, things: Iterable[Any]) -> None:
         """Draw each of ``things``."""
         for thing in things:
             kind = type(thing)
-            if kind in ATOMS or isinstance(thing, Enum):
+            if kind in ATOMIC_TYPES or isinstance(thing, Enum):
                 self.lines.append(repr(thing))
-            elif isinstance(thing, (type, ModuleType, METHOD)):
+            elif isinstance(thing, (type, ModuleType, METHOD_DESCRIPTOR)):
                 self.lines.append(f"{getattr(thing, '__module__', '')}.{thing.__name__}")
-            elif id(thing) in self._numbers:
-                self.lines.append(f"again {self._numbers[id(thing)]}")
+            elif id(thing) in self._object_ids:
+                self.lines.append(f"again {self._object_ids[id(thing)]}")
             else:
-                self._numbers[id(thing)] = len(self._numbers)
-                self._kept.append(thing)
-                parts = _parts(thing)
+                self._object_ids[id(thing)] = len(self._object_ids)
+                self._keep_alive.append(thing)
+                parts = _list_children(thing)
                 self.lines.append(f"{kind.__module__}.{kind.__qualname__} of {len(parts)}")
                 self.add(parts)
 
 
-def _parts(thing: Any) -> list[Any]:
+def _list_children(thing: Any) -> list[Any]:
     """The part of an object that its future depends on."""
     parts: list[Any]
     match thing:
-        case Pictured():
-            return thing.ahead()
+        case StateHashable():
+            return thing.list_state()
         case KazooClient():
-            return [getattr(thing, name) for name in CHANGING]
+            return [getattr(thing, name) for name in MUTABLE_CLIENT_ATTRIBUTES]
         case KazooRetry():
             return [thing.max_tries, thing.max_tries and thing._attempts, thing.deadline, thing.interrupt]  # noqa: SLF001
         case ConnectionHandler():
             return []
         case greenlet():
-            return _frames(thing.gr_frame)
+            return _list_frame_state(thing.gr_frame)
         case GeneratorType():
-            return _frames(thing.gi_frame)
+            return _list_frame_state(thing.gi_frame)
         case MethodType() | BuiltinFunctionType():
             return [thing.__name__, thing.__self__]
         case FunctionType():
@@ -127,37 +127,38 @@ def _parts(thing: Any) -> list[Any]:
             parts = [part for item in thing.items() for part in item]
         case BaseException():
             parts = list(thing.args)
-        case _ if isinstance(thing, ITERATORS):
+        case _ if isinstance(thing, ITERATOR_TYPES):
             return list(thing.__reduce__())
-        case _ if _is_plain(type(thing)):  # type: ignore[arg-type] # a type can be hashed
+        case _ if _is_dict_only(type(thing)):  # type: ignore[arg-type] # a type can be hashed
             parts = []
         case _:
             raise Unseen
     return [*parts, *(part for item in sorted(getattr(thing, "__dict__", {}).items()) for part in item)]
 
 
-class _Plain:
+class _DictOnly:
     """A class whose instances are nothing but their attributes."""
 
 
 @cache
-def _is_plain(kind: type) -> bool:
+def _is_dict_only(kind: type) -> bool:
     """True if all that an instance holds is in its ``__dict__``: neither slots nor fields of C."""
     slots = any(vars(base).get("__slots__") for base in kind.__mro__)
-    return not slots and kind.__basicsize__ <= _Plain.__basicsize__
+    return not slots and kind.__basicsize__ <= _DictOnly.__basicsize__
 
 
-def _frames(frame: FrameType | None) -> list[Any]:
+def _list_frame_state(frame: FrameType | None) -> list[Any]:
     """The variables and expressions with which a waiting function and its callers go on."""
     found: list[Any] = []
     while frame is not None:
-        at, stack = unfinished(frame)
+        at, stack = read_value_stack(frame)
         if found and any(
-            isinstance(one, WRITTEN_IN_C) or (isinstance(one, type) and not one.__flags__ & HEAP)
+            isinstance(one, C_FUNCTION_TYPES)
+            or (isinstance(one, type) and not one.__flags__ & HEAP_TYPE_FLAG)
             for one in stack
         ):
             raise Unseen  # such as `sorted`, which keeps to itself how far it is
-        live = live_variables(frame.f_code)[at]
+        live = compute_live_variables(frame.f_code)[at]
         found += [frame.f_code.co_qualname, frame.f_code.co_firstlineno, at, stack]
         found += [part for item in frame.f_locals.items() if item[0] in live for part in item]
         frame = frame.f_back

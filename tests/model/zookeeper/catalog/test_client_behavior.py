@@ -6,8 +6,8 @@ from dataclasses import fields
 
 import pytest
 
-from zabcheck.model.zookeeper.catalog.client_behavior import KNOWN_SINCE, answers
-from zabcheck.model.zookeeper.catalog.releases import RELEASES
+from zabcheck.model.zookeeper.catalog.client_behavior import REQUEST_RELEASES, get_client_behavior
+from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER
 
 
@@ -15,14 +15,14 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER
     ("release", "refuses"), [("3.8.0", False), ("3.8.4", True), ("3.9.1", False), ("3.9.5", True)]
 )
 def test_exists_needs_permission_to_read_since_zookeeper_2590(release: str, refuses: bool) -> None:  # noqa: FBT001
-    assert answers(release).exists_needs_read is refuses
+    assert get_client_behavior(release).exists_needs_read is refuses
 
 
 def test_every_row_tells_releases_apart() -> None:
-    known = [answers(release) for release in RELEASES]
+    known = [get_client_behavior(release) for release in RELEASE_SWITCHES]
     assert [
         field.name for field in fields(known[0]) if len({getattr(a, field.name) for a in known}) < 2
     ] == []
-    assert answers(FIXED) == answers(MASTER)
-    assert not answers(MASTER).unknown
-    assert answers("3.4.14").unknown == frozenset(" ".join(KNOWN_SINCE).split())
+    assert get_client_behavior(FIXED) == get_client_behavior(MASTER)
+    assert not get_client_behavior(MASTER).unknown
+    assert get_client_behavior("3.4.14").unknown == frozenset(" ".join(REQUEST_RELEASES).split())

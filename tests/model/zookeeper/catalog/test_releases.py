@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from zabcheck.checker import Limits, Options, check
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.catalog.releases import RELEASES, described
+from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, describe_releases
 
 REMIX = {
     "ZOOKEEPER-3023": ("StateConsistent", {}),
@@ -26,7 +26,8 @@ REMIX = {
 SAFETY = tuple(
     p.name
     for p in model.properties.values()
-    if p.kind in (Kind.INVARIANT, Kind.STEP, Kind.ASSERTION) and "reconfigurations" not in p.needs
+    if p.kind in (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION)
+    and "reconfigurations" not in p.needs
 )
 
 
@@ -164,7 +165,7 @@ def test_the_mended_release_is_clean_with_other_faults(bounds: dict[str, Any]) -
 def test_what_each_release_does() -> None:
     """Line by line as the tags of ZooKeeper's repository were read; a release that is not there is as one before it."""
     read = [line.split(maxsplit=1) for line in TABLE.read_text(encoding="ascii").splitlines()]
-    distinct = [release for release in described() if release["same_as"] is None]
+    distinct = [release for release in describe_releases() if release["same_as"] is None]
     assert [
         [
             release["name"],
@@ -195,7 +196,7 @@ def test_a_verdict_names_the_known_bugs_outside_its_bounds() -> None:
     assert "ZOOKEEPER-5094" not in remarks(crashes=2)
     assert "trunc-of-committed (--crashes 1)" in remarks(crashes=0)
     assert "ZOOKEEPER-5094" not in remarks(changed=(("clears_partial_trunc", True),))
-    for release in RELEASES:
+    for release in RELEASE_SWITCHES:
         assert all(
             len(wrap(str(remark), 76)) <= 2 for remark in model.remarks_on(Scope(release=release, crashes=0))
         )

@@ -5,7 +5,12 @@ from __future__ import annotations
 import pytest
 
 from zabcheck.checker import UsageError
-from zabcheck.model.zookeeper.catalog.versions import RELEASED, first_after, is_among, known
+from zabcheck.model.zookeeper.catalog.versions import (
+    RELEASE_NAMES,
+    is_in_ranges,
+    list_fix_releases,
+    resolve_release,
+)
 
 
 @pytest.mark.parametrize(
@@ -25,7 +30,7 @@ from zabcheck.model.zookeeper.catalog.versions import RELEASED, first_after, is_
     ],
 )
 def test_a_version_stands_for_a_release(version: str, name: str, remark: str) -> None:
-    assert known(version) == (name, remark)
+    assert resolve_release(version) == (name, remark)
 
 
 @pytest.mark.parametrize("version", ["3.3.6", "4.0", "4", "", "zab"])
@@ -33,7 +38,7 @@ def test_of_other_lines_nothing_is_known(version: str) -> None:
     with pytest.raises(
         UsageError, match=r"unknown release .*: known are 3\.4\.0 to 3\.9\.5, master, and fixed"
     ):
-        known(version)
+        resolve_release(version)
 
 
 @pytest.mark.parametrize(
@@ -47,7 +52,9 @@ def test_of_other_lines_nothing_is_known(version: str) -> None:
     ],
 )
 def test_ranges_of_releases(ranges: str, among: list[str]) -> None:
-    assert [release for release in RELEASED if release != "fixed" and is_among(release, ranges)] == among
+    assert [
+        release for release in RELEASE_NAMES if release != "fixed" and is_in_ranges(release, ranges)
+    ] == among
 
 
 @pytest.mark.parametrize(
@@ -62,4 +69,4 @@ def test_ranges_of_releases(ranges: str, among: list[str]) -> None:
     ],
 )
 def test_a_range_ends_once_in_each_line(ranges: str, first: tuple[str, ...]) -> None:
-    assert first_after(ranges) == first
+    assert list_fix_releases(ranges) == first

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from zabcheck.checker import Options, UsageError, check
-from zabcheck.checker.dsl.model import Kind
+from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.model.quorums import Group, Hierarchical
 from zabcheck.model.zookeeper import Scope, model
 
-GOALS = {p.name for p in model.properties.values() if p.kind is Kind.GOAL}
+GOALS = {p.name for p in model.properties.values() if p.kind is PropertyKind.GOAL}
 
 SCOPES: list[dict[str, Any]] = [
     {},
@@ -33,7 +33,7 @@ def run(bounds: dict[str, Any], properties: tuple[str, ...] = ()) -> Any:
 @pytest.mark.slow
 def test_the_default_scope_reaches_every_goal_that_it_can() -> None:
     result = run({})
-    needless = {name for name in GOALS if model.properties[name].applies(Scope())}
+    needless = {name for name in GOALS if model.properties[name].is_applicable(Scope())}
     assert {n for n in needless if result.properties[n].verdict == "reached"} == needless
     assert GOALS - needless == {"ObserverServes", "Reconfigured"}
 

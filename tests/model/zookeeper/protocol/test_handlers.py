@@ -180,7 +180,7 @@ def _drop_next(me: Server, out: Outbox) -> None:
     me.to_apply.remove_first()
 
 
-BEATS, HEAR_EPOCH, PROPOSE = election.beats, leader.hear_epoch, leader.propose
+BEATS, HEAR_EPOCH, PROPOSE = election.is_better_vote, leader.record_accepted_epoch, leader.propose
 LOST = "what was committed is there"
 DIFFERENT = "all servers have the same"
 STUCK = "the servers get somewhere"

@@ -19,7 +19,7 @@ def settled(scope: Scope, sid: int, role: Role, epoch: int, round_: int) -> Peer
     me = peer.me
     me.role = role
     me.elected = Notification(Vote(3, me.tree.zxid, epoch), round_, Role.LOOKING)
-    me.renew_vote(3)
+    me.update_election_vote(3)
     return peer
 
 
@@ -30,7 +30,7 @@ def test_who_joins_later_sees_a_quorum(equality: VoteEquality, *, joins: bool) -
     follower = settled(scope, 2, Role.FOLLOWING, epoch=1, round_=1)
     joining = Peer(scope, 1, Network(Random(0)))
     joining.me.round = 2
-    election.look(joining.me, joining)
+    election.ensure_round_started(joining.me, joining)
     for peer in (follower, leader):
-        election.on_notification(joining.me, peer.me.sid, election.current(peer.me), joining)
+        election.on_notification(joining.me, peer.me.sid, election.make_notification(peer.me), joining)
     assert (joining.me.leader == 3) is joins

@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from zabcheck.model.transaction import Txn, Zxid
-from zabcheck.model.zookeeper.catalog.releases import RELEASES
+from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 from zabcheck.model.zookeeper.catalog.switches import Switches
-from zabcheck.model.zookeeper.protocol.synchronization import Plan, decide, from_log
-from zabcheck.model.zookeeper.state.log import History, Stored, log_of
+from zabcheck.model.zookeeper.protocol.synchronization import Plan, plan_from_memory, plan_from_txn_log
+from zabcheck.model.zookeeper.state.log import History, Stored, make_log
 from zabcheck.model.zookeeper.state.messages import Commit, Diff, Packet, Proposal, Snap, Trunc
 from zabcheck.model.zookeeper.state.storage import Files
 
@@ -70,8 +70,8 @@ def shown(plan: Plan) -> str:
 )
 def test_decision(window: str, last: str, peer: str, expected: str) -> None:
     kept = txns(*window.split())
-    tree = Stored(log_of(*kept), zxid(last))
-    assert shown(decide(SWITCHES, tree, kept, zxid(peer))) == expected
+    tree = Stored(make_log(*kept), zxid(last))
+    assert shown(plan_from_memory(SWITCHES, tree, kept, zxid(peer))) == expected
 
 
 @pytest.mark.parametrize(
@@ -85,8 +85,8 @@ def test_decision(window: str, last: str, peer: str, expected: str) -> None:
 )
 def test_releases(release: str, window: str, last: str, peer: str, expected: str) -> None:
     kept = txns(*window.split())
-    tree = Stored(log_of(*kept), zxid(last))
-    assert shown(decide(RELEASES[release], tree, kept, zxid(peer))) == expected
+    tree = Stored(make_log(*kept), zxid(last))
+    assert shown(plan_from_memory(RELEASE_SWITCHES[release], tree, kept, zxid(peer))) == expected
 
 
 @pytest.mark.parametrize(
@@ -104,15 +104,17 @@ def test_releases(release: str, window: str, last: str, peer: str, expected: str
 )
 def test_bugs(switches: Switches, expected: str) -> None:
     kept = txns("1.1", "2.1")
-    assert shown(decide(switches, Stored(log_of(*kept), zxid("2.1")), kept, zxid("1.2"))) == expected
+    assert (
+        shown(plan_from_memory(switches, Stored(make_log(*kept), zxid("2.1")), kept, zxid("1.2"))) == expected
+    )
 
 
 def from_disk(switches: Switches, all_txns: str, records: str, window: str, peer: str) -> str | None:
     """The packets that a leader with these transactions sends from its log; with an empty window it is at 3.0."""
-    log = log_of(*txns(*all_txns.split()))
+    log = make_log(*txns(*all_txns.split()))
     tree = Stored(log, log.zxid if window else zxid("3.0"))
-    disk = History(Files(log_of(*txns(*records.split()))).restore())
-    plan = from_log(switches, disk, tree, txns(*window.split()), zxid(peer))
+    disk = History(Files(make_log(*txns(*records.split()))).restore())
+    plan = plan_from_txn_log(switches, disk, tree, txns(*window.split()), zxid(peer))
     return shown(plan) if plan else None
 
 
@@ -147,4 +149,4 @@ def test_log_on_disk(records: str, window: str, peer: str, expected: str | None)
     ],
 )
 def test_log_on_disk_of_releases(release: str, records: str, peer: str, expected: str | None) -> None:
-    assert from_disk(RELEASES[release], "1.1 1.2 1.3", records, "1.3", peer) == expected
+    assert from_disk(RELEASE_SWITCHES[release], "1.1 1.2 1.3", records, "1.3", peer) == expected

@@ -8,13 +8,13 @@ from random import Random
 import pytest
 
 from tests.model.zookeeper.peers import Network, Peer
-from zabcheck.checker.evaluation.evaluator import Evaluator, Taken
-from zabcheck.checker.evaluation.selection import select
+from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
+from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.model.quorums import Group, Hierarchical
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.protocol import election
-from zabcheck.model.zookeeper.protocol.election import beats
+from zabcheck.model.zookeeper.protocol.election import is_better_vote
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 
 VOTES = [
@@ -24,7 +24,7 @@ VOTES = [
 
 def is_strict_total_order(scope: Scope) -> bool:
     def better(a: Vote, b: Vote) -> bool:
-        return beats(scope, a, b)
+        return is_better_vote(scope, a, b)
 
     irreflexive = not any(better(a, a) for a in VOTES)
     total = all(better(a, b) != better(b, a) for a, b in permutations(VOTES, 2))
@@ -50,8 +50,8 @@ def test_circle_of_zookeeper_1419() -> None:
     ],
 )
 def test_what_decides(better: Vote, worse: Vote) -> None:
-    assert beats(Scope(), better, worse)
-    assert not beats(Scope(), worse, better)
+    assert is_better_vote(Scope(), better, worse)
+    assert not is_better_vote(Scope(), worse, better)
 
 
 def test_a_server_without_weight_never_wins() -> None:
@@ -59,15 +59,15 @@ def test_a_server_without_weight_never_wins() -> None:
         voters=frozenset({1, 2, 3}), groups=(Group(1, frozenset({1, 2, 3})),), weights=frozenset({(3, 0)})
     )
     scope = Scope(quorum_system=system)
-    assert not beats(scope, Vote(3, Zxid(9, 9), 9), Vote(1, Zxid(1, 1), 1))
-    assert beats(scope, Vote(2, Zxid(1, 1), 1), Vote(1, Zxid(1, 1), 1))
+    assert not is_better_vote(scope, Vote(3, Zxid(9, 9), 9), Vote(1, Zxid(1, 1), 1))
+    assert is_better_vote(scope, Vote(2, Zxid(1, 1), 1), Vote(1, Zxid(1, 1), 1))
 
 
 def candidate() -> tuple[Peer, Vote, Vote]:
     """Server 3 in its first round, which votes for itself, with its vote and one for 2."""
     peer = Peer(Scope(election="fine"), 3, Network(Random(0)))
-    election.look(peer.me, peer)
-    mine = election.candidate(peer.me)
+    election.ensure_round_started(peer.me, peer)
+    mine = election.get_proposed_vote(peer.me)
     return peer, mine, Vote(2, mine.zxid, mine.epoch)
 
 
@@ -90,13 +90,13 @@ def test_who_hears_of_a_leader_that_few_follow_still_has_its_own_quorum() -> Non
 
 def test_a_vote_is_lost_with_both_its_sender_and_whom_it_was_for() -> None:
     scope = Scope(election="fine", crashes=2)
-    evaluator = Evaluator(model, scope, select(model, scope, ("P1s",)))
+    evaluator = Evaluator(model, scope, build_selection(model, scope, ("P1s",)))
     crashes = {each.arguments[0]: each for each in evaluator.selection.transitions if each.name == "crash"}
     state = evaluator.initial[0]
     for server in (1, 3):
-        assert not evaluator.view(state).mail[1][3].is_empty
-        after = evaluator.take(state, Taken(crashes[server]))
+        assert not evaluator.load_proxy(state).mail[1][3].is_empty
+        after = evaluator.take_step(state, PathStep(crashes[server]))
         assert after is not None
         state = after
-    mail = evaluator.view(state).mail
+    mail = evaluator.load_proxy(state).mail
     assert (mail[1][3].is_empty, mail[2][3].is_empty) == (True, False)

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.traces.layouts import FRONTS, LAYOUTS, NAMING, PACKAGE, WITHOUT_THREADS, Entry, entries, relaid
-from zabcheck.formats.streams.source import of_bytes
+from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces import event as e
-from zabcheck.traces.ingest.discovery import find
-from zabcheck.traces.readers.logs.files import logs_in
-from zabcheck.traces.readers.logs.parser import read
+from zabcheck.traces.ingest.discovery import discover_files
+from zabcheck.traces.readers.logs.files import split_server_logs
+from zabcheck.traces.readers.logs.parser import parse_server_log
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ SHORT = LOG[: len(LOG) // 4]
 
 
 def source(lines: Iterable[str], encoding: str = "utf-8") -> Any:
-    return of_bytes("zookeeper.log", "".join(f"{line}\n" for line in lines).encode(encoding))
+    return source_from_bytes("zookeeper.log", "".join(f"{line}\n" for line in lines).encode(encoding))
 
 
 def told(log: Any) -> list[tuple[str, dict[str, object]]]:
@@ -43,12 +43,12 @@ def told(log: Any) -> list[tuple[str, dict[str, object]]]:
     dropped = {"at", "track"}
     return [
         (type(event).__name__, {f: getattr(event, f) for f in event.__struct_fields__ if f not in dropped})
-        for event in read(log.lines(), Track("log", log.sid))
+        for event in parse_server_log(log.lines(), Track("log", log.sid))
     ]
 
 
 def assert_same(log: Any, original: list[Entry], layout: str = "upstream") -> None:
-    (expected,) = logs_in(source(relaid(original, "upstream")))
+    (expected,) = split_server_logs(source(relaid(original, "upstream")))
     assert log.sid == expected.sid == 5
     for one, other in zip(told(log), told(expected), strict=True):
         if layout in ("Hadoop", "no time"):
@@ -60,14 +60,14 @@ def assert_same(log: Any, original: list[Entry], layout: str = "upstream") -> No
 
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_layouts(layout: str) -> None:
-    (log,) = logs_in(source(relaid(LOG, layout)))
+    (log,) = split_server_logs(source(relaid(LOG, layout)))
     assert_same(log, LOG, layout)
 
 
 @pytest.mark.parametrize("front", FRONTS)
 @pytest.mark.parametrize("layout", ["upstream", "Kafka", "HBase", "ECS"])
 def test_fronts(front: str, layout: str) -> None:
-    (log,) = logs_in(source(relaid(SHORT, layout, front, sid=5)))
+    (log,) = split_server_logs(source(relaid(SHORT, layout, front, sid=5)))
     assert_same(log, SHORT, layout)
 
 
@@ -79,20 +79,20 @@ def test_any_order(seed: int) -> None:
     between = random.choice([" ", "  ", " - ", " | "])
     behind = random.choice([" ", " - ", ": "])
     lines = [between.join(parts).format(entry) + behind + entry.text for entry in SHORT]
-    (log,) = logs_in(source(lines))
-    (expected,) = logs_in(source(LAYOUTS["upstream"](entry) for entry in SHORT))
+    (log,) = split_server_logs(source(lines))
+    (expected,) = split_server_logs(source(LAYOUTS["upstream"](entry) for entry in SHORT))
     assert told(log) == told(expected), lines[0]
 
 
 def test_utf_16_and_newest_first() -> None:
     lines = relaid(SHORT, "upstream")
-    (log,) = logs_in(source(lines, "utf-16"))
+    (log,) = split_server_logs(source(lines, "utf-16"))
     assert_same(log, SHORT)
-    (log,) = logs_in(source(reversed(lines)))
+    (log,) = split_server_logs(source(reversed(lines)))
     assert log.newest_first
     assert_same(log, SHORT)
-    assert [line.number for line in log.lines()][::500] == [
-        len(lines) - line.number + 1 for line in logs_in(source(lines))[0].lines()
+    assert [line.number for line in log.read_lines()][::500] == [
+        len(lines) - line.number + 1 for line in split_server_logs(source(lines))[0].read_lines()
     ][::500]
 
 
@@ -106,11 +106,11 @@ def test_several_servers_in_one_file(front: str, layout: str) -> None:
         for number, entry in enumerate(log)
         for line in relaid([entry], layout, front, sid)
     )
-    found = find([source(line for *_, line in pairs)])
+    found = discover_files([source(line for *_, line in pairs)])
     assert sorted(found.logs) == [1, 4]
     for sid, families in found.logs.items():
         ((log,),) = families.values()
-        (expected,) = logs_in(source(relaid(logs[sid], layout)))
+        (expected,) = split_server_logs(source(relaid(logs[sid], layout)))
         assert told(log) == told(expected)
 
 
@@ -118,9 +118,9 @@ def test_other_output_first_and_another_layout_later() -> None:
     noise = ["Preparing volume …"] * 10_000
     half = len(SHORT) // 2
     lines = noise + relaid(SHORT[:half], "Kafka") + relaid(SHORT[half:], "Strimzi")
-    (log,) = find([source(lines)]).logs[5].values()
-    events = list(read(log[0].lines(), Track("log", 5)))
-    assert len(events) == len(told(logs_in(source(relaid(SHORT, "upstream")))[0]))
+    (log,) = discover_files([source(lines)]).logs[5].values()
+    events = list(parse_server_log(log[0].read_lines(), Track("log", 5)))
+    assert len(events) == len(told(split_server_logs(source(relaid(SHORT, "upstream")))[0]))
     assert not any(isinstance(event, e.Missing) for event in events[1:])
 
 
@@ -134,13 +134,15 @@ def test_several_servers_without_any_front(order: str, layout: str) -> None:
             (line, *_) = relaid([entry], layout)
             lines.append((entry.stamp, sid, number, line.replace("[myid:]", f"[myid:{sid}]")))
     unread: list[str] = []
-    found = find([source(line for *_, line in (sorted(lines) if order == "by time" else lines))], unread)
+    found = discover_files(
+        [source(line for *_, line in (sorted(lines) if order == "by time" else lines))], unread
+    )
     if layout == "Kafka" and order == "by time":
         assert "mixed" in unread[0]
         return
     for sid, families in found.logs.items():
         ((log,),) = families.values()
-        (expected,) = logs_in(source(line for _, owner, _, line in lines if owner == sid))
+        (expected,) = split_server_logs(source(line for _, owner, _, line in lines if owner == sid))
         assert told(log) == told(expected)
     assert sorted(found.logs) == [1, 4]
 
@@ -149,5 +151,5 @@ def test_several_servers_without_any_front(order: str, layout: str) -> None:
     "text", ["shutdown called", "Invalid snapshot of an index", "Disconnected from leader"]
 )
 def test_another_program_may_say_the_same(text: str) -> None:
-    found = find([source([f"[2026-03-01 04:00:00,000] INFO {text} (kafka.server.KafkaServer)"])])
-    assert (found.is_empty, found.others) == (True, ["zookeeper.log"])
+    found = discover_files([source([f"[2026-03-01 04:00:00,000] INFO {text} (kafka.server.KafkaServer)"])])
+    assert (found.is_empty, found.unrecognized) == (True, ["zookeeper.log"])

@@ -10,14 +10,20 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zabcheck.traces.readers.logs.lines import FOLLOWING_LINES, LONGEST, Line, Tally, log_lines
+from zabcheck.traces.readers.logs.lines import (
+    MAX_CONTINUATION_LINES,
+    MAX_LINE_BYTES,
+    LogLine,
+    ParseStats,
+    read_log_lines,
+)
 
 PEER = "QuorumPeer[myid=1](plain=127.0.0.11:2181)(secure=disabled)"
 
 
-def lines(text: str | bytes, tally: Tally | None = None) -> list[Line]:
+def lines(text: str | bytes, tally: ParseStats | None = None) -> list[LogLine]:
     raw = text if isinstance(text, bytes) else text.encode()
-    return list(log_lines(io.BytesIO(raw), "zookeeper.log", tally))
+    return list(read_log_lines(io.BytesIO(raw), "zookeeper.log", tally))
 
 
 @pytest.mark.parametrize(
@@ -46,15 +52,15 @@ def test_layouts(text: str, thread: str, class_name: str, message: str, myid: st
 
 
 def test_places_and_what_follows_a_line() -> None:
-    tally = Tally()
+    tally = ParseStats()
     head = "2026-11-22 19:27:05,951 - WARN  [main:Follower@1] - "
     trace = "".join(f"\tat method{i}\n" for i in range(20))
     first, second = lines(f"Using config\n{head}one\njava.io.EOFException\n{trace}{head}two\n", tally)
-    assert (first.at, first.text) == ("zookeeper.log:2", "one")
-    assert first.more[:2] == ("java.io.EOFException", "\tat method0")
-    assert len(first.more) == FOLLOWING_LINES
-    assert (second.number, second.more) == (24, ())
-    assert tally == Tally(lines=24, heads=2, foreign=22)
+    assert (first.location, first.text) == ("zookeeper.log:2", "one")
+    assert first.continuation[:2] == ("java.io.EOFException", "\tat method0")
+    assert len(first.continuation) == MAX_CONTINUATION_LINES
+    assert (second.number, second.continuation) == (24, ())
+    assert tally == ParseStats(lines=24, with_header=2, without_header=22)
 
 
 def test_only_some_classes() -> None:
@@ -62,14 +68,14 @@ def test_only_some_classes() -> None:
         f"2026-11-22 19:27:05,951 - WARN  [main:{name}@1] - {name}\nmore of {name}\n"
         for name in ("Leader", "o.a.z.s.q.Leader$LearnerCnxAcceptor", "LeaderBean", "Follower")
     )
-    tally = Tally()
-    found = list(log_lines(io.BytesIO(text.encode()), "", tally, {b"Leader"}))
+    tally = ParseStats()
+    found = list(read_log_lines(io.BytesIO(text.encode()), "", tally, {b"Leader"}))
     assert [line.class_name for line in found] == ["Leader", "Leader$LearnerCnxAcceptor"]
-    assert [line.more for line in found] == [
+    assert [line.continuation for line in found] == [
         ("more of Leader",),
         ("more of o.a.z.s.q.Leader$LearnerCnxAcceptor",),
     ]
-    assert (tally.heads, tally.foreign) == (4, 4)
+    assert (tally.with_header, tally.without_header) == (4, 4)
 
 
 def test_a_time_that_is_none() -> None:
@@ -79,26 +85,34 @@ def test_a_time_that_is_none() -> None:
 
 def test_a_line_that_the_file_ends_in_is_none() -> None:
     head = "2026-11-22 19:27:05,951 - INFO  [main:Learner@1] - Getting a snapshot from leader 0x30"
-    tally = Tally()
+    tally = ParseStats()
     assert lines(f"{head}\n{head}", tally) == lines(f"{head}\n")
-    assert (tally.heads, tally.foreign) == (1, 1)
+    assert (tally.with_header, tally.without_header) == (1, 1)
 
 
 def test_a_long_line_is_cut_and_costs_little() -> None:
     head = b"2026-11-22 19:27:05,951 - INFO  [main:Leader@1] - "
-    text = head + b"x" * (100 * LONGEST) + b"\n" + b"\0" * (100 * LONGEST) + b"\n" + head + b"end\n"
+    text = (
+        head
+        + b"x" * (100 * MAX_LINE_BYTES)
+        + b"\n"
+        + b"\0" * (100 * MAX_LINE_BYTES)
+        + b"\n"
+        + head
+        + b"end\n"
+    )
     stream = io.BytesIO(text)
-    tally = Tally()
+    tally = ParseStats()
     tracemalloc.start()
     try:
-        found = list(log_lines(stream, "", tally))
+        found = list(read_log_lines(stream, "", tally))
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
-    assert [len(line.text) for line in found] == [LONGEST - len(head), 3]
+    assert [len(line.text) for line in found] == [MAX_LINE_BYTES - len(head), 3]
     assert found[1].number == 3
-    assert tally.cut == 2
-    assert peak < 20 * LONGEST
+    assert tally.truncated == 2
+    assert peak < 20 * MAX_LINE_BYTES
 
 
 @given(
@@ -107,8 +121,12 @@ def test_a_long_line_is_cut_and_costs_little() -> None:
     )
 )
 def test_any_bytes_are_read(parts: list[bytes]) -> None:
-    tally = Tally()
+    tally = ParseStats()
     raw = b"".join(parts)
     found = lines(raw, tally)
-    assert len(found) == tally.heads
-    assert tally.heads + tally.foreign == tally.lines == raw.count(b"\n") + (raw[-1:] not in (b"", b"\n"))
+    assert len(found) == tally.with_header
+    assert (
+        tally.with_header + tally.without_header
+        == tally.lines
+        == raw.count(b"\n") + (raw[-1:] not in (b"", b"\n"))
+    )

@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 
 from tests.traces.readers.logs.test_patterns import LINES
 from zabcheck.traces import event as e
-from zabcheck.traces.readers.logs.lines import Tally, log_lines
-from zabcheck.traces.readers.logs.parser import MOST_THREADS, named_in, read
-from zabcheck.traces.readers.logs.patterns import CLASSES
+from zabcheck.traces.readers.logs.lines import ParseStats, read_log_lines
+from zabcheck.traces.readers.logs.parser import MAX_LEARNER_THREADS, extract_server_id, parse_server_log
+from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.track import Track
 
 PEER = "QuorumPeer[myid=1](plain=127.0.0.11:2181)(secure=disabled)"
@@ -36,12 +36,16 @@ def log(*lines: tuple[str, ...] | str) -> bytes:
 
 
 def events(
-    *lines: tuple[str, ...] | str, tally: Tally | None = None, after_start: bool = True
+    *lines: tuple[str, ...] | str, tally: ParseStats | None = None, after_start: bool = True
 ) -> list[e.Event]:
     start = line("QuorumPeerMain", "Starting quorum peer, myid=1", "main") if after_start else ""
     track = Track("s1/log", 1)
     found = list(
-        read(log_lines(io.BytesIO(log(start, *lines)), "zookeeper.log", tally, CLASSES), track, tally)
+        parse_server_log(
+            read_log_lines(io.BytesIO(log(start, *lines)), "zookeeper.log", tally, LOGGER_CLASSES),
+            track,
+            tally,
+        )
     )
     assert [event.seq for event in found] == list(range(len(found)))
     assert track.length == len(found)
@@ -425,15 +429,15 @@ def test_an_observer_knows_its_leader() -> None:
 
 
 def test_how_much_was_understood() -> None:
-    tally = Tally()
+    tally = ParseStats()
     events(("QuorumPeer", "LOOKING"), ("QuorumPeer", "tickTime set to 500"), "no log line\n", tally=tally)
-    assert tally == Tally(lines=4, heads=3, foreign=1, recognised=2)
+    assert tally == ParseStats(lines=4, with_header=3, without_header=1, recognised=2)
 
 
 def test_who_wrote_a_log() -> None:
     def sid(text: str | bytes) -> int | None:
-        found = log_lines(io.BytesIO(text if isinstance(text, bytes) else text.encode()))
-        return next(filter(None, map(named_in, found)), None)
+        found = read_log_lines(io.BytesIO(text if isinstance(text, bytes) else text.encode()))
+        return next(filter(None, map(extract_server_id, found)), None)
 
     starting = line("QuorumPeerMain", "Starting quorum peer, myid=12", "main")
     assert sid(line("ManagedUtil", "Log4j 1.2 jmx support found and enabled.", "main") + starting) == 12
@@ -446,7 +450,11 @@ def test_who_wrote_a_log() -> None:
 def test_a_track_gets_the_server_that_the_log_names() -> None:
     track = Track("log")
     raw = log(("FileTxnLog", "Creating new log file: log.1", "SyncThread"), ("QuorumPeer", "LOOKING"))
-    assert [event.server for event in read(log_lines(io.BytesIO(raw)), track)] == [None, None, 1]
+    assert [event.server for event in parse_server_log(read_log_lines(io.BytesIO(raw)), track)] == [
+        None,
+        None,
+        1,
+    ]
 
 
 def printed(known: tuple[str, str, Any, Any], thread: str) -> bytes:
@@ -463,9 +471,13 @@ def printed(known: tuple[str, str, Any, Any], thread: str) -> bytes:
     st.integers(0, 200),
 )
 def test_any_log_is_read(lines: list[bytes], cut: int) -> None:
-    tally = Tally()
+    tally = ParseStats()
     track = Track("s1/log", 1)
-    found = list(read(log_lines(io.BytesIO(b"".join(lines)[cut:]), "zookeeper.log", tally), track, tally))
+    found = list(
+        parse_server_log(
+            read_log_lines(io.BytesIO(b"".join(lines)[cut:]), "zookeeper.log", tally), track, tally
+        )
+    )
     assert [event.seq for event in found] == list(range(len(found)))
     assert bool(found) <= bool(tally.recognised)
     for event in found:
@@ -485,11 +497,11 @@ def test_any_log_is_read(lines: list[bytes], cut: int) -> None:
 def test_threads_without_end_cost_no_memory_without_end() -> None:
     came = [
         ("LearnerHandler", "Follower sid: 2 not in the current config 0", f"LearnerHandler-/10.0.0.1:{port}")
-        for port in range(MOST_THREADS + 2)
+        for port in range(MAX_LEARNER_THREADS + 2)
     ]
     lost = [
         ("LearnerHandler", f"******* GOODBYE /10.0.0.1:{port} ********", f"LearnerHandler-/10.0.0.1:{port}")
-        for port in (0, MOST_THREADS + 1)
+        for port in (0, MAX_LEARNER_THREADS + 1)
     ]
     assert [event.learner for event in events(*came, *lost) if isinstance(event, e.LearnerLost)] == [None, 2]
 

@@ -9,7 +9,7 @@ import pytest
 from zabcheck.traces import event as e
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.logs import parser
-from zabcheck.traces.readers.logs.patterns import BY_CLASS, TABLE, recognise
+from zabcheck.traces.readers.logs.patterns import MESSAGE_PATTERNS, PATTERNS_BY_CLASS, match_message
 
 VOTE = {"sender": 3, "state": "leading", "leader": 3, "zxid": Hex(0x100000002), "epoch": Hex(2), "round": Hex(1),
         "my_state": "looking"}  # fmt: skip
@@ -184,23 +184,23 @@ LINES: list[tuple[str, str, type[e.Base] | str, dict[str, Any]]] = [
 
 @pytest.mark.parametrize(("printed_by", "text", "meaning", "fields"), LINES)
 def test_recognised(printed_by: str, text: str, meaning: type[e.Base] | str, fields: dict[str, Any]) -> None:
-    found = recognise(printed_by.partition("$")[0], text)
+    found = match_message(printed_by.partition("$")[0], text)
     assert found is not None
-    assert (found[0].meaning, found[1]) == (meaning, fields)
+    assert (found[0].kind, found[1]) == (meaning, fields)
     assert all(isinstance(found[1][name], Hex) for name, value in fields.items() if isinstance(value, Hex))
 
 
 def test_every_row_has_a_line() -> None:
-    seen = {id(found[0]) for line in LINES if (found := recognise(line[0].partition("$")[0], line[1]))}
-    assert [row for row in TABLE if id(row) not in seen] == []
+    seen = {id(found[0]) for line in LINES if (found := match_message(line[0].partition("$")[0], line[1]))}
+    assert [row for row in MESSAGE_PATTERNS if id(row) not in seen] == []
 
 
 def test_every_meaning_is_known() -> None:
-    words = {row.meaning for row in TABLE if isinstance(row.meaning, str)}
-    assert words == {*parser.MEANINGS, *parser.INTRODUCTIONS}
-    for row in TABLE:
-        if not isinstance(row.meaning, str):
-            assert {*row.fields, *row.constants} <= set(row.meaning.__struct_fields__)
+    words = {row.kind for row in MESSAGE_PATTERNS if isinstance(row.kind, str)}
+    assert words == {*parser.MESSAGE_HANDLERS, *parser.STARTUP_MESSAGES}
+    for row in MESSAGE_PATTERNS:
+        if not isinstance(row.kind, str):
+            assert {*row.converters, *row.constants} <= set(row.kind.__struct_fields__)
 
 
 @pytest.mark.parametrize(
@@ -219,8 +219,8 @@ def test_every_meaning_is_known() -> None:
     ],
 )  # fmt: skip
 def test_not_recognised(outer: str, text: str) -> None:
-    assert recognise(outer, text) is None
+    assert match_message(outer, text) is None
 
 
 def test_rows_are_found_by_class() -> None:
-    assert all(row in BY_CLASS[outer] for row in TABLE for outer in row.classes)
+    assert all(row in PATTERNS_BY_CLASS[outer] for row in MESSAGE_PATTERNS for outer in row.classes)

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zabcheck.traces.readers.logs.rotation import order_rotated
+from zabcheck.traces.readers.logs.rotation import sort_rotated_files
 
 
 @pytest.mark.parametrize(
@@ -22,11 +22,11 @@ from zabcheck.traces.readers.logs.rotation import order_rotated
     ],
 )  # fmt: skip
 def test_the_oldest_part_comes_first(in_order: list[str]) -> None:
-    assert order_rotated(reversed(in_order)) == in_order
-    assert order_rotated(sorted(in_order)) == in_order
+    assert sort_rotated_files(reversed(in_order)) == in_order
+    assert sort_rotated_files(sorted(in_order)) == in_order
 
 
 @given(st.lists(st.text()))
 def test_any_names_have_an_order(names: list[str]) -> None:
-    assert sorted(order_rotated(names)) == sorted(names)
-    assert order_rotated(order_rotated(names)) == order_rotated(names)
+    assert sorted(sort_rotated_files(names)) == sorted(names)
+    assert sort_rotated_files(sort_rotated_files(names)) == sort_rotated_files(names)

@@ -11,23 +11,25 @@ from hypothesis import strategies as st
 
 from tests.traces.captures import ACK, FIN, RST, SYN, Connection, capture, segment
 from zabcheck.traces.readers.pcap import reassembly
-from zabcheck.traces.readers.pcap.reassembly import Data, End, Lost, Streams
-from zabcheck.traces.readers.pcap.segments import Segment, segments
+from zabcheck.traces.readers.pcap.reassembly import StreamData, StreamEnd, StreamLost, TcpReassembler
+from zabcheck.traces.readers.pcap.segments import TcpSegment, read_tcp_segments
 
 A, B = ("10.0.0.1", 40000), ("10.0.0.2", 2888)
 
 
-def pieces(packets: list[Any]) -> list[Data | Lost | End]:
-    streams = Streams()
-    found: list[Data | Lost | End] = []
-    for each in segments(capture(*packets), "x"):
-        assert isinstance(each, Segment)
+def pieces(packets: list[Any]) -> list[StreamData | StreamLost | StreamEnd]:
+    streams = TcpReassembler()
+    found: list[StreamData | StreamLost | StreamEnd] = []
+    for each in read_tcp_segments(capture(*packets), "x"):
+        assert isinstance(each, TcpSegment)
         found += streams.feed(each)
     return found + list(streams.finish())
 
 
-def text(found: list[Data | Lost | End], source: tuple[str, int] = A) -> bytes:
-    return b"".join(each.data for each in found if isinstance(each, Data) and each.flow.source == source)
+def text(found: list[StreamData | StreamLost | StreamEnd], source: tuple[str, int] = A) -> bytes:
+    return b"".join(
+        each.data for each in found if isinstance(each, StreamData) and each.flow.source == source
+    )
 
 
 @given(
@@ -56,7 +58,7 @@ def test_both_directions_and_the_end() -> None:
     talk.say(1, b"", ACK | FIN)
     found = pieces(talk.packets)
     assert (text(found), text(found, B)) == (b"question!", b"answer")
-    assert [each.flow.source for each in found if isinstance(each, End)] == [A, B]
+    assert [each.flow.source for each in found if isinstance(each, StreamEnd)] == [A, B]
 
 
 def test_a_reset_ends_both_directions() -> None:
@@ -66,7 +68,7 @@ def test_a_reset_ends_both_directions() -> None:
     talk.say(0, b"more")
     found = pieces(talk.packets)
     assert text(found) == b"question"
-    assert sum(isinstance(each, End) for each in found) == 2
+    assert sum(isinstance(each, StreamEnd) for each in found) == 2
 
 
 def test_a_refused_connection_says_nothing() -> None:
@@ -83,7 +85,7 @@ def test_ports_are_used_again(whole: bool) -> None:  # noqa: FBT001 - a paramete
         first.say(1, b"", ACK | FIN)
     second.say(0, b"two")
     found = pieces([*first.packets, *second.packets])
-    said = [(each.flow.connection.number, each.data) for each in found if isinstance(each, Data)]
+    said = [(each.flow.connection.number, each.data) for each in found if isinstance(each, StreamData)]
     assert said == [(1, b"one"), (2, b"two")]
 
 
@@ -100,7 +102,7 @@ def test_the_answer_to_the_beginning_was_not_seen() -> None:
     found = pieces([talk.packets[0], *talk.packets[2:]])
     assert (text(found), text(found, B)) == (b"question", b"answer")
     found = pieces([talk.packets[0], talk.packets[3]])
-    assert [each.flow.source for each in found if isinstance(each, Lost)] == [B, A]
+    assert [each.flow.source for each in found if isinstance(each, StreamLost)] == [B, A]
 
 
 def test_a_reset_behind_lost_bytes() -> None:
@@ -108,7 +110,7 @@ def test_a_reset_behind_lost_bytes() -> None:
     talk.say(0, b"not seen", lost=True)
     talk.say(0, b"behind")
     talk.say(0, b"", RST)
-    assert [type(each) for each in pieces(talk.packets)] == [Lost, End]
+    assert [type(each) for each in pieces(talk.packets)] == [StreamLost, StreamEnd]
 
 
 def test_a_connection_that_began_before() -> None:
@@ -116,21 +118,21 @@ def test_a_connection_that_began_before() -> None:
     talk.say(0, b"data")
     talk.say(1, b"data")
     found = pieces(talk.packets[2:])
-    assert [type(each) for each in found] == [Lost]
-    assert isinstance(found[0], Lost)
-    assert found[0].why == "the connection began before the capture"
+    assert [type(each) for each in found] == [StreamLost]
+    assert isinstance(found[0], StreamLost)
+    assert found[0].reason == "the connection began before the capture"
 
 
 def test_a_lost_segment_is_noticed_by_its_acknowledgement() -> None:
     talk = Connection(A, B).open()
     talk.say(0, b"seen")
     talk.say(0, b"not seen", lost=True)
-    for _ in range(reassembly.PATIENCE + 2):
+    for _ in range(reassembly.MAX_REORDER_SEGMENTS + 2):
         talk.say(1, b".")
     talk.say(0, b"behind")
     found = pieces(talk.packets)
     assert text(found) == b"seen"
-    assert [each.why for each in found if isinstance(each, Lost)] == [
+    assert [each.reason for each in found if isinstance(each, StreamLost)] == [
         "bytes of the connection were not captured"
     ]
 
@@ -139,17 +141,17 @@ def test_a_lost_segment_is_noticed_at_the_end() -> None:
     talk = Connection(A, B).open()
     talk.say(0, b"not seen", lost=True)
     talk.say(1, b"answer")
-    assert [type(each) for each in pieces(talk.packets)] == [Data, Lost]
+    assert [type(each) for each in pieces(talk.packets)] == [StreamData, StreamLost]
 
 
 def test_what_waits_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reassembly, "MOST_WAITING", 1000)
+    monkeypatch.setattr(reassembly, "MAX_BUFFERED_BYTES", 1000)
     talk = Connection(A, B).open()
     talk.say(0, b"not seen", lost=True)
     for _ in range(20):
         talk.say(0, bytes(100))
     found = pieces(talk.packets)
-    assert [type(each) for each in found] == [Lost]
+    assert [type(each) for each in found] == [StreamLost]
 
 
 def test_sequence_numbers_wrap_around() -> None:

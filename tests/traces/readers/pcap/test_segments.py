@@ -12,19 +12,19 @@ from hypothesis import strategies as st
 
 from tests.traces.captures import Connection, ethernet, pcap, pcapng, segment
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.traces.readers.pcap.segments import Gap, Segment, normal, segments
+from zabcheck.traces.readers.pcap.segments import CaptureGap, TcpSegment, normalize_host, read_tcp_segments
 
 A, B = ("10.0.0.1", 2888), ("10.0.0.2", 40000)
 SIX = ("2001:db8::1", 2888), ("2001:db8::2", 40000)
 
 
-def read(raw: bytes) -> list[Segment | Gap]:
-    return list(segments(io.BytesIO(raw), "x.pcap"))
+def read(raw: bytes) -> list[TcpSegment | CaptureGap]:
+    return list(read_tcp_segments(io.BytesIO(raw), "x.pcap"))
 
 
-def only(raw: bytes) -> Segment:
+def only(raw: bytes) -> TcpSegment:
     (found,) = read(raw)
-    assert isinstance(found, Segment)
+    assert isinstance(found, TcpSegment)
     return found
 
 
@@ -33,7 +33,7 @@ def only(raw: bytes) -> Segment:
 def test_pcap(order: str, nano: bool) -> None:  # noqa: FBT001 - a parameter of the test
     found = only(pcap([ethernet(segment(A, B, 7, 9, 16, b"data"))], order=order, nano=nano))
     assert (found.source, found.target, found.data, found.length) == (A, B, b"data", 4)
-    assert (found.sequence, found.acknowledged, found.flags, found.number) == (7, 9, 16, 1)
+    assert (found.sequence, found.acknowledged, found.flags, found.frame_number) == (7, 9, 16, 1)
     assert found.time == pytest.approx(1000.0000005 if nano else 1000.0005, abs=1e-8)
 
 
@@ -42,8 +42,8 @@ def test_pcapng_has_interfaces(order: str) -> None:
     packet = segment(A, B, 7, 9, 16, b"data")
     raw = pcapng([(0, ethernet(packet)), (1, bytes(packet))], (1, 101), order)
     first, second = read(raw)
-    assert isinstance(first, Segment)
-    assert isinstance(second, Segment)
+    assert isinstance(first, TcpSegment)
+    assert isinstance(second, TcpSegment)
     assert (first.data, first.time, second.data, second.time) == (b"data", 1000, b"data", 1001)
 
 
@@ -85,7 +85,7 @@ def test_other_traffic_is_passed_over() -> None:
 def test_fragments_are_told() -> None:
     frame = bytearray(ethernet(segment(A, B, 1, 1, 16, b"data")))
     frame[20:22] = b"\x00\x05"
-    assert read(pcap([bytes(frame)])) == [Gap(1, "1 frames are damaged or fragments of packets")]
+    assert read(pcap([bytes(frame)])) == [CaptureGap(1, "1 frames are damaged or fragments of packets")]
 
 
 @pytest.mark.parametrize("make", [pcap, lambda frames: pcapng([(0, frame) for frame in frames])])
@@ -94,8 +94,8 @@ def test_a_file_that_is_cut_off(make: object) -> None:
     whole = make([frame, frame])  # type: ignore[operator]
     for cut in range(1, len(frame)):
         found = read(whole[:-cut])
-        assert isinstance(found[0], Segment)
-        assert found[1:] == [Gap(1, "the file ends inside the frame after number 1")]
+        assert isinstance(found[0], TcpSegment)
+        assert found[1:] == [CaptureGap(1, "the file ends inside the frame after number 1")]
 
 
 @pytest.mark.parametrize(
@@ -129,6 +129,6 @@ def test_any_bytes(noise: bytes, at: int, link: int, ng: bool) -> None:  # noqa:
 
 
 def test_addresses_have_one_form() -> None:
-    assert normal("[2001:DB8:0::1]") == "2001:db8::1"
-    assert normal("::ffff:10.0.0.1") == "10.0.0.1"
-    assert normal("zoo1.example.org") == "zoo1.example.org"
+    assert normalize_host("[2001:DB8:0::1]") == "2001:db8::1"
+    assert normalize_host("::ffff:10.0.0.1") == "10.0.0.1"
+    assert normalize_host("zoo1.example.org") == "zoo1.example.org"

@@ -9,13 +9,13 @@ import pytest
 
 from tests.traces.zookeeper_files import log, payload, record
 from zabcheck import check, validate
-from zabcheck.checker.stepping.stepper import Walk
+from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.cli.main import main
-from zabcheck.conformance.recipes.paths import written
-from zabcheck.formats.transactions import Body, Create, Delete, Multi, encode_body
+from zabcheck.conformance.recipes.paths import format_path
+from zabcheck.formats.transactions import CreateTxn, DeleteTxn, MultiTxn, TxnBody, encode_body
 from zabcheck.model import shipped
 from zabcheck.traces.event import Lock, Record
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
 
@@ -29,30 +29,32 @@ STEPS = 60
 CLOSE = -11
 
 
-def findings(walk: Walk, seed: int, first: Iterable[str] = ()) -> list[Finding]:
+def findings(walk: Stepper, seed: int, first: Iterable[str] = ()) -> list[Finding]:
     """The story that the log of a run tells, random after its first steps."""
     state, chance, track = walk.initial[0], Random(seed), Track("s1/disk", 1)
     events: list[Any] = [Lock(track="given", seq=0, path="/lock")]
     steps = [*first]
     for zxid in range(1, STEPS):
-        moves = (walk.move(state, steps.pop(0)),) if steps else walk.moves(state)
+        moves = (walk.take_step(state, steps.pop(0)),) if steps else walk.list_successors(state)
         if not moves:
             break
         move = chance.choice(moves)
-        old, new = (walk.evaluator.view(one).leader.value.nodes for one in (state, move.after))
-        state = move.after
+        old, new = (walk.evaluator.load_proxy(one).leader.value.nodes for one in (state, move.state))
+        state = move.state
         for node in (new | old) - (new & old):
             session = int(str(node.owner)[1:].replace(".", "0"))
-            changed = {"made" if node in new else "gone": (written(node.path),)}
-            events.append(track.event(Record, "", zxid=zxid, body=zxid, type=1, session=session, **changed))
-    validator = Validator(members(frozenset({1})))
+            changed = {"made" if node in new else "gone": (format_path(node.path),)}
+            events.append(
+                track.create_event(Record, "", zxid=zxid, body=zxid, type=1, session=session, **changed)
+            )
+    validator = Validator(build_recorded_ensemble(frozenset({1})))
     validator.feed(events)
-    return [finding for finding in validator.outcome().findings if finding.property == "NobodyTwice"]
+    return [finding for finding in validator.build_outcome().findings if finding.property == "NobodyTwice"]
 
 
 def test_the_right_lock_is_believed() -> None:
     model = shipped("lock")
-    walk = Walk(model, model.scope(clients=3, losses=2, expiries=1))
+    walk = Stepper(model, model.scope(clients=3, losses=2, expiries=1))
     assert [found for seed in range(20) for found in findings(walk, seed) if not found.doubt] == []
 
 
@@ -61,33 +63,33 @@ def test_a_client_that_waits_for_itself_is_found(flaw: str) -> None:
     run = check("lock", variant=flaw).counterexample
     assert run is not None
     model = shipped("lock")
-    walk = Walk(model, model.scope(clients=2, losses=1, expiries=0), variants=[flaw])
+    walk = Stepper(model, model.scope(clients=2, losses=1, expiries=0), variants=[flaw])
     assert [f.doubt for f in findings(walk, 1, [step.name for step in run.steps])] == [None]
 
 
-def node(number: int, name: str = "a-lock-") -> Create:
-    return Create(f"/app/lock/{name}{number:010d}", b"", (), ephemeral=True)
+def node(number: int, name: str = "a-lock-") -> CreateTxn:
+    return CreateTxn(f"/app/lock/{name}{number:010d}", b"", (), ephemeral=True)
 
 
-def several(*parts: Body) -> Multi:
-    return Multi(tuple((KINDS[type(part)], part) for part in parts))
+def several(*parts: TxnBody) -> MultiTxn:
+    return MultiTxn(tuple((KINDS[type(part)], part) for part in parts))
 
 
-KINDS = {Create: 1, Delete: 2, Multi: 14}
+KINDS = {CreateTxn: 1, DeleteTxn: 2, MultiTxn: 14}
 
 
 @pytest.mark.parametrize(
     ("bodies", "status"),
     [
         ([node(0), node(1)], 1),
-        ([several(node(0)), several(node(1), Delete("/app/x"))], 1),
-        ([node(0), Delete(node(0).path), node(1)], 0),
-        ([node(0), several(Delete(node(0).path)), node(1)], 0),
+        ([several(node(0)), several(node(1), DeleteTxn("/app/x"))], 1),
+        ([node(0), DeleteTxn(node(0).path), node(1)], 0),
+        ([node(0), several(DeleteTxn(node(0).path)), node(1)], 0),
         ([node(0), node(1, "b-lock-")], 0),
-        ([Create("/app/other/a-0000000000", b"", ())], 3),
+        ([CreateTxn("/app/other/a-0000000000", b"", ())], 3),
     ],
 )
-def test_logs_of_a_server(tmp_path: Path, bodies: list[Body], status: int) -> None:
+def test_logs_of_a_server(tmp_path: Path, bodies: list[TxnBody], status: int) -> None:
     folder = tmp_path / "s1" / "version-2"
     folder.mkdir(parents=True)
     records = [

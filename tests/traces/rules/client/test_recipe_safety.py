@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck import check
-from zabcheck.checker.stepping.stepper import Walk
-from zabcheck.conformance.recipes.driver import OPERATIONS
-from zabcheck.conformance.recipes.paths import written
+from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.conformance.recipes.driver import OPERATION_NAMES
+from zabcheck.conformance.recipes.paths import format_path
 from zabcheck.model import RECIPES, shipped
 from zabcheck.model.recipes.requests import WRITES
-from zabcheck.traces.ingest.redaction import Names
-from zabcheck.traces.membership.members import members
+from zabcheck.traces.ingest.redaction import Redactor
+from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history
 from zabcheck.traces.rule_engine import Validator
 
@@ -33,7 +33,7 @@ COMMITS = ("decide", "arrive", "reap", "expire")
 class Run:
     """A run of a recipe, random after its ``first`` steps, and the history that its clients would have written."""
 
-    def __init__(self, walk: Walk, seed: str, first: Iterable[str] = ()) -> None:
+    def __init__(self, walk: Stepper, seed: str, first: Iterable[str] = ()) -> None:
         self._walk = walk
         self._zxid = 0
         self._behind: dict[str, list[int]] = {}
@@ -42,15 +42,15 @@ class Run:
         self.lines: list[dict[str, Any]] = []
         state, chance = walk.initial[0], Random(seed)
         for step in chain(first, repeat("", STEPS)):
-            moves = (walk.move(state, step),) if step else walk.moves(state)
+            moves = (walk.take_step(state, step),) if step else walk.list_successors(state)
             if not moves:
                 break
             move = chance.choice(moves)
-            self._tell(move.taken.instance, state, move.after)
-            state = move.after
+            self._tell(move.step.instance, state, move.state)
+            state = move.state
 
     def _clients(self, state: Any) -> dict[str, dict[str, Any]]:
-        view = self._walk.evaluator.view(state)
+        view = self._walk.evaluator.load_proxy(state)
         fields = ("task", "session", "beliefs", "ended")
         return {
             str(c): {name: getattr(client, name) for name in fields} | {"behind": client.server.value.behind}
@@ -91,7 +91,7 @@ class Run:
     def _say(self, who: str, clients: Any, op: str, belief: Any, token: int) -> None:
         told = {
             "belief": belief.text,
-            "of": written(belief.of),
+            "of": format_path(belief.of),
             "promise": belief.promise,
             "shared": belief.shared,
         }
@@ -109,10 +109,13 @@ class Run:
 def findings(lines: Iterable[dict[str, Any]]) -> list[Finding]:
     """The findings of the rules in a history, also if it is redacted."""
     written = [json.dumps(line).encode() for line in lines]
-    plain, redacted = Validator(members(frozenset())), Validator(members(frozenset()))
-    plain.feed(client_history.read(written, "run"))
-    redacted.feed(Names().events(client_history.read(written, "run")))
-    found, same = plain.outcome().findings, redacted.outcome().findings
+    plain, redacted = (
+        Validator(build_recorded_ensemble(frozenset())),
+        Validator(build_recorded_ensemble(frozenset())),
+    )
+    plain.feed(client_history.read_client_history(written, "run"))
+    redacted.feed(Redactor().redact_events(client_history.read_client_history(written, "run")))
+    found, same = plain.build_outcome().findings, redacted.build_outcome().findings
     assert [(f.property, [e.seq for e in f.events]) for f in found] == [
         (f.property, [e.seq for e in f.events]) for f in same
     ]
@@ -122,16 +125,16 @@ def findings(lines: Iterable[dict[str, Any]]) -> list[Finding]:
 def operation(request: Any, answer: Any, zxid: int | None) -> dict[str, Any]:
     """A write in a history; ``answer`` is ``None`` if it was lost."""
     ok = None if answer is None else not answer.error
-    line = {"op": OPERATIONS[type(request)], "ok": ok}
+    line = {"op": OPERATION_NAMES[type(request)], "ok": ok}
     if hasattr(request, "path"):
-        line["path"] = written(answer.value if ok and line["op"] == "create" else request.path)
+        line["path"] = format_path(answer.value if ok and line["op"] == "create" else request.path)
     return line | ({"zxid": zxid} if ok and line["op"] != "sync" else {})
 
 
 @pytest.mark.parametrize("name", RECIPES)
 def test_clients_that_keep_their_promises_are_believed(name: str) -> None:
     model = shipped(name)
-    walk = Walk(model, model.scope(clients=3, losses=2, expiries=1))
+    walk = Stepper(model, model.scope(clients=3, losses=2, expiries=1))
     for seed in range(3):
         assert Run(walk, f"{name} {seed}").findings() == []
 
@@ -151,7 +154,7 @@ def test_a_broken_promise_is_found(name: str, flaw: str) -> None:
     run = result.counterexample
     assert run is not None
     model = shipped(name)
-    walk = Walk(
+    walk = Stepper(
         model, model.scope(**{k: v for k, v in result.scope.items() if k != "flaws"}), variants=[flaw]
     )
     found = Run(walk, name, [step.name for step in run.steps]).findings()

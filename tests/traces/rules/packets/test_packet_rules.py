@@ -8,10 +8,10 @@ import pytest
 
 from tests.traces.captures import Line, events
 from zabcheck.traces.event import Ballot, Closed, Hex, Missing, Unrecognised
-from zabcheck.traces.membership.members import members
-from zabcheck.traces.rules.base import Ledger
-from zabcheck.traces.rules.packets.leader_epochs import Reigns
-from zabcheck.traces.rules.packets.packet_order import Wire
+from zabcheck.traces.membership.members import build_recorded_ensemble
+from zabcheck.traces.rules.base import ValidationContext
+from zabcheck.traces.rules.packets.leader_epochs import LeaderEpochRule
+from zabcheck.traces.rules.packets.packet_order import PacketOrderRule
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -79,9 +79,9 @@ def legal() -> Lines:
     return found + written(E2 + 1, (5, A), (6, B))
 
 
-def judged(lines: list[Any], *others: Any, last: tuple[Any, ...] = ()) -> Ledger:
-    ledger = Ledger(members(frozenset({1, 2, 3}), frozenset({4})))
-    rules = [Wire(ledger), Reigns(ledger)]
+def judged(lines: list[Any], *others: Any, last: tuple[Any, ...] = ()) -> ValidationContext:
+    ledger = ValidationContext(build_recorded_ensemble(frozenset({1, 2, 3}), frozenset({4})))
+    rules = [PacketOrderRule(ledger), LeaderEpochRule(ledger)]
     for each in [
         *meetings(),
         *others,
@@ -89,7 +89,7 @@ def judged(lines: list[Any], *others: Any, last: tuple[Any, ...] = ()) -> Ledger
         *last,
     ]:
         for rule in rules:
-            if handler := rule.handlers().get(type(each)):
+            if handler := rule.get_handlers().get(type(each)):
                 handler(each)
     for rule in rules:
         rule.finish()
@@ -131,8 +131,8 @@ def test_a_legal_conversation_passes() -> None:
     ledger = judged(legal())
     assert ledger.findings == []
     assert ledger.anomalies == []
-    names = {p.name for rule in (Wire, Reigns) for p in rule.properties}
-    assert set(ledger.checked) == names
+    names = {p.name for rule in (PacketOrderRule, LeaderEpochRule) for p in rule.properties}
+    assert set(ledger.check_counts) == names
 
 
 def dropped(
@@ -250,7 +250,7 @@ def test_each_forbidden_change_is_found(name: str) -> None:
 
 
 def test_every_property_has_a_change() -> None:
-    names = {p.name for rule in (Wire, Reigns) for p in rule.properties}
+    names = {p.name for rule in (PacketOrderRule, LeaderEpochRule) for p in rule.properties}
     assert {expected for _, expected in FORBIDDEN.values()} == names
 
 
@@ -330,10 +330,10 @@ def test_a_server_that_is_never_heard_may_have_acknowledged() -> None:
     dropped(1, "ACK", E1 + 2)(lines)
     heard = judged(lines)
     assert {each.property for each in heard.findings} == {"CommitSupport"}
-    ledger = Ledger(members(frozenset({1, 2, 3}), frozenset({4})))
-    rule = Reigns(ledger)
+    ledger = ValidationContext(build_recorded_ensemble(frozenset({1, 2, 3}), frozenset({4})))
+    rule = LeaderEpochRule(ledger)
     for each in events(lines):
-        rule.handlers()[type(each)](each)
+        rule.get_handlers()[type(each)](each)
     rule.finish()
     assert ledger.findings == []
     assert {each.kind for each in ledger.anomalies} == {"undecided"}
@@ -366,9 +366,9 @@ def test_a_connection_that_shows_later_that_it_cannot_be_read() -> None:
 
 def test_closed_connections_are_forgotten() -> None:
     made = events(legal())
-    rule = Wire(Ledger(members(frozenset({1, 2, 3}))))
+    rule = PacketOrderRule(ValidationContext(build_recorded_ensemble(frozenset({1, 2, 3}))))
     for each in made:
-        rule.handlers()[type(each)](each)
+        rule.get_handlers()[type(each)](each)
     for each in {e.track: e for e in made}.values():
-        rule.handlers()[Closed](Closed(track=each.track, seq=0, connection=each.connection))
-    assert len(rule._links) == 0  # noqa: SLF001 - memory is what this is about
+        rule.get_handlers()[Closed](Closed(track=each.track, seq=0, connection=each.connection))
+    assert len(rule._connections) == 0  # noqa: SLF001 - memory is what this is about
