@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import RESULT
+from zabcheck.reports import json_keys
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.property_aliases import derive_outcome, find_aliases
 
 if TYPE_CHECKING:
-    from zabcheck.checker.result import CheckResult, ScenarioResult, Step, Trace
+    from zabcheck.checker.result import CheckResult, ScenarioResult, Trace
 
 
 def serialize_check_result(result: CheckResult, simulation: dict[str, int] | None = None) -> dict[str, Any]:
@@ -21,16 +22,19 @@ def serialize_check_result(result: CheckResult, simulation: dict[str, int] | Non
         **{alias: derive_outcome(result, alias, name) for alias, name in aliases.items()},
     }
     return {
-        **vars(result),
-        "known_bugs": [asdict(bug) for bug in result.known_bugs],
-        "suggestions": [asdict(suggestion) for suggestion in result.suggestions],
+        **serialize(result, json_keys.CHECK_RESULT),
         "simulation": simulation,
         "release": result.scope.get("release"),
         "grain": result.scope.get("grain"),
         "transitions": {name: coverage.fired for name, coverage in result.transitions.items()},
-        "coverage": {name: asdict(coverage) for name, coverage in result.transitions.items()},
+        "coverage": {
+            name: serialize(coverage, json_keys.TRANSITION_COVERAGE)
+            for name, coverage in result.transitions.items()
+        },
         "properties": {name: outcome.verdict for name, outcome in properties.items()},
-        "property_details": {name: asdict(outcome) for name, outcome in properties.items()},
+        "property_details": {
+            name: serialize(outcome, json_keys.PROPERTY_RESULT) for name, outcome in properties.items()
+        },
         "property_aliases": aliases,
         "counterexample": serialize_trace(result.counterexample),
         "witness": serialize_trace(result.witness),
@@ -42,25 +46,15 @@ def serialize_trace(trace: Trace | None) -> dict[str, Any] | None:
     """A run as plain JSON values."""
     if trace is None:
         return None
-    return asdict(trace) | {
+    return serialize(trace, json_keys.TRACE) | {
         "evidence": dict(trace.evidence),
         "initial": dict(trace.initial),
-        "steps": _serialize_steps(trace.steps),
     }
-
-
-def _serialize_steps(steps: tuple[Step, ...]) -> list[dict[str, Any]]:
-    """Steps without their sentences, which ``coverage`` has once for each transition."""
-    return [{name: value for name, value in asdict(step).items() if name != "sentence"} for step in steps]
 
 
 def serialize_scenario(performance: ScenarioResult) -> dict[str, Any]:
     """A script as it was played, as plain JSON values."""
-    return asdict(performance) | {
-        "holds": performance.holds,
-        "initial": dict(performance.initial),
-        "acts": [{"remark": act.remark, "steps": _serialize_steps(act.steps)} for act in performance.acts],
-    }
+    return serialize(performance, json_keys.SCENARIO_RESULT) | {"initial": dict(performance.initial)}
 
 
 def encode_with_versions(document: object) -> bytes:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from zabcheck.reports import json_keys
 from zabcheck.reports.json import serialize_trace
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.tty.console import print_heading, print_truncated, print_wrapped
 from zabcheck.reports.tty.summary import Summary, print_verdict
@@ -92,7 +93,10 @@ def serialize_conformance(found: ConformanceResult) -> dict[str, Any]:
         "scope": {},
         "variants": [],
         "counterexample": None,
-        **asdict(found),
+        **serialize(found, json_keys.CONFORMANCE_RESULT),
         "taken": dict(found.taken),
-        "differences": [asdict(each) | {"trace": serialize_trace(each.trace)} for each in found.differences],
+        "differences": [
+            serialize(each, json_keys.DIVERGENCE) | {"trace": serialize_trace(each.trace)}
+            for each in found.differences
+        ],
     }

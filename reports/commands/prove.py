@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import asdict
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
 from zabcheck.checker.proof.result import INTERRUPTED, RESOURCE_LIMIT, TIMEOUT
+from zabcheck.reports import json_keys
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.console import (
     VERDICT_STYLES,
@@ -216,9 +217,9 @@ def serialize_proof(result: ProofResult) -> dict[str, Any]:
         "total": result.total,
         "selected": len(result.judged),
         "subset": result.is_subset,
-        "obligations": [asdict(judged) for judged in result.judged],
+        "obligations": [serialize(judged, json_keys.OBLIGATION_RESULT) for judged in result.judged],
         "counterexample": None if result.refutation is None else _serialize_refutation(result.refutation),
-        "run": None if result.replay is None else asdict(result.replay),
+        "run": None if result.replay is None else serialize(result.replay, json_keys.MUTANT_TRACE),
         "seconds": result.seconds,
     }
 

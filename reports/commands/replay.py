@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, replace
+from dataclasses import replace
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Literal
 
 from rich.text import Text
 
+from zabcheck.reports import json_keys
 from zabcheck.reports.commands.check_summary import describe_violation, summarize_check
 from zabcheck.reports.json import serialize_check_result, serialize_trace
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
@@ -219,7 +221,7 @@ def serialize_replay(
             "taken": played.steps,
             "difference": played.difference,
             "failed": sorted(played.failed_assertions),
-            "disk": [asdict(row) for row in played.disk_comparisons],
+            "disk": [serialize(row, json_keys.DISK_COMPARISON) for row in played.disk_comparisons],
             "clients": played.clients,
             "data": folder,
         },

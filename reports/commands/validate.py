@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import re
-from dataclasses import asdict
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from zabcheck.reports import json_keys
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.events import (
     describe_consistent_prefix,
     describe_event,
@@ -191,7 +192,7 @@ def build_validation_document(
     return {
         "recording": list(names),
         "answer": list(describe_incident(outcome)),
-        "incident": None if outcome.incident is None else asdict(outcome.incident),
+        "incident": None if outcome.incident is None else serialize(outcome.incident, json_keys.INCIDENT),
         "verdict": outcome.verdict,
         "reason": outcome.reason,
         "release": recording.release,
@@ -211,12 +212,13 @@ def build_validation_document(
             }
             for name, j in properties.items()
         },
-        "followed": None if outcome.followed is None else asdict(outcome.followed),
+        "followed": None if outcome.followed is None else serialize(outcome.followed, json_keys.LIFECYCLE),
         "shown": [serialize_event(event) for _, event in outcome.shown],
         "rejection": build_finding_document(violations[0]) if violations else None,
         "findings": [build_finding_document(f) for f in outcome.findings],
         "anomalies": [
-            vars(a) | {"events": [serialize_event(e) for e in a.events]} for a in outcome.anomalies
+            serialize(a, json_keys.ANOMALY) | {"events": [serialize_event(e) for e in a.events]}
+            for a in outcome.anomalies
         ],
         "coverage": build_coverage_document(outcome.coverage),
         "remarks": list(outcome.remarks),
@@ -240,7 +242,11 @@ def build_finding_document(finding: Finding) -> dict[str, Any]:
     """A finding as plain JSON values."""
     events = [serialize_event(event) for event in finding.events]
     zxid = None if finding.zxid is None else str(finding.zxid)
-    return vars(finding) | {"consistent_up_to": cut_of(finding), "events": events, "zxid": zxid}
+    return serialize(finding, json_keys.FINDING) | {
+        "consistent_up_to": cut_of(finding),
+        "events": events,
+        "zxid": zxid,
+    }
 
 
 def describe_matching_bug(outcome: Outcome) -> list[str]:

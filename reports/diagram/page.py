@@ -21,8 +21,10 @@ from markupsafe import Markup
 
 from zabcheck import __version__
 from zabcheck.format_versions import EXPORT
+from zabcheck.reports import json_keys
 from zabcheck.reports.diagram import lifecycle_svg
 from zabcheck.reports.diagram.svg import STYLE, render_lane_header_svg, render_sequence_svg
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
 from zabcheck.reports.text.value_diff import format_diff
 
@@ -184,7 +186,8 @@ def _format_change(changed: RowChange) -> str:
 
 def _embed_diagram_json(diagram: Diagram) -> Markup:
     """The diagram for the script, as JSON that cannot end the element it is in."""
-    made = dataclasses.asdict(dataclasses.replace(diagram, followed=None)) | {
+    made = serialize(diagram, json_keys.DIAGRAM) | {
+        "followed": None,
         "owners": _map_fields_to_lanes(diagram),
         "unit": "steps" if diagram.is_model_trace else "events",
         "begin": _choose_initial_row(diagram),

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
@@ -11,6 +10,8 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.listings import list_names
 from zabcheck.cli.report_writer import ReportWriter, add_json_option
+from zabcheck.reports import json_keys
+from zabcheck.reports.json_keys import serialize
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -98,10 +99,7 @@ def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
     """A bug as plain data, with the command that shows it, and what fixes it for who has a ``release``."""
     from zabcheck.model.zookeeper.catalog.bugs import DATA_HARMS
 
-    row = {
-        field.name: getattr(bug, field.name) for field in dataclasses.fields(bug) if field.name != "switches"
-    }
-    return row | {
+    return serialize(bug, json_keys.BUG) | {
         "affects": f"{bug.affects} (open)" if bug.is_open else bug.affects,
         "fixed_in": bug.fixed_in,
         "is_open": bug.is_open,

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-import dataclasses
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS
 from zabcheck.explorer.endpoints import Endpoints, require_int
+from zabcheck.reports import json_keys
 from zabcheck.reports.diagram.from_trace import build_trace_diagram
 from zabcheck.reports.diagram.svg import render_lane_header_svg, render_sequence_svg
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
@@ -125,7 +126,7 @@ def _parse_path(given: dict[str, Any]) -> tuple[int, list[str]]:
 
 def _serialize_changes(changes: Iterable[FieldChange]) -> list[dict[str, str]]:
     return [
-        {name: sanitize_line(value) for name, value in dataclasses.asdict(change).items()}
+        {name: sanitize_line(value) for name, value in serialize(change, json_keys.CHANGE).items()}
         for change in changes
     ]
 

@@ -70,11 +70,12 @@ def search_and_report(
     from zabcheck.reports.diagram.charts import render_statistics_svg
     from zabcheck.reports.html import build_check_page
     from zabcheck.reports.json import serialize_check_result
+    from zabcheck.reports.json_keys import SIMULATION, serialize
 
     walks = f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
     delivery.write_and_show(
         serialize_check_result(
-            _add_skipped_properties(result, asked), dataclasses.asdict(simulation) if simulation else None
+            _add_skipped_properties(result, asked), serialize(simulation, SIMULATION) if simulation else None
         ),
         lambda console: show_result(console, result, walks=walks),
         [build_check_suite(result, asked.title, parsed.model, format_command(parsed))],

@@ -1,0 +1,169 @@
+"""The JSON keys of each result class, in output order.
+
+These tables, not the classes, define the file formats. A new field is written only once it is listed here. After
+renaming a field, keep its key with ``Key("old_key", attribute="new_name")``.
+
+The tables refer to classes by name only, so that writing one command's result does not import the others' modules.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+
+class Key(NamedTuple):
+    """A JSON key whose value is nested, or comes from an attribute with a different name."""
+
+    name: str
+    nested: Keys | None = None  # applies to the value, or to each element if the value is a tuple or mapping
+    attribute: str = ""  # defaults to `name`
+
+
+# A plain string is a key whose value is the attribute of the same name.
+Keys = tuple[str | Key, ...]
+
+
+def serialize(record: object, keys: Keys) -> dict[str, Any]:
+    """Return the attributes of ``record`` that ``keys`` lists, as a JSON object in the order of ``keys``.
+
+    To convert a value in another way, override it with ``|``, which keeps the key's position.
+    """
+    expanded = (Key(key) if isinstance(key, str) else key for key in keys)
+    return {
+        key.name: _serialize_value(getattr(record, key.attribute or key.name), key.nested) for key in expanded
+    }
+
+
+def _serialize_value(value: object, keys: Keys | None) -> object:
+    if keys is None or value is None:
+        return value
+    if isinstance(value, tuple):
+        return tuple(serialize(element, keys) for element in value)
+    if isinstance(value, Mapping):
+        return {name: serialize(element, keys) for name, element in value.items()}
+    return serialize(value, keys)
+
+
+# checker/counterexample/lifecycle.py
+
+ACTOR_STATUS: Keys = ("role", "place", "active", "idle", "durable", "down")
+LIFECYCLE_EVENT: Keys = ("number", "happening", Key("standings", ACTOR_STATUS), "status", "time")
+LIFECYCLE: Keys = (
+    *("subject", "lanes", Key("moments", LIFECYCLE_EVENT)),
+    *("meaning", "turning_point", "reason", "expected", "clock"),
+)
+
+# checker/result.py
+
+CHANGE: Keys = ("field", "before", "after")
+STEP_WITH_SENTENCE: Keys = (
+    *("transition", "arguments", Key("changes", CHANGE), "choices", "sentence", "story"),
+    *("lanes", "environment", "fault", "durable", "down"),
+)
+# "coverage" already has each transition's sentence.
+STEP: Keys = tuple(key for key in STEP_WITH_SENTENCE if key != "sentence")
+MESSAGE: Keys = ("sender", "receiver", "text", "channel", "sent", "ended", "received")
+BASELINE_COMPARISON: Keys = ("title", Key("steps", STEP_WITH_SENTENCE), "parted", "refused", "instead")
+TRACE: Keys = (
+    *(
+        "property",
+        "arguments",
+        "clause",
+        "evidence",
+        "initial",
+        Key("steps", STEP),
+        "since",
+        "cycle_from",
+        "when",
+    ),
+    *("lanes", Key("messages", MESSAGE), Key("followed", LIFECYCLE), Key("compared", BASELINE_COMPARISON)),
+)
+COVERAGE_GOAL: Keys = ("name", "sentence", "reached", "unmet")
+PROPERTY_RESULT: Keys = (
+    *("verdict", "kind", "sentence", "depth", "note", "where", "fault", "vacuous"),
+    Key("coverage_goal", COVERAGE_GOAL),
+)
+TRANSITION_COVERAGE: Keys = ("fired", "evaluations", "sentence", "advice", "where")
+KNOWN_BUG: Keys = ("name", "history", "url")
+SUGGESTION: Keys = ("purpose", "command")
+CHECK_RESULT: Keys = (
+    *("model", "scope", "variants", "engine", "workers", "store", "verdict", "reason"),
+    *("distinct_states", "generated_states", "depth", "states_by_depth", "transitions", "properties"),
+    *("counterexample", "witness", "terminal_states", "deadlocks", "seconds", "peak_memory_bytes"),
+    *("bytes_per_state", "collision_bound", "evaluations", "symmetric_states", "notes", "remarks"),
+    *(Key("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
+    *("guarantees", "vacuous", Key("suggestions", SUGGESTION)),
+)
+SCENARIO_STAGE: Keys = ("remark", Key("steps", STEP))
+SCENARIO_EXPECTATION: Keys = ("sentence", "holds")
+SCENARIO_RESULT: Keys = (
+    *(
+        "name",
+        "sentence",
+        "initial",
+        Key("acts", SCENARIO_STAGE),
+        "stopped",
+        Key("claims", SCENARIO_EXPECTATION),
+    ),
+    *("lanes", Key("messages", MESSAGE), Key("followed", LIFECYCLE), "holds"),
+)
+
+# checker/exploration/simulation.py
+
+SIMULATION: Keys = ("seed", "walks", "length")
+
+# checker/proof/result.py
+
+OBLIGATION_RESULT: Keys = ("stage", "claim", "sentence", "verdict", "seconds", "reason", "resources")
+MUTANT_TRACE: Keys = ("steps", "violated")
+
+# conformance/result.py
+
+DISK_COMPARISON: Keys = ("server", "what", "model", "files")
+DIVERGENCE: Keys = ("said", "scope", "trace", "seed", "is_shortest")
+CONFORMANCE_RESULT: Keys = (
+    *("by", "asked", "runs", "steps", "taken", "untried"),
+    *("differences", "unsteady", "failed", "is_interrupted"),
+)
+
+# traces/results/
+
+FINDING: Keys = (
+    *("property", "server", "observed", "allowed", "guard", "events"),
+    *("known_bug", "doubt", "minimal", "zxid", "cause"),
+)
+ANOMALY: Keys = ("kind", "text", "events")
+REPORTED_ERROR: Keys = ("server", "about", "reason", "times", "first", "last", "at", "to", "address")
+REPLACED_DISK: Keys = ("server", "when", "had", "has")
+DAMAGED_FILE: Keys = ("server", "what", "last")
+DATA_LOSS: Keys = ("after", "until", "when", "still_on")
+INCIDENT: Keys = (
+    *("leader", "is_outage", "since", "followers", "parted", "voters", "needed", "left", "out"),
+    *(Key("complaints", REPORTED_ERROR), Key("replaced", REPLACED_DISK), Key("loss", DATA_LOSS)),
+    *(Key("damages", DAMAGED_FILE), "sound", "changed"),
+)
+
+# model/zookeeper/catalog/bugs.py
+
+BUG: Keys = ("name", "sentence", "needs", "caught_by", "source", "affects", "harm", "trigger", "sign")
+
+# reports/diagram/data.py, as embedded in HTML reports for page.js
+
+DIAGRAM_ROW: Keys = (
+    *("name", "detail", "sentence", "kind", "lanes", "fault"),
+    *(Key("changes", (*CHANGE, "durable")), "down", "remark", "story"),
+)
+DIAGRAM_ARROW: Keys = ("sender", "receiver", "text", "sent", "ended", "received")
+DIAGRAM: Keys = (
+    *(
+        "headline",
+        "clause",
+        "facts",
+        "lanes",
+        "initial",
+        Key("rows", DIAGRAM_ROW),
+        Key("arrows", DIAGRAM_ARROW),
+    ),
+    *("evidence", "cycle_from", "followed", Key("beside", ("title", "notes")), "known"),
+)
