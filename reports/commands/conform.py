@@ -57,7 +57,8 @@ def _list_caveats(found: ConformanceResult) -> Iterator[str]:
     if any(not each.is_shortest for each in found.differences):
         yield "there may be a shorter run with the same difference: no more were tried"
     if never := [name for name, times in found.taken.items() if not times]:
-        yield f"never taken: {join_with_and(never) if len(never) <= MAX_LISTED_TRANSITIONS else format_count(len(never), 'transition')}"
+        is_short = len(never) <= MAX_LISTED_TRANSITIONS
+        yield f"never taken: {join_with_and(never) if is_short else format_count(len(never), 'transition')}"
     if found.untried:
         yield f"not tried on them: {join_with_and(found.untried)}"
 
