@@ -1,6 +1,7 @@
-"""Options that depend on the model: its scope is not known before the model is.
+"""The argument parser shared by all commands.
 
-A command line is therefore read twice: once to find the model, then with the options of that model's scope.
+Each field of a model's scope is an option, so the options are unknown until the model is loaded. A command line is
+therefore read in two passes: the first finds the model, and the second parses with that model's scope options.
 """
 
 from __future__ import annotations
@@ -27,33 +28,31 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Model
 
+# Prefix of the ``dest`` of scope options; it cannot collide with a command's own options.
 SCOPE_PREFIX = "scope "
-"""Prefix that keeps the names of scope options apart from ours in the parsed arguments."""
+# The ``dest`` of options that affect resources or output but not the query; omitted from suggested commands.
 NON_QUERY_OPTIONS = (REPORTING_OPTIONS | {"workers", "max_memory", "data"}) - {"witness"}
-"""The arguments, as they are parsed, that are no part of the question."""
 MAX_LISTED_CHOICES = 10
-"""The most choices that are listed where none of them was given."""
 
 
-def add_option(group: argparse._ActionsContainer, usage: str, text: str, **more: Any) -> None:
-    """Add an option or argument by its usage.
+def add_option(group: argparse._ActionsContainer, usage: str, help_text: str, **settings: Any) -> None:
+    """Add an option or positional argument whose form is given by a usage string.
 
-    ``--quiet`` is a switch, ``--json FILE`` has a value, ``--bug NAME...`` can be given several times, and ``MODEL`` is
-    an argument.
+    ``--quiet`` is a flag, ``--json FILE`` takes a value, ``--bug NAME...`` is repeatable, and ``MODEL`` is positional.
     """
     names = [word for word in usage.split() if word.startswith("-")]
-    value = usage.removeprefix(" ".join(names)).strip()
-    if value:
-        more["metavar"] = value.removesuffix("...")
-    elif "choices" not in more:
-        more["action"] = "store_true"
-    if value.endswith("..."):
-        more |= {"action": "append", "default": []}
-    group.add_argument(*names or [more.pop("dest", value.lower())], help=text, **more)
+    metavar = usage.removeprefix(" ".join(names)).strip()
+    if metavar:
+        settings["metavar"] = metavar.removesuffix("...")
+    elif "choices" not in settings:
+        settings["action"] = "store_true"
+    if metavar.endswith("..."):
+        settings |= {"action": "append", "default": []}
+    group.add_argument(*names or [settings.pop("dest", metavar.lower())], help=help_text, **settings)
 
 
 class CommandParser(argparse.ArgumentParser):
-    """An argument parser whose mistakes are one line, with a guess at what was meant."""
+    """An argument parser that raises one-line errors with spelling suggestions and never exits the process."""
 
     def __init__(self, command: str, description: str, epilog: str = "") -> None:
         super().__init__(
@@ -71,54 +70,57 @@ class CommandParser(argparse.ArgumentParser):
         )
 
     def reserve_scope_group(self) -> None:
-        """Give the options of the scope this place in the help."""
-        about = f"the bounds of the model ({self.prog} MODEL --help lists them)"
-        self._scope_group = self.add_argument_group("scope", about)
+        """Create the group for scope options now, which fixes its position in the help."""
+        description = f"the bounds of the model ({self.prog} MODEL --help lists them)"
+        self._scope_group = self.add_argument_group("scope", description)
 
     @property
     def takes_scope(self) -> bool:
-        """True if the command takes the bounds of a model."""
+        """Whether the command accepts a model's scope options."""
         return self._scope_group is not None
 
     @property
     def option_actions(self) -> list[argparse.Action]:
-        """The options, as they were added."""
+        """The argparse actions of all options, excluding positional arguments, in declaration order."""
         return [action for action in self._actions if action.option_strings]
 
     def error(self, message: str) -> NoReturn:
-        """Raise a `UsageError` instead of printing the usage and leaving."""
+        """Raise a `UsageError` instead of printing the usage and exiting."""
         raise UsageError(f"{message.removeprefix('argument ')} (see {self.prog} --help)")
 
     def _check_value(self, action: argparse.Action, value: Any) -> None:
-        """Refuse a word that is no choice; where there are many, such as releases, name the nearest alone."""
+        """Reject an invalid choice. For a long list, such as the releases, suggest only the closest match."""
         choices = list(action.choices or ())
         if len(choices) > MAX_LISTED_CHOICES and value not in choices:
             raise argparse.ArgumentError(action, f"there is no {value}{suggest_name(str(value), choices)}")
         super()._check_value(action, value)
 
     def print_help(self, file: SupportsWrite[str] | None = None) -> None:
-        """Print the help, to a pipe that may be closed."""
+        """Print the help, tolerating a closed pipe."""
         with open_stdout() as stream:
             super().print_help(file or stream)
 
     def exit(self, status: int = 0, _message: str | None = None) -> NoReturn:
-        """End the command without ending the process."""
+        """Raise `CommandExit` instead of exiting the process."""
         raise CommandExit(status)
 
     def parse(self, arguments: Sequence[str]) -> argparse.Namespace:
-        """Parse everything, or complain about the first thing that is not known."""
+        """Parse all arguments, raising `UsageError` for the first unknown one.
+
+        The namespace gains ``query_words``, from which `format_command` builds suggested commands.
+        """
         parsed, unknown = self.parse_known_args(arguments)
         if unknown:
-            what = "option" if unknown[0].startswith("-") else "argument"
+            kind = "option" if unknown[0].startswith("-") else "argument"
             name = unknown[0].split("=")[0]
-            self.error(f"unknown {what} {name}{suggest_name(name, self._option_string_actions)}")
+            self.error(f"unknown {kind} {name}{suggest_name(name, self._option_string_actions)}")
         parsed.typed = self._extract_query_words(arguments)
         if getattr(parsed, "model", None):
             parsed.model = resolve_dotted_name(parsed.model)
         return parsed
 
     def _extract_query_words(self, arguments: Sequence[str]) -> tuple[str, ...]:
-        """The words of the command line without those that only say how to get the answer, and where to write it."""
+        """Return the command line without the options that affect only resources or output."""
         words, kept = iter(arguments), self.prog.split()
         for word in words:
             option, has_value, _ = word.partition("=")
@@ -129,10 +131,10 @@ class CommandParser(argparse.ArgumentParser):
         return tuple(kept)
 
     def find_model_argument(self, arguments: Sequence[str]) -> str | None:
-        """The first argument that is no option nor the value of one: the model.
+        """Return the first positional argument, which names the model, before the scope options are known.
 
-        An option that is not known yet belongs to a scope and so has a value; when that value looks like a
-        model, the option was a mistake, which is reported when the model is known.
+        An unknown option is assumed to be a scope option and to take a value. If there is no positional argument but
+        such a value looks like a model, return it, so that the second pass can report the mistyped option.
         """
         words = iter(arguments)
         swallowed = []
@@ -149,73 +151,73 @@ class CommandParser(argparse.ArgumentParser):
         return next((value for value in swallowed if is_model_path(value) or value in MODEL_NAMES), None)
 
     def parse_and_load_model(self, arguments: Sequence[str]) -> tuple[Model[Any], argparse.Namespace]:
-        """The model that ``arguments`` name, and the arguments read with the options of its scope."""
+        """Load the model that ``arguments`` name, and return it with the parsed arguments, scope options included."""
         word = self.find_model_argument(arguments)
         if word is None:
-            self.parse(arguments)  # prints the help, or finds what is wrong
+            self.parse(arguments)  # prints the help, or raises a more specific error
             self.error("which model?")
         model = load_model(word)
         return model, self.parse_for_model(model, arguments)
 
     def parse_for_model(self, model: Model[Any], arguments: Sequence[str]) -> argparse.Namespace:
-        """The arguments, among them any word for ``model``, read with the options of its scope."""
+        """Parse ``arguments`` with the scope options of an already loaded model."""
         self.add_scope_options(model)
         return self.parse(arguments)
 
     def add_scope_options(self, model: Model[Any]) -> None:
-        """Add the options of a model's scope."""
+        """Add one option for each field of the model's scope, and ``--quorum`` if the model supports it."""
         group = self._scope_group or self.add_argument_group("scope")
         group.description = f"the bounds of {model.name}: {model.sentence}"
-        for f in list_options(model.scope):
-            words, known = f.metadata["choices"], f.metadata["known"]
-            accepted: dict[str, Any] = (
+        for field in list_options(model.scope):
+            choices, resolve_alias = field.metadata["choices"], field.metadata["known"]
+            settings: dict[str, Any] = (
                 {
                     "metavar": "NAME",
-                    **({"type": make_alias_validator(known)} if known else {"choices": words}),
+                    **({"type": make_alias_validator(resolve_alias)} if resolve_alias else {"choices": choices}),
                 }
-                if words
+                if choices
                 else {
-                    "type": IntegerParser(f.metadata["minimum"], f.metadata["maximum"] or MAX_INTEGER),
+                    "type": IntegerParser(field.metadata["minimum"], field.metadata["maximum"] or MAX_INTEGER),
                     "metavar": "N",
                 }
             )
-            help_text = f"{f.metadata['help']} (default {f.default})".replace("%", "%%")
+            help_text = f"{field.metadata['help']} (default {field.default})".replace("%", "%%")
             try:
                 group.add_argument(
-                    format_flag(f.name), dest=SCOPE_PREFIX + f.name, help=help_text, **accepted
+                    format_flag(field.name), dest=SCOPE_PREFIX + field.name, help=help_text, **settings
                 )
             except argparse.ArgumentError as error:
                 raise UsageError(
-                    f"the scope of {model.name} has a field {f.name}, but {format_flag(f.name)} means something else: "
+                    f"the scope of {model.name} has a field {field.name}, but {format_flag(field.name)} means something else: "
                     "rename the field"
                 ) from error
         if accepts_zoo_cfg(model):
-            text = "a zoo.cfg: its servers, observers, weights and groups (default: a majority decides)"
-            add_option(group, "--quorum FILE", text, dest=f"{SCOPE_PREFIX}quorum")
+            quorum_help = "a zoo.cfg: its servers, observers, weights and groups (default: a majority decides)"
+            add_option(group, "--quorum FILE", quorum_help, dest=f"{SCOPE_PREFIX}quorum")
 
 
-def format_command(parsed: argparse.Namespace, *more: str) -> str:
-    """The question as it was typed, with ``more`` options, to be pasted into a shell."""
+def format_command(parsed: argparse.Namespace, *extra: str) -> str:
+    """Return the user's query as a shell-quoted command, with ``extra`` options inserted before any ``--``."""
     words = parsed.typed
     end = words.index("--") if "--" in words else len(words)
-    return shlex.join([*words[:end], *more, *words[end:]])
+    return shlex.join([*words[:end], *extra, *words[end:]])
 
 
-def make_alias_validator(known: Callable[[str], object]) -> Callable[[str], str]:
-    """The type of words of which some stand for others: one that is not ``known`` is refused where it was typed."""
+def make_alias_validator(resolve: Callable[[str], object]) -> Callable[[str], str]:
+    """Return an argparse type that accepts, unchanged, any value for which ``resolve`` raises no `UsageError`."""
 
-    def read(word: str) -> str:
+    def validate(word: str) -> str:
         try:
-            known(word)
+            resolve(word)
         except UsageError as error:
             raise argparse.ArgumentTypeError(str(error)) from None
         return word
 
-    return read
+    return validate
 
 
 def get_scope_overrides(parsed: argparse.Namespace) -> dict[str, int | str]:
-    """The options of the scope that were typed, without the defaults."""
+    """Return the scope options given on the command line, by field name and without defaults."""
     return {
         name.removeprefix(SCOPE_PREFIX): value
         for name, value in vars(parsed).items()

@@ -1,4 +1,4 @@
-"""The commands, each in a module of its own that is imported when it runs."""
+"""Command dispatch and top-level error handling. A command's module is imported only when the command runs."""
 
 from __future__ import annotations
 
@@ -41,6 +41,7 @@ COMMANDS = {
     "completion": "print what bash, zsh or fish needs to complete all this",
 }
 
+# (module, function) of each command. The default is ``run`` in ``zabcheck.cli.<command>``.
 ENTRY_POINTS = {
     **{
         name: (f"zabcheck.cli.checking.{name}", "run")
@@ -62,21 +63,20 @@ ENTRY_POINTS = {
     **{name: ("zabcheck.cli.listings", f"run_{name}") for name in ("models", "properties", "variants")},
     **{name: ("zabcheck.cli.releases", f"run_{name}") for name in ("bugs", "releases")},
 }
-"""The module and function of a command that is not ``run`` in a module of its name."""
 
+# Commands that use files not named on the command line, and the module whose ``check_paths`` protects those.
 IMPLICIT_PATHS = {
     "gate": "zabcheck.gate.paths",
     "demo": "zabcheck.cli.demo",
     "run": "zabcheck.cli.ensemble.run",
 }
-"""Commands that use files not named on the command line, and the module whose ``check_paths`` protects those."""
 
 HELP = f"""usage: zabcheck COMMAND ...
 
 Explore models of the protocols of ZooKeeper, or your own, state by state.
 
 commands:
-{chr(10).join(f"  {name:<12}{sentence}" for name, sentence in COMMANDS.items())}
+{chr(10).join(f"  {name:<12}{description}" for name, description in COMMANDS.items())}
 
   zabcheck demo             is a place to begin
   zabcheck COMMAND --help   says more about a command
@@ -87,18 +87,18 @@ exit status: 0 everything asked holds, 1 a property is violated,
              4 an outage (validate)
 """
 
+# Arguments that print a fixed text without importing any command.
 STATIC_OUTPUTS = {"--version": f"zabcheck {__version__}\n", "-h": HELP, "--help": HELP, "help": HELP}
-"""Answers that need no command, and so load none."""
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command that ``arguments`` name; mistakes end in one line and status 2."""
+    """Run the command that ``arguments`` name, on all ranks if launched under MPI, and return its exit status."""
     for stream in (sys.stdout, sys.stderr):
         if stream is not None:
             enable_ascii_fallback(stream)
     if arguments and arguments[0] in STATIC_OUTPUTS:
         return _print_static_output(STATIC_OUTPUTS[arguments[0]])
-    if any(name.endswith("_RANK") for name in os.environ):  # only then is the checker imported for this
+    if any(name.endswith("_RANK") for name in os.environ):  # cheap test that avoids importing the checker
         from zabcheck.checker.native_engine import mpi
 
         try:
@@ -111,14 +111,15 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def _run_reporting_errors(arguments: Sequence[str]) -> int:
+    """Run a command, turning any error into one line on standard error, error reports and an exit status."""
     from zabcheck.cli.report_cleanup import RequestedReports
 
-    expected = RequestedReports(arguments, list_flags(*arguments[:1]))
+    reports = RequestedReports(arguments, list_flags(*arguments[:1]))
     try:
-        _prepare_outputs(expected)
+        _prepare_outputs(reports)
         return _dispatch(arguments)
-    except CommandExit as end:
-        return end.status
+    except CommandExit as command_exit:
+        return command_exit.status
     except CheckerError as error:
         status, message = ExitStatus.BAD_INPUT, str(error)
     except SystemExit as error:
@@ -128,9 +129,8 @@ def _run_reporting_errors(arguments: Sequence[str]) -> int:
         )
     except MemoryError:
         status, message = ExitStatus.UNDECIDED, "out of memory: set --max-memory, or a smaller scope"
-    except (
-        Exception
-    ) as error:  # a defect of zabcheck: one line, and no status that could be taken for a verdict
+    except Exception as error:
+        # An uncaught exception would exit with status 1, which means "violated".
         if os.environ.get("ZABCHECK_DEBUG"):
             raise
         status = ExitStatus.BAD_INPUT
@@ -140,29 +140,30 @@ def _run_reporting_errors(arguments: Sequence[str]) -> int:
 
         message = redact_error_message(message, arguments[1:])
     print_error(message)
-    expected.write_error(status, message)
+    reports.write_error(status, message)
     return status
 
 
-def _prepare_outputs(expected: RequestedReports) -> None:
+def _prepare_outputs(reports: RequestedReports) -> None:
     """Remove the earlier reports if every output is safe to write; otherwise touch no file."""
     from zabcheck.cli.overwrite import require_safe_outputs
 
-    paths = expected.paths
+    paths = reports.paths
     if paths.flags & {"-h", "--help"}:
-        expected.cancel()
+        reports.cancel()
         return
     try:
         require_safe_outputs(paths)
         if paths.command in IMPLICIT_PATHS:
             import_module(IMPLICIT_PATHS[paths.command]).check_paths(paths)
     except BaseException:
-        expected.cancel()
+        reports.cancel()
         raise
-    expected.remove_stale()
+    reports.remove_stale()
 
 
 def _print_static_output(text: str) -> int:
+    """Print the help or version text and return the exit status."""
     try:
         with open_stdout() as stream:
             stream.write(text)
@@ -173,6 +174,7 @@ def _print_static_output(text: str) -> int:
 
 
 def _dispatch(arguments: Sequence[str]) -> int:
+    """Import and call the command named by the first argument."""
     if not arguments:
         _print_static_output(HELP)
         return ExitStatus.BAD_INPUT
@@ -180,22 +182,22 @@ def _dispatch(arguments: Sequence[str]) -> int:
     if name not in COMMANDS:
         from zabcheck.checker.suggestions import suggest_name
 
-        what = "option" if name.startswith("-") else "command"
-        raise UsageError(f"unknown {what} {name}{suggest_name(name, COMMANDS)}; zabcheck --help lists them")
+        kind = "option" if name.startswith("-") else "command"
+        raise UsageError(f"unknown {kind} {name}{suggest_name(name, COMMANDS)}; zabcheck --help lists them")
     module, function = get_entry_point(name)
     status: int = getattr(import_module(module), function)(rest)
     return status
 
 
 def get_entry_point(name: str) -> tuple[str, str]:
-    """The module and the function of a command."""
+    """Return the names of the module and the function that implement a command."""
     return ENTRY_POINTS.get(name, (f"zabcheck.cli.{name}", "run"))
 
 
 def list_flags(name: str = "") -> frozenset[str]:
-    """The options of a command that have no value."""
-    parser = (
+    """Return the options of a command that take no value; empty if the command is unknown or exposes no parser."""
+    build = (
         getattr(import_module(get_entry_point(name)[0]), "build_parser", None) if name in COMMANDS else None
     )
-    declared = parser().option_actions if parser else ()
-    return frozenset(option for action in declared if action.nargs == 0 for option in action.option_strings)
+    actions = build().option_actions if build else ()
+    return frozenset(option for action in actions if action.nargs == 0 for option in action.option_strings)

@@ -1,6 +1,6 @@
-"""``zabcheck completion``: what a shell completes, as a script that it loads once.
+"""``zabcheck completion``: generate a shell completion script with shtab.
 
-All names are in the script, so that a key starts no process.
+The script embeds every name, so completing a word starts no Python process.
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ bugs, variants and properties. Print it into a file that your shell loads:
   zabcheck completion zsh > ~/.zfunc/_zabcheck    (with fpath+=~/.zfunc before compinit)
   zabcheck completion fish > ~/.config/fish/completions/zabcheck.fish"""
 
+# Completes the name of a built-in model or the path of a ``.py`` file.
 MODEL_COMPLETER = {
     "bash": "_zabcheck_model",
     "zsh": "_zabcheck_model",
@@ -50,11 +51,11 @@ MODEL_COMPLETER = {
 end""",
     },
 }
-"""The name of a model, or the path of a ``.py`` file."""
+# Keyed by metavar.
 PATH_COMPLETERS = {"FILE": shtab.FILE, "PATH": shtab.FILE, "DIR": shtab.DIRECTORY, "MODEL": MODEL_COMPLETER}
-"""The words that complete a value, by the name that the help gives it."""
 
 
+# The listing commands expose no parser; this is the metavar of their positional argument.
 LISTING_ARGUMENTS = {
     "models": "MODEL",
     "properties": "MODEL",
@@ -62,18 +63,16 @@ LISTING_ARGUMENTS = {
     "bugs": "BUG",
     "releases": "RELEASE",
 }
-"""The argument of the commands that list, whose options need no words here."""
 
 
 def build_parser() -> CommandParser:
-    """The argument of the command."""
-    made = CommandParser("completion", DESCRIPTION)
-    add_option(made, "SHELL", ", ".join(SHELLS), choices=SHELLS)
-    return made
+    parser = CommandParser("completion", DESCRIPTION)
+    add_option(parser, "SHELL", ", ".join(SHELLS), choices=SHELLS)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Print the completion script for the requested shell."""
     shell = build_parser().parse(arguments).shell
     script = shtab.complete(_build_root_parser(), shell)
     with open_stdout() as stream:
@@ -82,64 +81,64 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def _build_root_parser() -> argparse.ArgumentParser:
-    """The command line as one parser, in which each argument knows its words."""
-    whole = argparse.ArgumentParser("zabcheck")
-    whole.add_argument("--version", action="store_true")
-    commands = whole.add_subparsers()
-    names = _collect_choices()
-    for name, sentence in COMMANDS.items():
-        made = _build_command_parser(name, sentence)
-        for action in made._actions:  # noqa: SLF001 - as shtab reads them
-            _set_completions(action, names.get(name, {}) | names[""])
-        commands.add_parser(name, help=sentence, parents=[made], add_help=False)
-    return whole
+    """Build one parser with every command as a subparser, annotated with completions for shtab."""
+    root = argparse.ArgumentParser("zabcheck")
+    root.add_argument("--version", action="store_true")
+    commands = root.add_subparsers()
+    choices = _collect_choices()
+    for name, description in COMMANDS.items():
+        parser = _build_command_parser(name, description)
+        for action in made._actions:  # noqa: SLF001 - shtab reads the same attribute
+            _set_completions(action, choices.get(name, {}) | choices[""])
+        commands.add_parser(name, help=description, parents=[parser], add_help=False)
+    return root
 
 
-def _build_command_parser(name: str, sentence: str) -> CommandParser:
-    """The parser of a command, with the bounds of all models where it takes those of one."""
+def _build_command_parser(name: str, description: str) -> CommandParser:
+    """Build a command's parser. If it takes a scope, add the scope options of all built-in models."""
     if name in LISTING_ARGUMENTS:
-        made = CommandParser(name, sentence)
-        add_option(made, LISTING_ARGUMENTS[name], "", nargs="?")
-        add_json_option(made)
-        return made
-    maker: Callable[[], CommandParser] = import_module(get_entry_point(name)[0]).build_parser
-    made = maker()
-    if made.takes_scope:
-        bounds = {format_flag(f.name): f for model in models().values() for f in list_options(model.scope)}
-        for option, f in bounds.items():
+        parser = CommandParser(name, description)
+        add_option(parser, LISTING_ARGUMENTS[name], "", nargs="?")
+        add_json_option(parser)
+        return parser
+    build: Callable[[], CommandParser] = import_module(get_entry_point(name)[0]).build_parser
+    parser = build()
+    if parser.takes_scope:
+        bounds = {format_flag(field.name): field for model in models().values() for field in list_options(model.scope)}
+        for option, field in bounds.items():
             add_option(
-                made,
+                parser,
                 f"{option} N",
-                f.metadata["help"].replace("%", "%%"),
-                choices=f.metadata["choices"] or None,
+                field.metadata["help"].replace("%", "%%"),
+                choices=field.metadata["choices"] or None,
             )
-    return made
+    return parser
 
 
-def _set_completions(action: argparse.Action, names: Mapping[str, Iterable[str]]) -> None:
-    """Tell an argument what can be typed in its place."""
-    word = str(action.metavar)
-    known = [names[name] for name in (*action.option_strings, word) if name in names]
-    if known:
-        action.choices = sorted(known[0])
-    elif word in PATH_COMPLETERS:
-        action.complete = PATH_COMPLETERS[word]  # type: ignore[attr-defined]  # shtab looks for it
+def _set_completions(action: argparse.Action, choices: Mapping[str, Iterable[str]]) -> None:
+    """Set an argument's completions from ``choices``, keyed by option or metavar, or else to a path completer."""
+    metavar = str(action.metavar)
+    matches = [choices[name] for name in (*action.option_strings, metavar) if name in choices]
+    if matches:
+        action.choices = sorted(matches[0])
+    elif metavar in PATH_COMPLETERS:
+        action.complete = PATH_COMPLETERS[word]  # type: ignore[attr-defined]  # read by shtab
 
 
 def _collect_choices() -> dict[str, dict[str, Iterable[str]]]:
-    """The names that can be typed for an option or argument, of one command or (``""``) of all."""
+    """Return the completions by command, then by option or metavar. The command ``""`` applies to all commands."""
     from zabcheck.cli import demo
     from zabcheck.model.abstract import MUTANTS
     from zabcheck.model.zookeeper.catalog.bugs import BUGS
     from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
-    known: dict[str, Any] = models()
-    properties = {name for model in known.values() for name in model.properties}
+    all_models: dict[str, Any] = models()
+    properties = {name for model in all_models.values() for name in model.properties}
     goals = {
-        p.name for model in known.values() for p in model.properties.values() if p.kind is PropertyKind.GOAL
+        p.name for model in all_models.values() for p in model.properties.values() if p.kind is PropertyKind.GOAL
     }
-    variants = {name for model in known.values() for name in model.variants}
+    variants = {name for model in all_models.values() for name in model.variants}
     return {
         "": {
             "--property": properties,

@@ -1,4 +1,4 @@
-"""``zabcheck demo``: recordings of real ensembles, known bugs and worked examples, a word to type for each."""
+"""``zabcheck demo``: run a bundled example, which is a recording, a known bug or a scripted scenario."""
 
 from __future__ import annotations
 
@@ -40,14 +40,13 @@ exit status: 0 all is as the list says, 1 something is not, 2 wrong usage, 3 not
 
 @dataclass(frozen=True)
 class CommandDemo:
-    """Something to see that another command shows."""
+    """A demo that runs another zabcheck command."""
 
     sentence: str
     command: str
+    # (label, command) suggested afterwards, for applying the same feature to the user's own system.
     next_step: tuple[str, str]
-    """a thing that the reader may have, and the command for that"""
     expected_status: ExitStatus = ExitStatus.VIOLATED
-    """the status that ``command`` ends with if all is as the sentence says"""
 
 
 ARCHIVES = resources.files("zabcheck") / "recordings"
@@ -56,6 +55,7 @@ NEXT_RELEASES = ("your own release", "zabcheck releases 3.8.3")
 NEXT_CHECK = ("your own code for kazoo", "zabcheck check my_lock.py")
 NEXT_EXPLORE = ("take the steps yourself", "zabcheck explore zookeeper")
 
+# Each name has a zip archive in ``zabcheck/recordings``.
 RECORDING_DEMOS = {
     "lost-write": CommandDemo(
         "ZooKeeper 3.9.4 tells a client that its write succeeded. One crash later, the write is gone.",
@@ -74,7 +74,6 @@ RECORDING_DEMOS = {
         ExitStatus.HOLDS,
     ),
 }
-"""The archives in ``zabcheck/recordings``."""
 BUG_DEMOS = {
     "trunc-of-committed": CommandDemo(
         "The bug behind lost-write: a server is told to cut what was just committed. Open since 3.4.0.",
@@ -110,39 +109,38 @@ BUG_DEMOS = {
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("demo", DESCRIPTION, EPILOG)
-    add_option(made, "NAME", "what to show", nargs="?")
-    add_json_option(made)
-    add_diagram_options(made.add_argument_group("to look at"), "what is shown")
-    add_verbose_option(made)
-    return made
+    parser = CommandParser("demo", DESCRIPTION, EPILOG)
+    add_option(parser, "NAME", "what to show", nargs="?")
+    add_json_option(parser)
+    add_diagram_options(parser.add_argument_group("to look at"), "what is shown")
+    add_verbose_option(parser)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Run the named demo, or list all demos if none is named, and return the exit status."""
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
     parsed = build_parser().parse(arguments)
-    by_command = RECORDING_DEMOS | BUG_DEMOS
+    command_demos = RECORDING_DEMOS | BUG_DEMOS
     if parsed.name is None:
         return _list_demos(ReportWriter(parsed))
-    require_known(parsed.name, [*by_command, *SCENARIOS], "example", "zabcheck demo")
+    require_known(parsed.name, [*command_demos, *SCENARIOS], "example", "zabcheck demo")
     return (
-        _run_command_demo(by_command[parsed.name], parsed)
-        if parsed.name in by_command
+        _run_command_demo(command_demos[parsed.name], parsed)
+        if parsed.name in command_demos
         else _run_scenario(parsed)
     )
 
 
-def _list_demos(delivery: ReportWriter) -> ExitStatus:
-    """List everything, in groups."""
+def _list_demos(writer: ReportWriter) -> ExitStatus:
+    """List the demos by category."""
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
-    if delivery.needs_diagram:
+    if writer.needs_diagram:
         raise UsageError("which example? zabcheck demo lists them")
     groups = {
-        title: {name: each.sentence for name, each in group.items()}
+        title: {name: demo.sentence for name, demo in group.items()}
         for title, group in (
             ("Real ensembles of Apache ZooKeeper, recorded", RECORDING_DEMOS),
             ("Famous bugs, a shortest run of each", BUG_DEMOS),
@@ -152,33 +150,36 @@ def _list_demos(delivery: ReportWriter) -> ExitStatus:
 
     def show(console: Console) -> None:
         print_wrapped(console, Text("zabcheck demo NAME shows one of these:"), indent=0)
-        for title, sentences in groups.items():
-            show_table(console, title, sentences)
+        for title, descriptions in groups.items():
+            show_table(console, title, descriptions)
 
-    everything = [{"name": name, "sentence": s} for group in groups.values() for name, s in group.items()]
-    delivery.write_and_show(everything, show, names=list_names(everything))
+    entries = [{"name": name, "sentence": description} for group in groups.values() for name, description in group.items()]
+    writer.write_and_show(entries, show, names=list_names(entries))
     return ExitStatus.HOLDS
 
 
-def _run_command_demo(shown: CommandDemo, parsed: argparse.Namespace) -> int:
-    """Run the command that shows it, between what one sees and what to type next."""
+def _run_command_demo(demo: CommandDemo, parsed: argparse.Namespace) -> int:
+    """Run a demo's command between its description and a suggested next step.
+
+    Returns 0 if the command exits with the expected status, even if that status is a violation.
+    """
     from zabcheck.cli.checking import check
     from zabcheck.cli.validation import validate
 
-    name, *words = shown.command.split()
-    tells = not parsed.quiet and parsed.json not in ("-", "/dev/stdout")
+    name, *words = demo.command.split()
+    prints_text = not parsed.quiet and parsed.json not in ("-", "/dev/stdout")
     if parsed.name in RECORDING_DEMOS:
         _unpack_recording(parsed.name)
-    if tells:
+    if prints_text:
         with open_stdout() as stream:
-            for line in (shown.sentence, f"$ zabcheck {shown.command}"):
+            for line in (demo.sentence, f"$ zabcheck {demo.command}"):
                 print_wrapped(create_console(stream), Text(line), indent=0)
     status = {"check": check, "validate": validate}[name].run([*words, *_forward_output_options(parsed)])
-    if tells:
+    if prints_text:
         with open_stdout() as stream:
             stream.write("\n")
-            print_next_commands(create_console(stream), (shown.next_step,))
-    return ExitStatus.HOLDS if status == shown.expected_status else status or ExitStatus.VIOLATED
+            print_next_commands(create_console(stream), (demo.next_step,))
+    return ExitStatus.HOLDS if status == demo.expected_status else status or ExitStatus.VIOLATED
 
 
 def check_paths(paths: CommandPaths) -> None:
@@ -197,7 +198,7 @@ def check_paths(paths: CommandPaths) -> None:
 
 
 def _unpack_recording(name: str) -> None:
-    """Unpack a recording into a folder of its name."""
+    """Unpack a bundled recording into the subdirectory ``name`` of the working directory."""
     archive = ARCHIVES / f"{name}.zip"
     try:
         with resources.as_file(archive) as path:
@@ -207,14 +208,14 @@ def _unpack_recording(name: str) -> None:
 
 
 def _forward_output_options(parsed: argparse.Namespace) -> list[str]:
-    """The options that were given, for another command that has them too."""
+    """Return the output options given to ``demo`` as arguments for the command that it runs."""
     files = [("json", parsed.json), ("html", parsed.html), *(("export", name) for name in parsed.export)]
-    switches = [f"--{name}" for name in ("diagram", "quiet", "verbose") if getattr(parsed, name)]
-    return [f"--{option}={file}" for option, file in files if file is not None] + switches
+    flags = [f"--{name}" for name in ("diagram", "quiet", "verbose") if getattr(parsed, name)]
+    return [f"--{option}={file}" for option, file in files if file is not None] + flags
 
 
 def _run_scenario(parsed: argparse.Namespace) -> ExitStatus:
-    """Play a worked example."""
+    """Run a scripted scenario on the ``zookeeper`` model and print it step by step."""
     from zabcheck.checker import play
     from zabcheck.model.zookeeper import model
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
@@ -222,18 +223,18 @@ def _run_scenario(parsed: argparse.Namespace) -> ExitStatus:
     from zabcheck.reports.json import serialize_scenario
     from zabcheck.reports.tty.trace import print_scenario
 
-    delivery = ReportWriter(parsed)
-    performance = play(model, SCENARIOS[parsed.name])
+    writer = ReportWriter(parsed)
+    result = play(model, SCENARIOS[parsed.name])
 
     def show(console: Console) -> None:
-        print_scenario(console, performance)
+        print_scenario(console, result)
         console.print()
         print_next_commands(console, (NEXT_EXPLORE,))
 
-    delivery.write_and_show(
-        serialize_scenario(performance),
+    writer.write_and_show(
+        serialize_scenario(result),
         show,
-        page=lambda: build_scenario_page(performance),
-        names=(Summary("holds" if performance.holds else "violated", performance.sentence).verdict_line,),
+        page=lambda: build_scenario_page(result),
+        names=(Summary("holds" if result.holds else "violated", result.sentence).verdict_line,),
     )
-    return ExitStatus.HOLDS if performance.holds else ExitStatus.VIOLATED
+    return ExitStatus.HOLDS if result.holds else ExitStatus.VIOLATED

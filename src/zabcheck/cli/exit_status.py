@@ -1,4 +1,4 @@
-"""Exit statuses, and the one line that goes with a failure."""
+"""Exit statuses, and helpers that write to standard error."""
 
 from __future__ import annotations
 
@@ -8,18 +8,17 @@ from enum import IntEnum
 
 
 class ExitStatus(IntEnum):
-    """The meaning of an exit status. A crash must never look like a verdict."""
+    """The exit status of a command. A crash must never produce a status that reads as a verdict."""
 
+    # Every checked property holds in the whole bounded state space.
     HOLDS = 0
-    """everything asked holds, in the whole bounded space"""
     VIOLATED = 1
-    """a property is violated"""
+    # Usage error, unreadable input or unwritable output.
     BAD_INPUT = 2
-    """wrong usage, or input that cannot be read, or output that cannot be written"""
+    # A limit was reached, or the search was interrupted.
     UNDECIDED = 3
-    """a limit was reached, or the search was interrupted"""
+    # No violation, but the ensemble has no leader, or a server cannot start or join.
     OUTAGE = 4
-    """no violation, but an ensemble has no leader, or one of its servers cannot start or join"""
 
 
 STATUS_BY_VERDICT = {
@@ -28,11 +27,13 @@ STATUS_BY_VERDICT = {
     **dict.fromkeys(("incomplete", "inconclusive", "unknown", "undecided"), ExitStatus.UNDECIDED),
     "mistaken": ExitStatus.BAD_INPUT,
 }
-"""The exit status of each verdict."""
 
 
 class CommandExit(BaseException):
-    """The end of the command, through everything but clean-up: its help was shown, or a second signal came."""
+    """Ends a command at once with ``status``, after ``--help`` or a second signal.
+
+    It derives from `BaseException` so that ``except Exception`` handlers do not catch it.
+    """
 
     def __init__(self, status: int) -> None:
         super().__init__(status)
@@ -40,13 +41,13 @@ class CommandExit(BaseException):
 
 
 def print_error(message: str) -> None:
-    """Print what went wrong, in one line on standard error."""
+    """Print an error on standard error as one line, replacing unprintable characters with spaces."""
     line = " ".join("".join(c if c.isprintable() else " " for c in message).split())
     print_stderr(f"zabcheck: {line}")
 
 
 def redraw_status_line(line: str) -> None:
-    """Write over the last line of a terminal on standard error, for what changes fast; nothing in a log."""
+    """Overwrite the current line of standard error if that is a terminal. An empty ``line`` clears it."""
     if sys.stderr is not None and sys.stderr.isatty():
         with suppress(OSError, ValueError):
             sys.stderr.write(f"\r{line:<78.78}" + "\r" * (not line))
@@ -54,6 +55,6 @@ def redraw_status_line(line: str) -> None:
 
 
 def print_stderr(line: str) -> None:
-    """Print a line on standard error, if there is still anybody to read it."""
+    """Print a line on standard error, ignoring a closed stream."""
     with suppress(OSError, ValueError):
-        print(line, file=sys.stderr, flush=True)  # noqa: T201 - this is where the command line speaks
+        print(line, file=sys.stderr, flush=True)  # noqa: T201 - command-line output

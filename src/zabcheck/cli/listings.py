@@ -1,4 +1,4 @@
-"""The commands that list: models, their properties and variants."""
+"""The listing commands ``zabcheck models``, ``properties`` and ``variants``."""
 
 from __future__ import annotations
 
@@ -19,104 +19,105 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
 
     JsonObject = dict[str, Any]
+    # (name, label printed beside the name, detail lines). Empty strings are skipped.
     ListingEntry = tuple[str, str, Iterable[str]]
-    """A name, a few words beside it, and sentences below; empty ones are left out."""
 
 
 def run_models(arguments: Sequence[str]) -> int:
-    """Run ``zabcheck models``."""
+    """Run ``zabcheck models``: list the built-in models, or describe one."""
     parser = CommandParser("models", "List the models that come with zabcheck, or describe one.")
     add_option(parser, "MODEL", "a model's name, or the path or dotted name of a .py file", nargs="?")
     add_json_option(parser)
     parsed = parser.parse(arguments)
-    delivery = ReportWriter(parsed)
+    writer = ReportWriter(parsed)
     if parsed.model:
         model = load_model(parsed.model)
         title = f"{model.name}: {model.sentence}"
-        delivery.write_and_show(
+        writer.write_and_show(
             _describe_model(model), lambda console: _show_model(console, model), names=(title,)
         )
         return ExitStatus.HOLDS
     from zabcheck.model import MODEL_NAMES
 
-    found = [_describe_model(load_model(name)) for name in MODEL_NAMES]
+    records = [_describe_model(load_model(name)) for name in MODEL_NAMES]
     entries = [
-        (m["name"], "", (m["sentence"], " ".join(f"{o['option']} {o['default']}" for o in m["scope"])))
-        for m in found
+        (record["name"], "", (record["sentence"], " ".join(f"{option['option']} {option['default']}" for option in record["scope"])))
+        for record in records
     ]
-    delivery.write_and_show(found, lambda console: show_entries(console, entries), names=list_names(found))
+    writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
     return ExitStatus.HOLDS
 
 
-def list_names(found: Iterable[JsonObject]) -> list[str]:
-    """The names of what is listed."""
-    return [each["name"] for each in found]
+def list_names(records: Iterable[JsonObject]) -> list[str]:
+    """Return the ``name`` of each record; ``--quiet`` prints only these."""
+    return [record["name"] for record in records]
 
 
 def run_properties(arguments: Sequence[str]) -> int:
-    """Run ``zabcheck properties``."""
+    """Run ``zabcheck properties``: list a model's properties."""
 
-    def entry(p: JsonObject) -> ListingEntry:
+    def make_entry(p: JsonObject) -> ListingEntry:
         needs = f", needs {format_flags(p['needs'])}" if p["needs"] else ""
         return p["name"], p["kind"] + needs, (p["sentence"], *_format_details(p, "source", "catches"))
 
     return _run_listing(
-        "properties", "List the properties of a model.", arguments, _describe_properties, entry
+        "properties", "List the properties of a model.", arguments, _describe_properties, make_entry
     )
 
 
 def run_variants(arguments: Sequence[str]) -> int:
-    """Run ``zabcheck variants``."""
+    """Run ``zabcheck variants``: list a model's variants."""
 
-    def entry(v: JsonObject) -> ListingEntry:
+    def make_entry(v: JsonObject) -> ListingEntry:
         details = _format_details(v, "affects", "source", "caught_by", "harmless", "used_by")
         return v["name"], _format_label(v), (v["sentence"], *details)
 
-    about = "List the variants of a model: known ambiguities, bugs and mutants."
-    return _run_listing("variants", about, arguments, _describe_variants, entry)
+    description = "List the variants of a model: known ambiguities, bugs and mutants."
+    return _run_listing("variants", description, arguments, _describe_variants, make_entry)
 
 
 def _run_listing(
     command: str,
-    about: str,
+    description: str,
     arguments: Sequence[str],
-    described: Callable[[Model[Any]], list[JsonObject]],
-    entry: Callable[[JsonObject], ListingEntry],
+    describe: Callable[[Model[Any]], list[JsonObject]],
+    make_entry: Callable[[JsonObject], ListingEntry],
 ) -> int:
-    """Print one kind of thing that a model has."""
-    parser = CommandParser(command, about)
+    """Run a command that lists the records that ``describe`` returns for the model named in ``arguments``."""
+    parser = CommandParser(command, description)
     add_option(parser, "MODEL", "a model's name, or the path or dotted name of a .py file")
     add_json_option(parser)
     parsed = parser.parse(arguments)
-    delivery = ReportWriter(parsed)
+    writer = ReportWriter(parsed)
     model = load_model(parsed.model)
-    found = described(model)
-    entries = [entry(each) for each in found] or [(f"model {model.name} has no {command}", "", ())]
-    delivery.write_and_show(found, lambda console: show_entries(console, entries), names=list_names(found))
+    records = describe(model)
+    entries = [make_entry(record) for record in records] or [(f"model {model.name} has no {command}", "", ())]
+    writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
     return ExitStatus.HOLDS
 
 
 def _describe_model(model: Model[Any]) -> JsonObject:
+    """Return the JSON description of a model: its scope options, transitions, constraints, properties and variants."""
     return {
         "name": model.name,
         "sentence": model.sentence,
         "scope": [
             {
-                "option": format_flag(f.name),
-                "help": f.metadata["help"],
-                "default": f.default,
-                "minimum": None if f.metadata["choices"] else f.metadata["minimum"],
-                "choices": list(f.metadata["choices"]),
+                "option": format_flag(field.name),
+                "help": field.metadata["help"],
+                "default": field.default,
+                "minimum": None if field.metadata["choices"] else field.metadata["minimum"],
+                "choices": list(field.metadata["choices"]),
             }
-            for f in list_options(model.scope)
+            for field in list_options(model.scope)
         ],
         "transitions": [
-            _pick_attributes(t, "name", "sentence", "fault", "fair")
-            for t in model.transitions.values()
-            if not t.is_constraint
+            _pick_attributes(transition, "name", "sentence", "fault", "fair")
+            for transition in model.transitions.values()
+            if not transition.is_constraint
         ],
         "constraints": [
-            _pick_attributes(t, "name", "sentence") for t in model.transitions.values() if t.is_constraint
+            _pick_attributes(transition, "name", "sentence") for transition in model.transitions.values() if transition.is_constraint
         ],
         "properties": list(model.properties),
         "variants": list(model.variants),
@@ -125,6 +126,7 @@ def _describe_model(model: Model[Any]) -> JsonObject:
 
 
 def _describe_properties(model: Model[Any]) -> list[JsonObject]:
+    """Return the JSON description of each property, with the variants that it catches."""
     return [
         _pick_attributes(p, "name", "sentence", "source", "needs")
         | {
@@ -136,6 +138,7 @@ def _describe_properties(model: Model[Any]) -> list[JsonObject]:
 
 
 def _describe_variants(model: Model[Any]) -> list[JsonObject]:
+    """Return the JSON description of each variant, with the bugs that use it if it is a configuration switch."""
     keys = ("name", "sentence", "source", "caught_by", "affects", "needs", "harmless")
     switches = _find_switches(model)
     return [
@@ -160,29 +163,29 @@ def _format_label(variant: JsonObject) -> str:
     return "configuration switch" if variant["switch"] else ""
 
 
-def _pick_attributes(each: object, *keys: str) -> JsonObject:
-    return {key: getattr(each, key) for key in keys}
+def _pick_attributes(source: object, *keys: str) -> JsonObject:
+    return {key: getattr(source, key) for key in keys}
 
 
-def _format_details(described: JsonObject, *keys: str) -> list[str]:
-    """Lines for these keys, such as ``caught by: Agreement, TotalOrder``."""
-    said = {key: described[key] for key in keys if described[key]}
+def _format_details(record: JsonObject, *keys: str) -> list[str]:
+    """Return a line such as ``caught by: Agreement, TotalOrder`` for each of ``keys`` with a non-empty value."""
+    present = {key: record[key] for key in keys if record[key]}
     return [
-        f"{key.replace('_', ' ')}: {each if isinstance(each, str) else ', '.join(each)}"
-        for key, each in said.items()
+        f"{key.replace('_', ' ')}: {value if isinstance(value, str) else ', '.join(value)}"
+        for key, value in present.items()
     ]
 
 
 def show_entries(console: Console, entries: Iterable[ListingEntry]) -> None:
-    """Print names with their words and sentences; a command stays on one line, to be copied."""
+    """Print each entry's name and label with its details indented below. Commands are never wrapped."""
     from rich.text import Text
 
     from zabcheck.reports.tty.console import print_wrapped
 
-    for name, facts, lines in entries:
+    for name, label, lines in entries:
         title = Text(name, style="bold cyan")
-        if facts:
-            title.append(f"  {facts}", style="not bold dim")
+        if label:
+            title.append(f"  {label}", style="not bold dim")
         print_wrapped(console, title, indent=0)
         for line in filter(None, lines):
             if line.startswith("zabcheck "):
@@ -192,18 +195,19 @@ def show_entries(console: Console, entries: Iterable[ListingEntry]) -> None:
 
 
 def _show_model(console: Console, model: Model[Any]) -> None:
+    """Print a model's scope, transitions, constraints, properties, variants and source file."""
     from zabcheck.reports.tty.console import print_heading
 
     show_entries(console, [(model.name, "", [model.sentence])])
-    scope = {o["option"]: f"{o['help']} (default {o['default']})" for o in _describe_model(model)["scope"]}
+    scope = {option["option"]: f"{option['help']} (default {option['default']})" for option in _describe_model(model)["scope"]}
     show_table(console, "Scope", scope)
-    steps = model.transitions.values()
-    for title, found in (
-        ("Transitions", [each for each in steps if not each.is_constraint]),
-        ("Constraints", [each for each in steps if each.is_constraint]),
+    transitions = model.transitions.values()
+    for title, members in (
+        ("Transitions", [member for member in transitions if not member.is_constraint]),
+        ("Constraints", [member for member in transitions if member.is_constraint]),
         ("Properties", model.properties.values()),
     ):
-        show_table(console, title, {each.name: each.sentence for each in found})
+        show_table(console, title, {member.name: member.sentence for member in members})
     labelled = {
         v["name"]: f"({label}) {v['sentence']}" if (label := _format_label(v)) else v["sentence"]
         for v in _describe_variants(model)
@@ -215,17 +219,17 @@ def _show_model(console: Console, model: Model[Any]) -> None:
 
 
 def show_table(console: Console, title: str, rows: dict[str, str]) -> None:
-    """Print names and sentences in two columns, if there are any."""
+    """Print a titled two-column table of names and descriptions, or nothing if ``rows`` is empty."""
     from rich.text import Text
 
     from zabcheck.reports.tty.console import print_heading
 
     if rows:
         print_heading(console, title)
-    wide = max(map(len, rows), default=0)
-    for name, sentence in rows.items():
-        lines = Text(sentence).wrap(console, max(console.width - wide - 4, 20)) or [Text()]
+    name_width = max(map(len, rows), default=0)
+    for name, description in rows.items():
+        lines = Text(description).wrap(console, max(console.width - name_width - 4, 20)) or [Text()]
         for i, part in enumerate(lines):
             part.rstrip()
-            line = Text("  ").append(f"{'' if i else name:<{wide}}", style="cyan").append("  ")
+            line = Text("  ").append(f"{'' if i else name:<{name_width}}", style="cyan").append("  ")
             console.print(line.append_text(part), no_wrap=True, crop=True)

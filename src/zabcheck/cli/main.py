@@ -1,6 +1,6 @@
-"""The entry point: from arguments to an exit status, whatever happens in between.
+"""The ``zabcheck`` entry point.
 
-Nothing but `sys` is imported before an interruption is handled, so that Ctrl-C never shows a traceback.
+Only `sys` is imported before `KeyboardInterrupt` is handled, so that Ctrl-C never prints a traceback.
 """
 
 from __future__ import annotations
@@ -33,23 +33,23 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _reexec_with_fixed_hash_seed() -> None:
-    """Start the process again with a fixed hash seed, unless it has one.
+    """Re-execute the interpreter with ``PYTHONHASHSEED=0``, unless the seed is already fixed.
 
-    Python goes through a set of strings in another order in every process. A model may let that decide what it
-    reads first, and then what one run learned would not fit the next.
+    The iteration order of a set of strings depends on the seed. It can determine the order in which a model reads
+    state fields, and then the transition tables cached by one run would not match the next run.
     """
     import os
 
     if sys.flags.hash_randomization and os.environ.get("PYTHONHASHSEED", "random") == "random":
         os.environ["PYTHONHASHSEED"] = "0"
-        os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606 - ourselves, no shell
+        os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606 - same program, no shell
 
 
 def _exit_immediately(status: int) -> None:
-    """End the process with this status and no other.
+    """Flush the standard streams and exit with ``status``, skipping interpreter shutdown.
 
-    Python forgets an interruption that was handled, unless it came while code was being executed that is made as a
-    module is imported: then it kills itself at the end, as if nobody had handled it.
+    If a `KeyboardInterrupt` passed through code that an import generated and executed, CPython treats it as unhandled
+    even after it was caught, and kills itself with SIGINT at shutdown.
     """
     import os
     from contextlib import suppress
@@ -61,7 +61,7 @@ def _exit_immediately(status: int) -> None:
 
 
 def _restore_default_sigint() -> None:
-    """Let a Ctrl-C while the interpreter shuts down end the process without a word."""
+    """Restore the default SIGINT action, so that Ctrl-C during interpreter shutdown prints no traceback."""
     import signal
 
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:

@@ -1,4 +1,4 @@
-"""Options that several commands have."""
+"""Options shared by several commands, and the functions that interpret them."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 @contextmanager
 def require_kazoo() -> Iterator[None]:
-    """Say in one line what to install, if an import finds that kazoo, or what it needs, is not there."""
+    """Turn a failed import of kazoo or its dependencies in the block into a `UsageError` with install advice."""
     try:
         yield
     except ModuleNotFoundError as error:
@@ -35,28 +35,28 @@ def require_kazoo() -> Iterator[None]:
 
 
 def add_query_options(parser: CommandParser) -> None:
-    """Add the model, and the options for properties, variants and scope."""
+    """Add the MODEL argument, ``--property``, ``--variant`` and the group for scope options."""
     add_option(parser, "MODEL", "a model's name (zabcheck models), or the path or dotted name of a .py file")
     add_option(parser, "--property NAME...", "decide this property alone (repeatable; default: all)")
-    text = "change the model: a known ambiguity, a bug or a mutant (zabcheck variants; repeatable)"
-    add_option(parser, "--variant --bug NAME...", text)
+    help_text = "change the model: a known ambiguity, a bug or a mutant (zabcheck variants; repeatable)"
+    add_option(parser, "--variant --bug NAME...", help_text)
     parser.reserve_scope_group()
 
 
 def build_query(model: Model[Any], parsed: argparse.Namespace) -> Query:
-    """The question that the arguments put to ``model``."""
+    """Build the query for ``model`` from the parsed scope, variants and search options."""
     return api.prepare_query(
         model, get_scope_overrides(parsed), parse_search_options(vars(parsed)), parsed.variant
     )
 
 
 def add_model_file_option(parser: CommandParser) -> None:
-    """Add the file of the model that a result is of."""
+    """Add ``--model FILE``, which locates the user-defined model that produced a stored result."""
     add_option(parser, "--model FILE", "the .py file, where the result is of a model of your own", dest="of")
 
 
 def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
-    """The model that a result in ``file`` is of, by its ``name``, and by its own ``path`` if it is a user's."""
+    """Load the model ``name`` that produced the result in ``file``: from ``path`` if given, else the built-in one."""
     if path is not None:
         model = load_model(path)
         if model.name != name:
@@ -69,29 +69,29 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
     return load_model(name)
 
 
-def print_remarks(asked: Query, parsed: argparse.Namespace) -> None:
-    """Print on standard error what belongs to any answer, for a command whose result has no remarks."""
-    for remark in () if parsed.quiet else asked.remarks:
+def print_remarks(query: Query, parsed: argparse.Namespace) -> None:
+    """Print the query's remarks on standard error, for commands whose result does not include them."""
+    for remark in () if parsed.quiet else query.remarks:
         print_stderr(f"zabcheck: {remark}")
 
 
 def add_engine_option(group: argparse._ActionsContainer) -> None:
-    """Add the choice of an engine."""
+    """Add ``--engine``."""
     add_option(group, "--engine", "default: native, where it was built", choices=("native", "interpreted"))
 
 
 def add_memory_limit(group: argparse._ActionsContainer) -> None:
-    """Add the limit on memory."""
+    """Add ``--max-memory``."""
     add_option(group, "--max-memory SIZE", "memory of the process, such as 4G or 512M", type=parse_memory)
 
 
 def add_time_limit(group: argparse._ActionsContainer) -> None:
-    """Add the limit on time."""
+    """Add ``--max-seconds``."""
     add_option(group, "--max-seconds S", "seconds from the start", type=parse_seconds)
 
 
 def add_search_limits(parser: CommandParser) -> None:
-    """Add the limits of an exhaustive search."""
+    """Add the depth, state, memory and time limits of an exhaustive search."""
     limits = parser.add_argument_group("limits (reaching one makes the verdict incomplete)")
     add_option(limits, "--max-depth N", "levels; the initial states are the first", type=IntegerParser(1))
     add_option(limits, "--max-states N", "distinct states", type=IntegerParser(1))
@@ -100,16 +100,16 @@ def add_search_limits(parser: CommandParser) -> None:
 
 
 def add_recording_options(parser: CommandParser) -> None:
-    """Add the files of a recording, and the release and ensemble that they may not tell."""
+    """Add the PATH arguments of a recording, with ``--release``, ``--config`` and ``--redact``."""
     add_option(parser, "PATH", "folders, files or archives", dest="paths", nargs="+")
     add_option(parser, "--release NAME", "the release of ZooKeeper (default: the one that the logs name)")
     add_option(parser, "--config FILE", "the zoo.cfg, if it does not lie with the rest")
-    text = "write names such as host-1 and /path-1 for hosts, addresses, files, nodes, values, sessions and accounts"
-    add_option(parser, "--redact", text)
+    help_text = "write names such as host-1 and /path-1 for hosts, addresses, files, nodes, values, sessions and accounts"
+    add_option(parser, "--redact", help_text)
 
 
 def prepare_redaction(parsed: argparse.Namespace) -> Redactor | None:
-    """The names for what identifies people and machines, if it is not to be written; the words typed have them too."""
+    """Return the pseudonym table for ``--redact``, or None without it. Also redacts ``args.query_words`` in place."""
     if not parsed.redact:
         return None
     from zabcheck.traces.ingest.redaction import Redactor
@@ -120,17 +120,17 @@ def prepare_redaction(parsed: argparse.Namespace) -> Redactor | None:
     return names
 
 
-def add_release_options(parser: CommandParser, where: str = "") -> None:
-    """Add the release and the bugs of servers that run; ``where`` says when a bug counts."""
-    text = "do as this release of ZooKeeper does, its bugs included (default fixed: without known bugs)"
-    add_option(parser, "--release NAME", text, default="fixed")
+def add_release_options(parser: CommandParser, bug_help_prefix: str = "") -> None:
+    """Add ``--release`` and ``--bug``, which select the behaviour of the reference server."""
+    help_text = "do as this release of ZooKeeper does, its bugs included (default fixed: without known bugs)"
+    add_option(parser, "--release NAME", help_text, default="fixed")
     add_option(
-        parser, "--bug NAME...", f"{where}have this bug besides (zabcheck variants zookeeper; repeatable)"
+        parser, "--bug NAME...", f"{bug_help_prefix}have this bug besides (zabcheck variants zookeeper; repeatable)"
     )
 
 
 def resolve_release_and_bugs(parsed: argparse.Namespace) -> tuple[str, tuple[str, ...]]:
-    """The release and the bugs that were asked for; a `UsageError` where there is no such."""
+    """Return the release and the distinct bug names given in ``args``, raising `UsageError` for unknown ones."""
     from zabcheck.model.zookeeper import model
     from zabcheck.model.zookeeper.catalog.versions import resolve_release
 

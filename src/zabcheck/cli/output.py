@@ -1,4 +1,4 @@
-"""Writing to standard output and to report files, with every failure turned into one line."""
+"""Writing to standard output and to files, with every I/O failure converted to a `UsageError`."""
 
 from __future__ import annotations
 
@@ -36,6 +36,7 @@ _ASCII_FALLBACKS = str.maketrans(
 
 
 def _replace_with_ascii(error: UnicodeError) -> tuple[str, int]:
+    """Handle an encoding error by substituting ASCII look-alikes, or ``?`` for characters that have none."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
     text = error.object[error.start : error.end].translate(_ASCII_FALLBACKS)
@@ -43,7 +44,7 @@ def _replace_with_ascii(error: UnicodeError) -> tuple[str, int]:
 
 
 def enable_ascii_fallback(stream: TextIO) -> None:
-    """Let ``stream`` substitute characters it cannot encode instead of raising."""
+    """Make ``stream`` substitute ASCII for characters that it cannot encode, instead of raising."""
     codecs.register_error("zabcheck-plain", _replace_with_ascii)
     if isinstance(stream, io.TextIOWrapper):
         stream.reconfigure(errors="zabcheck-plain")
@@ -51,7 +52,7 @@ def enable_ascii_fallback(stream: TextIO) -> None:
 
 @contextmanager
 def open_stdout() -> Iterator[TextIO]:
-    """Standard output, flushed at the end. A reader that went away (``| head``) is not an error."""
+    """Yield standard output and flush it afterwards. A broken pipe (``| head``) silently ends the block."""
     if sys.stdout is None:
         raise UsageError("cannot write the result: standard output is closed")
     try:
@@ -65,7 +66,7 @@ def open_stdout() -> Iterator[TextIO]:
 
 
 def _redirect_stdout_to_devnull() -> None:
-    """Point standard output at nothing, so that the interpreter does not fail again when it ends."""
+    """Redirect standard output to /dev/null, so that the flush at interpreter exit does not fail again."""
     try:
         if sys.stdout.fileno() == 1:
             os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
@@ -74,25 +75,25 @@ def _redirect_stdout_to_devnull() -> None:
 
 
 def check_destination(name: str | None, option: str) -> OutputFile | None:
-    """The file that ``option`` names, after making sure that it can be written."""
+    """Return the output file ``name`` after checking that it is writable, or None if ``option`` was not given."""
     if name is None:
         return None
     from zabcheck.reports.files.atomic_file import OutputFile
 
-    where = OutputFile(name)
+    target = OutputFile(name)
     try:
-        where.check_writable()
+        target.check_writable()
     except (OSError, ValueError) as error:
         raise UsageError(f"{option}: cannot write {name}: {_describe_error(error)}") from error
-    return where
+    return target
 
 
-def require_writable_folder(where: OutputDirectory, option: str) -> None:
-    """Make sure that the folder for evidence that ``option`` names can be written."""
+def require_writable_folder(target: OutputDirectory, option: str) -> None:
+    """Raise a `UsageError` unless the output directory given by ``option`` can be written."""
     try:
-        where.check_writable()
+        target.check_writable()
     except (OSError, ValueError) as error:
-        raise UsageError(f"{option}: cannot write {where.name}: {_describe_error(error)}") from error
+        raise UsageError(f"{option}: cannot write {target.name}: {_describe_error(error)}") from error
 
 
 def require_empty(folder: Path, option: str) -> None:
@@ -103,7 +104,7 @@ def require_empty(folder: Path, option: str) -> None:
 
 @contextmanager
 def open_empty_folder(name: str, option: str) -> Iterator[Path]:
-    """The folder that ``option`` names, to write to: a new one, or one with nothing in it."""
+    """Yield the directory ``name``, which must be new or empty. An `OSError` in the block becomes a `UsageError`."""
     from pathlib import Path
 
     folder = Path(name)
@@ -115,36 +116,36 @@ def open_empty_folder(name: str, option: str) -> Iterator[Path]:
         raise UsageError(f"{option}: cannot write {name}: {_describe_error(error)}") from error
 
 
-def write_file(where: OutputFile, data: bytes) -> None:
-    """Write a report."""
-    if where.is_standard_output:
+def write_file(target: OutputFile, data: bytes) -> None:
+    """Write ``data`` to a file or to standard output, raising `UsageError` on failure."""
+    if target.is_standard_output:
         with open_stdout():
-            where.write(data)
+            target.write(data)
         return
     try:
-        where.write(data)
+        target.write(data)
     except OSError as error:
-        raise UsageError(f"cannot write {where.name}: {_describe_error(error)}") from error
+        raise UsageError(f"cannot write {target.name}: {_describe_error(error)}") from error
 
 
-def write_folder(where: OutputDirectory, files: Mapping[str, bytes]) -> None:
-    """Write a folder of files."""
+def write_folder(target: OutputDirectory, files: Mapping[str, bytes]) -> None:
+    """Replace the directory's contents with ``files``, keyed by name, raising `UsageError` on failure."""
     try:
-        where.write(files)
+        target.write(files)
     except OSError as error:
-        raise UsageError(f"cannot write {where.name}: {_describe_error(error)}") from error
+        raise UsageError(f"cannot write {target.name}: {_describe_error(error)}") from error
 
 
 @contextmanager
-def open_stream(where: OutputFile) -> Iterator[BinaryIO]:
-    """A stream to ``where``, for what is too long to be made first."""
+def open_stream(target: OutputFile) -> Iterator[BinaryIO]:
+    """Yield a binary stream to ``target``, for output too large to build in memory. A broken pipe is ignored."""
     try:
-        with where.open() as stream:
+        with target.open() as stream:
             yield stream
     except BrokenPipeError:
         _redirect_stdout_to_devnull()
     except OSError as error:
-        raise UsageError(f"cannot write {where.name}: {_describe_error(error)}") from error
+        raise UsageError(f"cannot write {target.name}: {_describe_error(error)}") from error
 
 
 def _describe_error(error: Exception) -> str:

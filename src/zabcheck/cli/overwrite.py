@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from zabcheck.cli.paths import CommandPaths
 
+# Files in an evidence folder that are not reports, but are removed with it.
 _EVIDENCE_EXTRAS = (".gitignore", "README.txt", "events.jsonl", ".DS_Store")
-"""Files in an evidence folder that are not reports, but are removed with it."""
 
 
 def require_safe_outputs(paths: CommandPaths) -> None:
@@ -46,6 +46,7 @@ def require_safe_outputs(paths: CommandPaths) -> None:
 
 
 def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
+    """Raise a `UsageError` if two options write the same file, or an output is inside the evidence directory."""
     for (option, name), (other, other_name) in combinations(outputs, 2):
         if option == other:
             continue
@@ -61,10 +62,11 @@ def _require_distinct(outputs: Sequence[tuple[str, str]]) -> None:
 
 
 def _check_file(option: str, name: str, inputs: Sequence[str]) -> None:
+    """Raise a `UsageError` if the output ``name`` is an input, or a kind of file that ``option`` may not replace."""
     path = _resolve_target(name)
     if _is_stream(name) or path.is_dir():
         return
-    if any(_is_same_file(name, each) for each in inputs):
+    if any(_is_same_file(name, source) for source in inputs):
         raise _make_overwrite_error(option, name, "it is an input of this command")
     if not path.exists() or (option == "--markdown" and name == os.environ.get("GITHUB_STEP_SUMMARY")):
         return
@@ -82,9 +84,10 @@ def _check_file(option: str, name: str, inputs: Sequence[str]) -> None:
 
 
 def _check_evidence(name: str, inputs: Sequence[str]) -> None:
-    for each in inputs:
-        if _is_inside(each, name):
-            raise _make_overwrite_error("--evidence", name, f"it contains the input {each}")
+    """Raise a `UsageError` if replacing the evidence directory would delete an input or a foreign file."""
+    for source in inputs:
+        if _is_inside(source, name):
+            raise _make_overwrite_error("--evidence", name, f"it contains the input {source}")
     folder = _resolve_target(name)
     if not folder.exists():
         return
@@ -135,5 +138,5 @@ def _walk_files(folder: str | Path) -> Iterator[Path]:
     seen = set()
     for parent, folders, files in os.walk(folder, followlinks=True):
         seen.add(os.path.realpath(parent))
-        folders[:] = [each for each in folders if os.path.realpath(Path(parent, each)) not in seen]
+        folders[:] = [child for child in folders if os.path.realpath(Path(parent, child)) not in seen]
         yield from (Path(parent, file) for file in files)

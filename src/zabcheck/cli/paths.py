@@ -1,6 +1,6 @@
 """Find the paths that a command line reads and writes.
 
-argparse cannot do this: it stops at the first mistake, and reports are removed and written even after a mistake.
+argparse cannot do this: it stops at the first error, and reports are removed and written even after a usage error.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from zabcheck.reports.file_kind import FileKind
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
 
+# Options that write a file, with the kinds of non-empty file that each may replace.
 FILE_OUTPUTS: dict[str, tuple[FileKind, ...]] = {
     **dict.fromkeys(("--json", "--junit", "--sarif", "--markdown", "--html", "--charts"), (FileKind.REPORT,)),
     **dict.fromkeys(("--export", "--record"), (FileKind.REPORT, FileKind.EXPORTED_TRACE)),
@@ -23,14 +24,13 @@ FILE_OUTPUTS: dict[str, tuple[FileKind, ...]] = {
     "--write-test": (FileKind.REPORT, FileKind.TEST),
     "--checkpoint": (FileKind.CHECKPOINT,),
 }
-"""Options that write a file, with the kinds of non-empty file that each may replace."""
 FOLDER_OUTPUTS = ("--evidence", "--data", "--smtlib")
 INPUT_OPTIONS = ("--config", "--quorum", "--model", "--of", "--resume", "--jars")
 
 _COMMANDS_TAKING_PATHS = ("validate", "trace", "replay", "quorum", "gate", "server")
 _COMMANDS_TAKING_NAMES = ("demo", "bugs", "releases")
+# Like argparse, treats negative numbers and words with spaces as values, and accepts ``-oFILE``.
 _OPTION = re.compile(r"(?P<name>--[^= ]*(?==|$)|-o|-(?![\d.]+$)[^= ]+$)(?:=|(?=.)|(?P<bare>$))", re.DOTALL)
-"""Like argparse, treats negative numbers and words with spaces as values, and accepts ``-oFILE``."""
 
 
 @dataclass
@@ -39,20 +39,20 @@ class CommandPaths:
 
     command: str
     positionals: list[str] = field(default_factory=list)
+    # (option, value) for each option that has a value.
     options: list[tuple[str, str]] = field(default_factory=list)
-    """each option that has a value, with that value"""
     flags: set[str] = field(default_factory=set)
 
     @classmethod
-    def scan(cls, arguments: Sequence[str], switches: Container[str]) -> CommandPaths:
-        """Split a command line. Every option except the ``switches`` is assumed to take a value."""
+    def scan(cls, arguments: Sequence[str], flags: Container[str]) -> CommandPaths:
+        """Split a command line. Every option that is not in ``flags`` is assumed to take a value."""
         paths, pending = cls("".join(arguments[:1])), None
         words = iter(arguments[1:])
         for word in words:
             previous, pending, option = pending, None, _OPTION.match(word)
             if word == "--":
                 paths.positionals += words
-            elif word in switches or word in ("-h", "--help"):
+            elif word in flags or word in ("-h", "--help"):
                 paths.flags.add(word)
             elif option and option["bare"] is None:
                 paths.options.append((option["name"], word[option.end() :]))
@@ -66,13 +66,13 @@ class CommandPaths:
 
     @property
     def outputs(self) -> list[tuple[str, str]]:
-        """The output options and their paths, in the order of the tables above."""
+        """(option, path) of each output, in the order of `FILE_OUTPUTS` and `FOLDER_OUTPUTS`."""
         known = (*FILE_OUTPUTS, *FOLDER_OUTPUTS)
-        return [(option, name) for each in known for option, name in self.options if option == each and name]
+        return [(option, name) for wanted in known for option, name in self.options if option == wanted and name]
 
     @property
     def inputs(self) -> list[tuple[str, str]]:
-        """The paths that are read, each after its option, or after an empty string if it is positional."""
+        """(option, path) of each input. The option is empty for a positional argument."""
         names = [] if self.command in _COMMANDS_TAKING_NAMES else self.positionals
         if self.command not in _COMMANDS_TAKING_PATHS:
             names = [str(strip_function_name(name)) for name in names if name not in MODEL_NAMES]

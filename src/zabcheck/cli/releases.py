@@ -1,4 +1,4 @@
-"""The commands that say what is known of ZooKeeper's releases and bugs."""
+"""``zabcheck bugs`` and ``zabcheck releases``, which present the catalog of known ZooKeeper bugs."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def run_bugs(arguments: Sequence[str]) -> int:
-    """Run ``zabcheck bugs``."""
+    """Run ``zabcheck bugs``: list the known bugs by severity, or describe one."""
     from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED_BUGS, find_bug
     from zabcheck.reports.commands.releases import print_bug, print_bug_list
 
@@ -28,11 +28,11 @@ def run_bugs(arguments: Sequence[str]) -> int:
     add_option(parser, "BUG", "the name of a bug, such as ZOOKEEPER-4643 or 4643 (default all)", nargs="?")
     add_json_option(parser)
     parsed = parser.parse(arguments)
-    delivery = ReportWriter(parsed)
+    writer = ReportWriter(parsed)
     if parsed.bug is None:
-        found = [describe_bug(bug) for bug in sort_by_severity(BUGS)]
-        delivery.write_and_show(
-            found, lambda console: print_bug_list(console, found, UNMODELED_BUGS), names=list_names(found)
+        records = [describe_bug(bug) for bug in sort_by_severity(BUGS)]
+        writer.write_and_show(
+            records, lambda console: print_bug_list(console, records, UNMODELED_BUGS), names=list_names(records)
         )
         return ExitStatus.HOLDS
     bug = find_bug(parsed.bug) or find_bug(f"ZOOKEEPER-{parsed.bug}")
@@ -44,59 +44,59 @@ def run_bugs(arguments: Sequence[str]) -> int:
             raise UsageError(
                 f"{name} is a mistake of no release; zabcheck check zookeeper --variant {name} shows it"
             )
-        guess = suggest_name(parsed.bug, [each.name for each in BUGS])
+        suggestion = suggest_name(parsed.bug, [candidate.name for candidate in BUGS])
         raise UsageError(
-            f"no bug {parsed.bug} is known here{guess or '; zabcheck bugs lists those that are'}"
+            f"no bug {parsed.bug} is known here{suggestion or '; zabcheck bugs lists those that are'}"
         )
-    one = describe_bug(bug)
-    line = f"{bug.name}: {bug.harm}; {one['remedy']}"
-    delivery.write_and_show([one], lambda console: print_bug(console, one), names=(line,))
+    record = describe_bug(bug)
+    line = f"{bug.name}: {bug.harm}; {record['remedy']}"
+    writer.write_and_show([record], lambda console: print_bug(console, record), names=(line,))
     return ExitStatus.HOLDS
 
 
 def run_releases(arguments: Sequence[str]) -> int:
-    """Run ``zabcheck releases``."""
+    """Run ``zabcheck releases``: compare all releases, or show the known bugs of one."""
     from zabcheck.model.zookeeper.catalog.releases import describe_releases, list_release_bugs
     from zabcheck.model.zookeeper.catalog.versions import resolve_release
     from zabcheck.reports.commands.releases import print_release, print_release_table, summarize_release
 
-    about = (
+    description = (
         "Say what a release of ZooKeeper is affected by, how that shows, and what fixes it; or compare all."
     )
-    parser = CommandParser("releases", about)
+    parser = CommandParser("releases", description)
     add_option(parser, "RELEASE", "a release, such as 3.9.4 (default all)", nargs="?")
     add_json_option(parser)
     parsed = parser.parse(arguments)
-    delivery, listed = ReportWriter(parsed), describe_releases()
-    harms = {
+    writer, release_records = ReportWriter(parsed), describe_releases()
+    bugs_by_release = {
         name: [describe_bug(bug, name) for bug in sort_by_severity(list_release_bugs(name))]
-        for name in (r["name"] for r in listed)
+        for name in (r["name"] for r in release_records)
     }
     if parsed.release is None:
-        names = list_names(listed)
-        delivery.write_and_show(
-            listed, lambda console: print_release_table(console, listed, harms), names=names
+        names = list_names(release_records)
+        writer.write_and_show(
+            release_records, lambda console: print_release_table(console, release_records, bugs_by_release), names=names
         )
         return ExitStatus.HOLDS
     name, remark = resolve_release(parsed.release)
     if remark and not parsed.quiet:
         print_stderr(f"zabcheck: {remark}")
-    asked = next(release for release in listed if release["name"] == name) | {"known_bugs": harms[name]}
-    delivery.write_and_show(
-        [asked], lambda console: print_release(console, asked), names=summarize_release(asked)[:1]
+    selected = next(release for release in release_records if release["name"] == name) | {"known_bugs": bugs_by_release[name]}
+    writer.write_and_show(
+        [selected], lambda console: print_release(console, selected), names=summarize_release(selected)[:1]
     )
     return ExitStatus.HOLDS
 
 
-def sort_by_severity(found: Sequence[Bug]) -> list[Bug]:
-    """Bugs by what they can do; of those that do the same, the ones that an upgrade fixes first."""
+def sort_by_severity(known_bugs: Sequence[Bug]) -> list[Bug]:
+    """Sort bugs with the most harmful first. Among equally harmful bugs, fixed ones precede open ones."""
     from zabcheck.model.zookeeper.catalog.bugs import HARMS
 
-    return sorted(found, key=lambda bug: (HARMS.index(bug.harm), bug.is_open))
+    return sorted(known_bugs, key=lambda bug: (HARMS.index(bug.harm), bug.is_open))
 
 
 def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
-    """A bug as plain data, with the command that shows it, and what fixes it for who has a ``release``."""
+    """Return the JSON description of a bug, with the command that reproduces it and the remedy for ``release``."""
     from zabcheck.model.zookeeper.catalog.bugs import DATA_HARMS
 
     return serialize(bug, json_keys.BUG) | {

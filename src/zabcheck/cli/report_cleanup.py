@@ -1,10 +1,9 @@
-"""The reports that a command line asks for, looked at before and after the command.
+"""Removes stale reports before a command runs, and writes error reports if the command fails.
 
-Those of an earlier run are removed first, so that none is taken for the answer of a run that was killed or could not be
-done. A run that ends with a mistake writes it into each report that has a place for it. Files that say no verdict, such
-as a regression test, a recording or a checkpoint, stay until there is a new one.
+A report of an earlier run could be mistaken for the result of a run that was killed or failed, so it is removed first.
+Outputs without a verdict, such as regression tests, recordings and checkpoints, are kept until they are replaced.
 
-Nothing here may run before `overwrite.require_safe_outputs` has accepted the paths.
+No file may be touched before `overwrite.require_safe_outputs` has accepted the paths.
 """
 
 from __future__ import annotations
@@ -25,64 +24,68 @@ if TYPE_CHECKING:
 
     from zabcheck.reports.ci_formats.suite import Status as Verdict
 
+# Options whose report format can represent an error.
 ERROR_REPORT_OPTIONS = ("--json", "--junit", "--sarif", "--markdown")
-"""Options that name a report with a place for a mistake."""
+# Options whose output states a verdict, and so can become stale.
 VERDICT_REPORT_OPTIONS = (*ERROR_REPORT_OPTIONS, "--html", "--charts", "--evidence")
-"""Options that name a report of the verdict."""
+# Commands that need no positional argument. If another command has none, an option may have consumed the input
+# as its value, as in ``--json my_model.py``.
 COMMANDS_WITHOUT_INPUT = ("models", "bugs", "releases", "demo", "prove", "gate")
-"""Commands that need no argument. Of others without one, an option may have swallowed it: ``--json my_model.py``."""
+# No command reads files with these suffixes, so they cannot be a consumed input.
 OUTPUT_ONLY_SUFFIXES = (".xml", ".sarif", ".md", ".html", ".svg")
-"""Endings of names that no command takes as an argument."""
 LOCATION_PREFIX = re.compile(r"(?P<file>[^:]+):(?P<line>[1-9][0-9]*): ")
 
 
 class RequestedReports:
-    """The files that the words of a command line name to be written; ``switches`` are options without a value."""
+    """The verdict reports that a command line requests, found without argparse so that usage errors are covered.
 
-    def __init__(self, arguments: Sequence[str], switches: Container[str]) -> None:
+    ``flags`` are the command's options that take no value.
+    """
+
+    def __init__(self, arguments: Sequence[str], flags: Container[str]) -> None:
         self._title = " ".join(["zabcheck", *arguments[:1]])
         self._github = "--github" in arguments
-        self.paths = paths = CommandPaths.scan(arguments, switches)
+        self.paths = paths = CommandPaths.scan(arguments, flags)
         self._input_name = paths.positionals[-1] if paths.positionals else "zabcheck.toml"
         is_complete = bool(paths.positionals) or paths.command in COMMANDS_WITHOUT_INPUT
         # A mistyped option may have been given an input as its value.
         values = [value for option, value in paths.options if option not in VERDICT_REPORT_OPTIONS]
-        read = [Path(os.path.realpath(name)) for name in ("zabcheck.toml", *values)]
+        possible_inputs = [Path(os.path.realpath(name)) for name in ("zabcheck.toml", *values)]
         self._files = [
             (option, (OutputDirectory if option == "--evidence" else OutputFile)(name))
             for option, name in paths.outputs
             if option in VERDICT_REPORT_OPTIONS
             and (is_complete or name.endswith(OUTPUT_ONLY_SUFFIXES))
-            and not any(path.is_relative_to(os.path.realpath(name)) for path in read)
+            and not any(path.is_relative_to(os.path.realpath(name)) for path in possible_inputs)
         ]
 
     def cancel(self) -> None:
-        """Leave all files untouched from now on, including by `explain`."""
+        """Leave all files untouched from now on, including in `write_error`."""
         self._files = []
 
     def remove_stale(self) -> None:
-        """Remove what an earlier run left; a file that may not be written stays, and is complained of later."""
+        """Remove the reports of an earlier run. An unwritable file stays, and causes an error later."""
         for _, file in self._files:
             file.remove()
 
     def write_error(self, status: ExitStatus, message: str) -> None:
-        """Write why there is no answer into the reports that were not written."""
+        """Write ``message`` to each requested report that does not exist yet and whose format can hold an error."""
         from zabcheck.reports.ci_formats.source_location import Location
         from zabcheck.reports.ci_formats.suite import Case, Suite
         from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
         from zabcheck.reports.json import encode_with_versions
 
         verdict: Verdict = "mistaken" if status == ExitStatus.BAD_INPUT else "undecided"
-        at = LOCATION_PREFIX.match(message)
-        locations = (Location(at["file"], int(at["line"])),) if at else ()
+        location = LOCATION_PREFIX.match(message)
+        locations = (Location(location["file"], int(location["line"])),) if location else ()
         case = Case("question", verdict, message, locations=locations)
         suites = [Suite(self._title, (case,), subject=self._input_name)]
         if self._github:
             print_stderr(render_github_annotations(suites).rstrip("\n"))
         cells: dict[str, object] = {"cells": []} if self._title == "zabcheck gate" else {}
-        written = {"--json": encode_with_versions({"verdict": verdict, "reason": message, **cells})}
-        written |= {f"--{name}": encoded(suites) for name, encoded in RENDERERS.items()}
+        contents = {"--json": encode_with_versions({"verdict": verdict, "reason": message, **cells})}
+        contents |= {f"--{name}": serialize(suites) for name, serialize in RENDERERS.items()}
         for option, file in self._files:
             with suppress(OSError):
-                if option in written and isinstance(file, OutputFile) and file.is_missing:
-                    file.write(written[option])
+                if option in contents and isinstance(file, OutputFile) and file.is_missing:
+                    file.write(contents[option])

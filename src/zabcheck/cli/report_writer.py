@@ -1,4 +1,4 @@
-"""The answer of a command: text on the terminal, files for programs and CI, and a run as a page or a picture."""
+"""The output options of the commands, and the writer that produces terminal text, JSON, CI reports and diagrams."""
 
 from __future__ import annotations
 
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from zabcheck.reports.tty.summary import Summary
     from zabcheck.traces.event import Base
 
+# Formats of ``--export`` by file suffix. The first match wins, so ``.steps.svg`` must precede ``.svg``.
 EXPORT_FORMATS = {
     ".steps.svg": "a picture of every step and message",
     ".svg": "a picture of what went wrong",
@@ -37,31 +38,30 @@ EXPORT_FORMATS = {
     ".shiviz": "a log for ShiViz",
     ".itf.json": "a trace in ITF, as Apalache and Quint have it",
 }
-"""The formats of ``--export``, by the ending of the file's name."""
+# Additional format for commands that can replay the trace on its model.
 EVENT_FORMATS = {".jsonl": "events in our own schema, which zabcheck validate takes"}
-"""Another one, where the run is one of a model that is at hand."""
+# Help text by option name.
 CI_FORMATS = {
     "junit": "write the properties as JUnit XML",
     "sarif": "write what is violated or undecided as SARIF 2.1.0",
     "markdown": "write a summary as Markdown",
 }
-"""The options for reports that CI services read."""
 
 
 def add_json_option(group: argparse._ActionsContainer) -> None:
-    """Add the file for programs."""
+    """Add ``--json``."""
     add_option(group, "--json FILE", "write the result as JSON; - for standard output and no text")
 
 
 def add_verbose_option(group: argparse._ActionsContainer) -> None:
-    """Add the option for more than the short answer; every command has ``--quiet``, for less."""
+    """Add ``--verbose``. Every `CommandParser` already has ``--quiet``."""
     add_option(group, "--verbose", "print all there is to say")
 
 
 def add_ci_options(group: argparse._ActionsContainer) -> None:
-    """Add the reports for CI services."""
-    for name, text in CI_FORMATS.items():
-        add_option(group, f"--{name} FILE", text)
+    """Add ``--junit``, ``--sarif``, ``--markdown``, ``--github`` and ``--evidence``."""
+    for name, help_text in CI_FORMATS.items():
+        add_option(group, f"--{name} FILE", help_text)
     add_option(group, "--github", "print annotations for GitHub Actions on standard error")
     add_option(
         group, "--evidence FOLDER", "write page, picture and run of what failed to a folder of their own"
@@ -70,37 +70,40 @@ def add_ci_options(group: argparse._ActionsContainer) -> None:
 
 def add_diagram_options(
     group: argparse._ActionsContainer,
-    what: str,
+    subject: str,
     formats: Mapping[str, str] = MappingProxyType(EXPORT_FORMATS),
 ) -> None:
-    """Add the files and the diagram that show a run; ``what`` is drawn."""
-    add_option(group, "--html FILE", f"write {what} as a page to look at, complete in one file")
-    text = f"write {what} in another format, by the name's ending: {', '.join(formats)} (repeatable)"
-    add_option(group, "--export FILE...", text)
-    add_option(group, "--diagram", f"draw {what} on the terminal")
+    """Add ``--html``, ``--export`` and ``--diagram``. ``subject`` names the rendered trace in their help texts."""
+    add_option(group, "--html FILE", f"write {subject} as a page to look at, complete in one file")
+    help_text = f"write {subject} in another format, by the name's ending: {', '.join(formats)} (repeatable)"
+    add_option(group, "--export FILE...", help_text)
+    add_option(group, "--diagram", f"draw {subject} on the terminal")
 
 
 class ReportWriter:
-    """The text and the files that the arguments ask for, each file found writable before the long run."""
+    """Writer of all outputs that the parsed arguments request.
+
+    The constructor checks that every file is writable, so that a bad path fails before a long search.
+    """
 
     def __init__(
         self, parsed: argparse.Namespace, formats: Mapping[str, str] = MappingProxyType(EXPORT_FORMATS)
     ) -> None:
-        given = vars(parsed)
-        if given.get("html") in ("-", "/dev/stdout"):
+        options = vars(parsed)
+        if options.get("html") in ("-", "/dev/stdout"):
             raise UsageError("--html: a page goes to a file, not to standard output")
-        self._quiet, self._verbose = given.get("quiet", False), given.get("verbose", False)
+        self._quiet, self._verbose = options.get("quiet", False), options.get("verbose", False)
         self._json = check_destination(parsed.json, "--json")
-        self._ci = {name: check_destination(given.get(name), f"--{name}") for name in CI_FORMATS}
-        self._github = given.get("github", False)
-        self._evidence = OutputDirectory(given["evidence"]) if given.get("evidence") else None
+        self._ci = {name: check_destination(options.get(name), f"--{name}") for name in CI_FORMATS}
+        self._github = options.get("github", False)
+        self._evidence = OutputDirectory(options["evidence"]) if options.get("evidence") else None
         if self._evidence:
             require_writable_folder(self._evidence, "--evidence")
-        self._diagram = given.get("diagram", False)
-        self._html = check_destination(given.get("html"), "--html")
+        self._diagram = options.get("diagram", False)
+        self._html = check_destination(options.get("html"), "--html")
         self._exports = [
             (_find_export_suffix(name, formats), check_destination(name, "--export"))
-            for name in given.get("export", ())
+            for name in options.get("export", ())
         ]
         self.prints_text = not any(
             file and file.is_standard_output for file in (self._json, *self._ci.values())
@@ -108,7 +111,7 @@ class ReportWriter:
 
     @property
     def needs_diagram(self) -> bool:
-        """True if a page, a picture or a diagram was asked for."""
+        """Whether any requested output (HTML, export, terminal diagram or evidence) renders a trace."""
         return self._diagram or bool(self._html or self._exports or self._evidence)
 
     def write_and_show(
@@ -121,16 +124,22 @@ class ReportWriter:
         brief: Summary | None = None,
         names: Iterable[str] = (),
     ) -> None:
-        """Write the files, and print the answer even where one of them could not be written.
+        """Write the requested files, then print the result, even if a file could not be written.
 
-        ``text`` prints all of it: that is for ``--verbose``, where there is a ``brief`` answer too. Where there is
-        none, ``names`` are the lines that ``--quiet`` leaves.
+        Args:
+            document: the content of ``--json``.
+            text: prints the full result; used with ``--verbose`` or if there is no summary.
+            suites: the test cases for the CI formats.
+            page: builds the HTML report and its diagram; called only if an output needs them.
+            events: produces the trace events for ``.jsonl`` exports and evidence.
+            brief: the summary that is printed by default; ``--quiet`` prints only its first line.
+            names: the lines that ``--quiet`` prints if there is no summary.
         """
-        drawn = page() if page and self.needs_diagram else None
+        built_page = page() if page and self.needs_diagram else None
         try:
-            self.write(document, suites, drawn, events)
+            self.write(document, suites, built_page, events)
         finally:
-            self.show(text, drawn, brief, names)
+            self.show(text, built_page, brief, names)
 
     def show(
         self,
@@ -139,7 +148,7 @@ class ReportWriter:
         brief: Summary | None = None,
         names: Iterable[str] = (),
     ) -> None:
-        """Print the answer as short as was asked for, and the diagram if there is to be one."""
+        """Print the result at the requested verbosity, and its diagram, unless a report goes to standard output."""
         if not self.prints_text:
             return
         from zabcheck.reports.text.sanitize import replace_controls
@@ -168,7 +177,7 @@ class ReportWriter:
         page: Page | None = None,
         events: Callable[[], Iterable[Base]] = tuple,
     ) -> None:
-        """Write the files; ``events`` are those of the run that ``page`` shows."""
+        """Write every requested file. ``events`` produces the events of the trace that ``page`` renders."""
         from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
 
         if self._json:
@@ -184,11 +193,11 @@ class ReportWriter:
             write_file(self._html, html(page))
         if page and self._evidence and any(suite.has_failed for suite in suites):
             write_folder(self._evidence, _build_evidence_files(document, suites, page, events))
-        for ending, file in self._exports:
+        for suffix, file in self._exports:
             if file and not (page and page.diagram):
-                kept = "is not written" if file.is_missing else "stays as it was"
-                print_stderr(f"zabcheck: {file.name} {kept}: there is no run to export")
-            elif file and ending in EVENT_FORMATS:
+                note = "is not written" if file.is_missing else "stays as it was"
+                print_stderr(f"zabcheck: {file.name} {note}: there is no run to export")
+            elif file and suffix in EVENT_FORMATS:
                 from zabcheck.traces import jsonl
 
                 with open_stream(file) as stream:
@@ -196,13 +205,13 @@ class ReportWriter:
             elif file and page and page.diagram:
                 from zabcheck.reports.diagram.export import EXPORTERS
 
-                write_file(file, EXPORTERS[ending](page.diagram).encode("utf-8", "replace"))
+                write_file(file, EXPORTERS[suffix](page.diagram).encode("utf-8", "replace"))
 
 
 def _build_evidence_files(
     document: object, suites: Sequence[Suite], page: Page, events: Callable[[], Iterable[Base]]
 ) -> dict[str, bytes]:
-    """The files that show why something failed, with the run, or the events of a recording, for programs."""
+    """Return the files of ``--evidence`` by name: the reports, plus the model trace or the recording's events."""
     from zabcheck.reports.artifacts import build_evidence_files
     from zabcheck.traces import jsonl
 
@@ -213,8 +222,9 @@ def _build_evidence_files(
 
 
 def _find_export_suffix(name: str, formats: Mapping[str, str]) -> str:
-    for ending in formats:
-        if name.endswith(ending):
-            return ending
-    known = ", ".join(f"{ending} ({what})" for ending, what in formats.items())
+    """Return the first suffix in ``formats`` that ``name`` ends with, or raise a `UsageError`."""
+    for suffix in formats:
+        if name.endswith(suffix):
+            return suffix
+    known = ", ".join(f"{suffix} ({description})" for suffix, description in formats.items())
     raise UsageError(f"--export: the name {name} says no format; known are {known}")

@@ -1,8 +1,9 @@
-"""Ctrl-C during a search: the first ends it with what it has, the second ends the command.
+"""Graceful handling of SIGINT and SIGTERM during a search.
 
-Before the search has anything to show, the first ends the command too.
+The first signal stops the search, which then reports its partial result. The second aborts the command, and the third
+exits without cleanup. Before the search has reported any progress, the first signal aborts the command.
 
-SIGTERM is treated alike, so that a time limit around the command still gets the partial result.
+SIGTERM is handled like SIGINT so that an external timeout still yields the partial result.
 """
 
 from __future__ import annotations
@@ -23,12 +24,12 @@ T = TypeVar("T")
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
 NOTICE = b"zabcheck: stopping; the partial result follows (again: end at once)\n"
+# For a terminal, where the cursor is at the end of the progress line.
 BRIEF_NOTICE = b"  stopping (again: at once)"
-"""For a terminal, where the cursor stands at the end of the live display."""
 
 
 class InterruptHandler:
-    """While entered, signals are remembered, and `listening` passes them on to the search."""
+    """Context manager that counts SIGINT and SIGTERM, so that a listener from `wrap_listener` can stop the search."""
 
     def __init__(self, *, quiet: bool = False) -> None:
         self.signal_count = 0
@@ -54,16 +55,15 @@ class InterruptHandler:
         if self.signal_count == 1:
             if not self._quiet:
                 with suppress(OSError):
-                    os.write(
-                        2, BRIEF_NOTICE if os.isatty(2) else NOTICE
-                    )  # not print(): a signal may come in the middle of one
+                    # print() is not reentrant, and the signal may have interrupted it.
+                    os.write(2, BRIEF_NOTICE if os.isatty(2) else NOTICE)
         elif self.signal_count == 2:
             raise CommandExit(128 + signum)
         else:
             os._exit(128 + signum)
 
     def wrap_listener(self, report: Callable[[T], None]) -> Callable[[T], None]:
-        """A progress listener that reports, and ends the search when that was asked for."""
+        """Return a progress listener that calls ``report``, or stops the search by raising once a signal arrived."""
 
         def listener(progress: T) -> None:
             self._searching = True

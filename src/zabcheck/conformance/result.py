@@ -1,4 +1,7 @@
-"""The outcome of a run that servers took, or clients of servers, as plain data."""
+"""Result types of the conformance harnesses.
+
+The fields of `DiskComparison`, `ShrunkDivergence` and `ConformanceResult` are JSON keys and cannot be renamed.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +16,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class DiskComparison:
-    """The disk of one server: as the model has it, and as it was read from the files."""
+    """One item of a server's disk, formatted as the model has it and as read from the files."""
 
     server: int
+    # The item's label, such as ``acceptedEpoch``.
     what: str
     model: str
     files: str
@@ -23,59 +27,58 @@ class DiskComparison:
 
 @dataclass(frozen=True)
 class ServerReplayResult:
-    """The steps of a run that servers took, and the first difference from the model."""
+    """The result of replaying one model run on real servers or clients."""
 
+    # Number of steps that agreed with the model.
     steps: int
-    """steps without any difference from the model"""
+    # Description of the first divergence; empty if there was none.
     difference: str
-    """the first difference; empty if there was none"""
+    # Model assertions that failed while the servers executed the protocol handlers.
     failed_assertions: frozenset[str] = frozenset()
-    """assertions that failed in the servers' own functions"""
     disk_comparisons: tuple[DiskComparison, ...] = ()
+    # One sentence on the final state of each recipe client, or on the fate of each write.
     clients: tuple[str, ...] = ()
-    """the fate of each client of a recipe, or of each write"""
     executed_by: str = "servers with real files"
-    """those who took the steps"""
 
     @property
     def agrees(self) -> bool:
-        """True if nothing was different, from the first state to the files at the end."""
+        """Whether every step, and the files at the end, matched the model."""
         return not self.difference and all(row.model == row.files for row in self.disk_comparisons)
 
 
 @dataclass(frozen=True)
 class ShrunkDivergence:
-    """A run of the model that real servers take another way, with no step that this does not need."""
+    """A shrunk model run whose last step Apache ZooKeeper executes differently."""
 
+    # Description of the last step and of the servers' deviation.
     said: str
-    """the last step, with what servers do otherwise in it"""
     scope: Mapping[str, Any]
     trace: Trace
+    # Seed of the random run that first showed the divergence.
     seed: int
-    """of the random run in which it was found"""
+    # False if shrinking was interrupted or used up its replay budget.
     is_shortest: bool
-    """false if servers tried so many shorter runs that the rest was left as it is"""
 
 
 @dataclass(frozen=True)
 class ConformanceResult:
-    """Runs of the model that real servers took, and where they did something else."""
+    """The result of a conformance campaign: its coverage and the divergences found."""
 
+    # Description of the servers under test.
     by: str
-    """those who took them"""
+    # Number of runs requested.
     asked: int
-    """runs that were asked for"""
+    # Number of runs replayed to their end or to a divergence.
     runs: int
-    """those that were taken, to their end or to a difference"""
     steps: int
+    # Execution count of every replayable transition, including zero counts.
     taken: Mapping[str, int]
-    """the number of times that each transition was taken; all that they can be asked for are in it"""
+    # Transitions that the harness cannot replay.
     untried: tuple[str, ...]
-    """transitions that real servers cannot be asked for yet"""
+    # One divergence of each kind.
     differences: tuple[ShrunkDivergence, ...] = ()
-    """one of each kind"""
+    # Flaky divergences, which did not recur in a second replay.
     unsteady: tuple[str, ...] = ()
-    """differences that did not come again when the same steps were taken once more"""
+    # The host error of each run that could not be replayed, and so counts neither as conforming nor as diverging.
     failed: tuple[str, ...] = ()
-    """the reason of each run that this machine could not take: neither conform nor different"""
     is_interrupted: bool = False

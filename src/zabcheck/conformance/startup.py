@@ -30,9 +30,9 @@ class BootedRun:
         number = index - self.startup_steps + 1
         return f"{f'step {number}' if number > 0 else 'start-up'}, {self.path[index].instance}"
 
-    def count_trace_steps(self, taken: int) -> int:
-        """Return how many of the first ``taken`` steps belong to the trace."""
-        return max(0, taken - self.startup_steps)
+    def count_trace_steps(self, step_count: int) -> int:
+        """Return how many of the first ``step_count`` steps belong to the trace."""
+        return max(0, step_count - self.startup_steps)
 
 
 def prepend_startup(evaluator: Evaluator, path: Sequence[PathStep], states: Sequence[State]) -> BootedRun:

@@ -35,40 +35,40 @@ exit status: 0 all properties hold, 1 one is violated, 2 wrong usage or bad inpu
 
 
 def build_parser() -> CommandParser:
-    """The options of the command, without those of any scope."""
-    made = CommandParser("check", DESCRIPTION, EPILOG)
-    add_option(made, "--witness GOAL", "show a shortest run that reaches this goal")
-    add_option(made, "--all-violations", "go on after the first violation, and show a shortest run to each")
-    add_option(made, "--symmetry", "explore one of all states that differ in names only")
-    add_query_options(made)
-    how = made.add_argument_group("how to explore")
-    add_engine_option(how)
-    text = "threads; the result is the same for any number (default: one per processor, or per rank)"
-    add_option(how, "--workers N", text, type=IntegerParser(1, MAX_WORKERS))
-    text = "what to remember of a state: a fingerprint (default), or everything"
-    add_option(how, "--store", text, choices=("fingerprint", "exact"), default="fingerprint")
+    """Build the parser of ``zabcheck check``, without the model's scope options."""
+    parser = CommandParser("check", DESCRIPTION, EPILOG)
+    add_option(parser, "--witness GOAL", "show a shortest run that reaches this goal")
+    add_option(parser, "--all-violations", "go on after the first violation, and show a shortest run to each")
+    add_option(parser, "--symmetry", "explore one of all states that differ in names only")
+    add_query_options(parser)
+    search = parser.add_argument_group("how to explore")
+    add_engine_option(search)
+    help_text = "threads; the result is the same for any number (default: one per processor, or per rank)"
+    add_option(search, "--workers N", help_text, type=IntegerParser(1, MAX_WORKERS))
+    help_text = "what to remember of a state: a fingerprint (default), or everything"
+    add_option(search, "--store", help_text, choices=("fingerprint", "exact"), default="fingerprint")
     add_option(
-        how,
+        search,
         "--no-cache",
         "do not use or keep what was learned about the model, nor a search that was cut off",
     )
-    add_option(how, "--no-liveness", "leave out what is about whole runs, which takes memory")
-    add_search_limits(made)
-    going_on = made.add_argument_group("stopping and going on")
+    add_option(search, "--no-liveness", "leave out what is about whole runs, which takes memory")
+    add_search_limits(parser)
+    checkpoints = parser.add_argument_group("stopping and going on")
     add_option(
-        going_on, "--checkpoint FILE", "write the search here every few minutes, and when it stops early"
+        checkpoints, "--checkpoint FILE", "write the search here every few minutes, and when it stops early"
     )
-    add_option(going_on, "--resume FILE", "go on from a checkpoint of the same question")
-    add_output_options(made)
-    add_option(made, "--write-test FILE", "write a test for pytest that takes the counterexample again")
-    return made
+    add_option(checkpoints, "--resume FILE", "go on from a checkpoint of the same question")
+    add_output_options(parser)
+    add_option(parser, "--write-test FILE", "write a test for pytest that takes the counterexample again")
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
-    lines = expand_ranges(build_parser(), arguments)
-    if len(lines) > 1:
-        return run_sweep([build_parser() for _ in lines], lines)
+    """Run one exhaustive search, or a sweep if a bound is a range, and return the exit status."""
+    command_lines = expand_ranges(build_parser(), arguments)
+    if len(command_lines) > 1:
+        return run_sweep([build_parser() for _ in command_lines], command_lines)
     model, parsed = build_parser().parse_and_load_model(arguments)
     check_destination(parsed.checkpoint, "--checkpoint")
     if parsed.resume is not None:
@@ -76,43 +76,43 @@ def run(arguments: Sequence[str]) -> int:
             Path(parsed.resume).open("rb").close()
         except OSError as error:
             raise UsageError(f"--resume: cannot read {parsed.resume}: {error.strerror}") from error
-    asked = build_query(model, parsed)
-    test = check_destination(parsed.write_test, "--write-test")
-    if test is not None and test.is_standard_output:
+    query = build_query(model, parsed)
+    test_file = check_destination(parsed.write_test, "--write-test")
+    if test_file is not None and test_file.is_standard_output:
         raise UsageError("--write-test: name a file, so that paths in it can be relative to it")
-    result = search_and_report(parsed, asked)
-    if test is not None:
-        _write_regression_test(test, result, parsed, asked)
+    result = search_and_report(parsed, query)
+    if test_file is not None:
+        _write_regression_test(test_file, result, parsed, query)
     status = STATUS_BY_VERDICT[result.verdict]
-    stopped = status == ExitStatus.UNDECIDED and parsed.checkpoint and Path(parsed.checkpoint).exists()
-    if stopped and not parsed.quiet:
+    is_resumable = status == ExitStatus.UNDECIDED and parsed.checkpoint and Path(parsed.checkpoint).exists()
+    if is_resumable and not parsed.quiet:
         print_stderr(f"zabcheck: to go on, repeat the command with --resume {parsed.checkpoint}")
     return status
 
 
 def _write_regression_test(
-    where: OutputFile, result: CheckResult, parsed: argparse.Namespace, asked: Query
+    destination: OutputFile, result: CheckResult, parsed: argparse.Namespace, query: Query
 ) -> None:
-    """Write the regression test, or say that there is none to write; an earlier one stays then."""
+    """Write a pytest file that replays the counterexample. Without a violation, keep any existing file."""
     from zabcheck.checker.stepping.stepper import Stepper
     from zabcheck.model_loader import is_model_path
     from zabcheck.reports.regression_test import generate_regression_test
 
-    def seen_from_the_test(path: str) -> str:
-        return os.path.relpath(os.path.realpath(path), Path(os.path.realpath(where.name)).parent)
+    def relative_to_test(path: str) -> str:
+        return os.path.relpath(os.path.realpath(path), Path(os.path.realpath(destination.name)).parent)
 
     initial = 0
     if result.counterexample:
-        walk = Stepper(asked.model, asked.scope, variants=asked.variants)
-        initial = walk.find_initial_index(result.counterexample.initial) or 0
-    files = {name: seen_from_the_test(path) for name, path in asked.files.items()}
+        stepper = Stepper(query.model, query.scope, variants=query.variants)
+        initial = stepper.find_initial_index(result.counterexample.initial) or 0
+    files = {name: relative_to_test(path) for name, path in query.files.items()}
     source = generate_regression_test(
         dataclasses.replace(result, scope=result.scope | files),
-        seen_from_the_test(parsed.model) if is_model_path(parsed.model) else parsed.model,
+        relative_to_test(parsed.model) if is_model_path(parsed.model) else parsed.model,
         initial,
     )
     if source is None:
-        kept = "" if where.is_missing else f"; {where.name} stays as it was"
-        print_stderr(f"zabcheck: no test is written: no violation was found{kept}")
+        note = "" if destination.is_missing else f"; {destination.name} stays as it was"
+        print_stderr(f"zabcheck: no test is written: no violation was found{note}")
         return
-    write_file(where, source.encode())
+    write_file(destination, source.encode())

@@ -1,4 +1,4 @@
-"""``zabcheck conform``: whether real servers do what the model says, in random runs."""
+"""``zabcheck conform``: test Apache ZooKeeper against random runs of the model."""
 
 from __future__ import annotations
 
@@ -43,6 +43,7 @@ mistake of the model, or a bug of ZooKeeper that nobody knew. The run is made as
 EPILOG = """\
 exit status: 0 the servers did what the model says, 1 they did something else, 2 wrong usage,
              3 not decided (it was interrupted, or this machine could not take all runs)"""
+# Bounds of every run; the others keep their defaults.
 BASE_BOUNDS = {
     "storage": "fine",
     "crashes": 2,
@@ -52,14 +53,14 @@ BASE_BOUNDS = {
     "timeouts": 1,
     "write_failures": 1,
 }
-"""The bounds of the runs; the rest is as by default."""
+# Overrides of BASE_BOUNDS, used in rotation by seed.
 FAULT_BOUNDS: tuple[Mapping[str, int | str], ...] = (
     {"write_failures": 2},
     {"election": "fine", "rounds": 6, "resets": 1},
     {"partitions": 2, "timeouts": 2},
     {"observers": 1, "write_failures": 1},
 )
-"""Further bounds, of one run after the other."""
+# Used instead of FAULT_BOUNDS with ``--reconfigurations``.
 RECONFIG_BOUNDS: tuple[Mapping[str, int | str], ...] = (
     {"change": "any"},
     {"change": "replace"},
@@ -67,21 +68,19 @@ RECONFIG_BOUNDS: tuple[Mapping[str, int | str], ...] = (
     {"change": "remove"},
     {"change": "add", "change_by": "restart"},
 )
-"""The same, of runs in which the ensemble changes."""
+# Number of progress lines printed when standard error is not a terminal.
 PROGRESS_LOG_LINES = 10
-"""The lines of progress in a log."""
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("conform", DESCRIPTION, EPILOG)
-    add_option(made, "--on apache", "whose servers", choices=("apache",), default="apache")
-    add_option(made, "--jars DIR", "the jars of a release from 3.6 on (default: those of Debian's package)")
-    add_option(made, "--release NAME", "the release that the model is of (default: that of the jars)")
-    add_option(made, "--walks N", "runs (default 20)", type=IntegerParser(1), default=20)
-    add_option(made, "--steps N", "steps of a run, at most (default 100)", type=IntegerParser(1), default=100)
+    parser = CommandParser("conform", DESCRIPTION, EPILOG)
+    add_option(parser, "--on apache", "whose servers", choices=("apache",), default="apache")
+    add_option(parser, "--jars DIR", "the jars of a release from 3.6 on (default: those of Debian's package)")
+    add_option(parser, "--release NAME", "the release that the model is of (default: that of the jars)")
+    add_option(parser, "--walks N", "runs (default 20)", type=IntegerParser(1), default=20)
+    add_option(parser, "--steps N", "steps of a run, at most (default 100)", type=IntegerParser(1), default=100)
     add_option(
-        made,
+        parser,
         "--seed S",
         "of the first run; the others count on (default 0)",
         type=IntegerParser(0),
@@ -94,125 +93,130 @@ def build_parser() -> CommandParser:
         type=IntegerParser(0),
         default=0,
     )
-    add_option(made, "--keep-going", "go on after a difference, and show one of each kind")
-    add_json_option(made)
-    add_verbose_option(made)
-    return made
+    add_option(parser, "--keep-going", "go on after a difference, and show one of each kind")
+    add_json_option(parser)
+    add_verbose_option(parser)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Generate random runs of the model, replay them on Apache ZooKeeper, and return the exit status."""
     parsed = build_parser().parse(arguments)
     with require_kazoo():
         from zabcheck.conformance.apache.random_runs import generate_run
     release = parsed.release or detect_release(find_jars(parsed))
 
-    def runs(pause: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
-        every = [make_evaluator(scope, pause) for scope in list_scopes(release, parsed.reconfigurations)]
+    def generate_runs(poll: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
+        evaluators = [make_evaluator(scope, poll) for scope in list_scopes(release, parsed.reconfigurations)]
         for seed in range(parsed.seed, parsed.seed + parsed.walks):
-            yield seed, generate_run(every[seed % len(every)], Random(seed), parsed.steps)
+            yield seed, generate_run(evaluators[seed % len(evaluators)], Random(seed), parsed.steps)
 
     selections = (
         make_evaluator(scope, lambda: None).selection
         for scope in list_scopes(release, parsed.reconfigurations)
     )
-    possible = dict.fromkeys(each.name for selection in selections for each in selection.transitions)
-    return run_campaign(parsed, runs, parsed.walks, possible=possible)
+    transitions = dict.fromkeys(instance.name for selection in selections for instance in selection.transitions)
+    return run_campaign(parsed, generate_runs, parsed.walks, possible=transitions)
 
 
 def list_scopes(release: str, reconfigurations: int) -> list[dict[str, Any]]:
-    """The bounds of one run after the other."""
+    """Return the scopes that successive random runs rotate through."""
     common = BASE_BOUNDS | {"release": release, "reconfigurations": reconfigurations}
-    return [{**common, **besides} for besides in (RECONFIG_BOUNDS if reconfigurations else FAULT_BOUNDS)]
+    return [{**common, **overrides} for overrides in (RECONFIG_BOUNDS if reconfigurations else FAULT_BOUNDS)]
 
 
 def find_jars(parsed: argparse.Namespace) -> Path:
-    """The folder with the jars of the servers."""
+    """Return the directory given by ``--jars``, or else that of the installed ZooKeeper package."""
     return Path(parsed.jars) if parsed.jars else find_installed_jar_dir()
 
 
-def make_evaluator(scope: Mapping[str, Any], pause: Callable[[], None]) -> Evaluator:
-    """The evaluator of model ``zookeeper`` in a scope, with one property, which costs nothing."""
-    asked = prepare_query(shipped("zookeeper"), scope)
+def make_evaluator(scope: Mapping[str, Any], poll: Callable[[], None]) -> Evaluator:
+    """Build an evaluator for the ``zookeeper`` model. It selects one cheap property, since none would mean all."""
+    query = prepare_query(shipped("zookeeper"), scope)
     return Evaluator(
-        asked.model, asked.varied_scope, build_selection(asked.model, asked.varied_scope, ("P1s",)), pause
+        query.model, query.varied_scope, build_selection(query.model, query.varied_scope, ("P1s",)), poll
     )
 
 
 def run_campaign(
     parsed: argparse.Namespace,
-    runs: Callable[[Callable[[], None]], Iterable[tuple[int, ModelRun]]],
-    number: int,
+    generate_runs: Callable[[Callable[[], None]], Iterable[tuple[int, ModelRun]]],
+    run_count: int,
     *,
-    possible: Collection[str] = (),
+    transitions: Collection[str] = (),
     is_again: bool = False,
 ) -> int:
-    """Let servers take a ``number`` of runs, and deliver what was found.
+    """Replay runs on Apache ZooKeeper, report the divergences, and return the exit status.
 
-    ``runs`` is given a function to be called often. Those that ``is_again`` are short, and each is taken.
+    Args:
+        args: the parsed command line.
+        generate_runs: yields (seed, run) pairs. It must call its argument often, so that Ctrl-C takes effect.
+        run_count: the number of runs that will be generated.
+        transitions: the transitions whose coverage is reported.
+        is_replay: the runs are stored divergences, so replay all of them and do not shrink them.
     """
     with require_kazoo():
         from zabcheck.conformance.apache.campaign import ConformanceCampaign
         from zabcheck.conformance.apache.cds_archive import ensure_archive
 
-    delivery = ReportWriter(parsed)
+    writer = ReportWriter(parsed)
     campaign = ConformanceCampaign(
-        _create_temp_dir, find_jars(parsed), (lambda *_: None) if parsed.quiet else CampaignProgress(number)
+        _create_temp_dir, find_jars(parsed), (lambda *_: None) if parsed.quiet else CampaignProgress(run_count)
     )
-    with InterruptHandler(quiet=parsed.quiet) as interruption:
-        listener = interruption.wrap_listener(lambda _: None)
+    with InterruptHandler(quiet=parsed.quiet) as interrupts:
+        listener = interrupts.wrap_listener(lambda _: None)
         listener(None)
         if not is_again:
             ensure_archive(find_jars(parsed))
-        goes_on = is_again or parsed.keep_going
-        campaign.replay_all(runs(lambda: listener(None)), goes_on=goes_on, shortens=not is_again)
+        keep_going = is_again or parsed.keep_going
+        campaign.replay_all(generate_runs(lambda: listener(None)), goes_on=keep_going, shortens=not is_again)
     redraw_status_line("")
-    found = campaign.build_result(number, possible)
-    if found.failed and not found.runs:
-        raise UsageError(f"this machine cannot run the servers: {found.failed[0]}")
-    brief = replace(
-        summarize_conformance(found),
-        next_commands=() if is_again else tuple(_suggest_commands(parsed, found)),
+    result = campaign.build_result(run_count, transitions)
+    if result.failed and not result.runs:
+        raise UsageError(f"this machine cannot run the servers: {result.failed[0]}")
+    summary = replace(
+        summarize_conformance(result),
+        next_commands=() if is_again else tuple(_suggest_commands(parsed, result)),
     )
-    delivery.write_and_show(
-        serialize_conformance(found), lambda console: print_conformance(console, found), brief=brief
+    writer.write_and_show(
+        serialize_conformance(result), lambda console: print_conformance(console, result), brief=summary
     )
-    return STATUS_BY_VERDICT[brief.verdict]
+    return STATUS_BY_VERDICT[summary.verdict]
 
 
 class CampaignProgress:
-    """A line that is written over on a terminal, and some lines in a log; a difference is told at once."""
+    """Progress display of a campaign: one redrawn line on a terminal, or a few lines in a log."""
 
-    def __init__(self, number: int) -> None:
-        self._run_count, self._started_at = number, time.monotonic()
-        self._next_log_at = number / PROGRESS_LOG_LINES
+    def __init__(self, run_count: int) -> None:
+        self._run_count, self._started_at = run_count, time.monotonic()
+        self._next_log_at = run_count / PROGRESS_LOG_LINES
 
-    def __call__(self, campaign: ConformanceCampaign, news: str) -> None:
-        """Show how far it is."""
-        if news:
+    def __call__(self, campaign: ConformanceCampaign, message: str) -> None:
+        """Print ``message`` if there is one, otherwise the progress and the estimated remaining time."""
+        if message:
             redraw_status_line("")
-            print_stderr(news)
+            print_stderr(message)
             return
         done = campaign.runs + len(campaign.errors)
-        left = format_duration((time.monotonic() - self._started_at) / done * (self._run_count - done))
-        line = f"{done:,} of {format_count(self._run_count, 'run')}, {format_count(campaign.steps, 'step')}, {left} left"
+        remaining = format_duration((time.monotonic() - self._started_at) / done * (self._run_count - done))
+        line = f"{done:,} of {format_count(self._run_count, 'run')}, {format_count(campaign.steps, 'step')}, {remaining} left"
         redraw_status_line(line)
         if done >= self._next_log_at and not sys.stderr.isatty():
             self._next_log_at += self._run_count / PROGRESS_LOG_LINES
             print_stderr(line)
 
 
-def _suggest_commands(parsed: argparse.Namespace, found: ConformanceResult) -> Iterator[tuple[str, str]]:
-    """The command that lets servers take the run again in which they differ."""
+def _suggest_commands(parsed: argparse.Namespace, result: ConformanceResult) -> Iterator[tuple[str, str]]:
+    """Yield (label, command) for replaying the divergences, or for saving them if no file was written."""
     jars = ["--jars", parsed.jars] if parsed.jars else []
-    if found.differences and parsed.json not in (None, "-", "/dev/stdout"):
+    if result.differences and parsed.json not in (None, "-", "/dev/stdout"):
         yield "take it again", shlex.join(["zabcheck", "replay", parsed.json, "--on", "apache", *jars])
-    elif found.differences:
+    elif result.differences:
         yield "keep the run", format_command(parsed, "--json", "run.json")
 
 
 @contextmanager
 def _create_temp_dir() -> Iterator[Path]:
-    """The folder for what the servers of a run write."""
+    """Yield a temporary directory for the server data of one run."""
     with tempfile.TemporaryDirectory(prefix="zabcheck-conform-") as name:
         yield Path(name)

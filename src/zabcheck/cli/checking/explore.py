@@ -1,4 +1,4 @@
-"""``zabcheck explore``: go through a model, a counterexample or a recording in a browser."""
+"""``zabcheck explore``: browse a model, a counterexample or a recording in a web UI."""
 
 from __future__ import annotations
 
@@ -45,19 +45,19 @@ DEFAULT_SEARCH_SECONDS = 10.0
 
 
 def build_parser() -> CommandParser:
-    """The options of the command, without those of any scope."""
-    made = CommandParser("explore", DESCRIPTION, EPILOG)
-    add_query_options(made)
-    _add_port_option(made)
-    add_model_file_option(made)
-    add_option(made, "--of FILE", "alias of --model")
-    add_time_limit(made.add_argument_group("limits (of each search for a state)"))
-    return made
+    """Build the parser for exploring a model or a result, without the model's scope options."""
+    parser = CommandParser("explore", DESCRIPTION, EPILOG)
+    add_query_options(parser)
+    _add_port_option(parser)
+    add_model_file_option(parser)
+    add_option(parser, "--of FILE", "alias of --model")
+    add_time_limit(parser.add_argument_group("limits (of each search for a state)"))
+    return parser
 
 
-def _add_port_option(made: CommandParser) -> None:
+def _add_port_option(parser: CommandParser) -> None:
     add_option(
-        made,
+        parser,
         "--port N",
         f"0 is any that is free (default {DEFAULT_PORT})",
         type=IntegerParser(0, 65535),
@@ -66,82 +66,82 @@ def _add_port_option(made: CommandParser) -> None:
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
-    made = build_parser()
-    word = made.find_model_argument(arguments)
+    """Serve the explorer for a model, a stored result or a recording until interrupted."""
+    parser = build_parser()
+    word = parser.find_model_argument(arguments)
     if word is not None and _is_recording(word):
-        answers, parsed = _load_recording_endpoints(arguments)
+        endpoints, parsed = _load_recording_endpoints(arguments)
     else:
-        answers, parsed = _load_model_endpoints(made, word, arguments)
-    return _serve(answers, parsed.port, quiet=parsed.quiet)
+        endpoints, parsed = _load_model_endpoints(parser, word, arguments)
+    return _serve(endpoints, parsed.port, quiet=parsed.quiet)
 
 
 def _is_recording(word: str) -> bool:
-    """True if ``word`` is a file or folder that servers wrote, rather than a model or a result."""
+    """Return whether ``word`` names an existing path that is neither a model nor a JSON result."""
     return not word.endswith((".py", ".json")) and word not in MODEL_NAMES and Path(word).exists()
 
 
 def _load_model_endpoints(
-    made: CommandParser, word: str | None, arguments: Sequence[str]
+    parser: CommandParser, word: str | None, arguments: Sequence[str]
 ) -> tuple[Endpoints, argparse.Namespace]:
-    """The questions about a model, and the options."""
+    """Return the explorer endpoints and the parsed arguments for ``word``, a model or a stored JSON result."""
     from zabcheck.checker.stepping.explorer import Explorer
     from zabcheck.explorer.model_endpoints import ModelEndpoints
     from zabcheck.reports.explorer.summary import serialize_violation_summary
 
     result = read_result(Path(word)) if word is not None and word.endswith(".json") else None
     if result is None:
-        model, parsed = made.parse_and_load_model(arguments)
+        model, parsed = parser.parse_and_load_model(arguments)
         if parsed.of:
             raise UsageError("--model goes with a result of check --json")
-        asked = build_query(model, parsed)
+        query = build_query(model, parsed)
     else:
-        model = load_result_model(str(word), result.model, made.parse_known_args(arguments)[0].of)
-        parsed = made.parse_for_model(model, arguments)
+        model = load_result_model(str(word), result.model, parser.parse_known_args(arguments)[0].of)
+        parsed = parser.parse_for_model(model, arguments)
         scope, variants = result.scope | get_scope_overrides(parsed), (*result.variants, *parsed.variant)
-        asked = api.prepare_query(model, scope, parse_search_options(vars(parsed)), variants)
-    print_remarks(asked, parsed)
-    explorer = Explorer(model, asked.scope, parsed.property, asked.variants)
-    run = result.counterexample or result.witness if result else None
+        query = api.prepare_query(model, scope, parse_search_options(vars(parsed)), variants)
+    print_remarks(query, parsed)
+    explorer = Explorer(model, query.scope, parsed.property, query.variants)
+    stored_trace = result.counterexample or result.witness if result else None
     start, root = (
         ((), 0)
-        if run is None
-        else (tuple(s.name for s in run.steps), explorer.stepper.find_initial_index(run.to_trace().initial))
+        if stored_trace is None
+        else (tuple(step.name for step in stored_trace.steps), explorer.stepper.find_initial_index(stored_trace.to_trace().initial))
     )
     if root is None:
         raise UsageError(
             f"{word}: the model has no initial state as in this result; it was of another version"
         )
-    story = serialize_violation_summary(result.violation_summary, run.followed) if result and run else None
+    summary = serialize_violation_summary(result.violation_summary, stored_trace.followed) if result and stored_trace else None
     return ModelEndpoints(
-        explorer, asked.title, start, root, parsed.max_seconds or DEFAULT_SEARCH_SECONDS, story
+        explorer, query.title, start, root, parsed.max_seconds or DEFAULT_SEARCH_SECONDS, summary
     ), parsed
 
 
 def _load_recording_endpoints(arguments: Sequence[str]) -> tuple[Endpoints, argparse.Namespace]:
-    """The questions about a recording, and the options."""
+    """Open and validate a recording, and return its explorer endpoints and the parsed arguments."""
     from zabcheck.explorer.recording_endpoints import RecordingEndpoints
     from zabcheck.traces.ingest.recording import open_recording
     from zabcheck.traces.validate import validate_recording
 
-    made = CommandParser("explore", DESCRIPTION, EPILOG)
-    add_recording_options(made)
-    _add_port_option(made)
-    add_time_limit(made.add_argument_group("limits"))
-    parsed = made.parse(arguments)
+    parser = CommandParser("explore", DESCRIPTION, EPILOG)
+    add_recording_options(parser)
+    _add_port_option(parser)
+    add_time_limit(parser.add_argument_group("limits"))
+    parsed = parser.parse(arguments)
     names = prepare_redaction(parsed)
-    whole = open_recording(parsed.paths, parsed.release, parsed.config, redaction=names)
+    recording = open_recording(parsed.paths, parsed.release, parsed.config, redaction=names)
     paths = parsed.paths if names is None else map(names.redact_file_path, parsed.paths)
-    outcome = validate_recording(whole, parse_limits(vars(parsed)))
-    return RecordingEndpoints(" ".join(paths), whole, outcome), parsed
+    outcome = validate_recording(recording, parse_limits(vars(parsed)))
+    return RecordingEndpoints(" ".join(paths), recording, outcome), parsed
 
 
-def _serve(answers: Endpoints, port: int, *, quiet: bool) -> ExitStatus:
-    """Serve the page until somebody ends it."""
+def _serve(endpoints: Endpoints, port: int, *, quiet: bool) -> ExitStatus:
+    """Serve the explorer on the loopback interface until Ctrl-C or SIGTERM."""
     from zabcheck.explorer.server import LOOPBACK, PageServer
 
     try:
-        server = PageServer(answers, port)
+        server = PageServer(endpoints, port)
     except OSError as error:
         raise UsageError(
             f"--port: cannot listen on {LOOPBACK}:{port}: {error.strerror}; --port 0 takes a free one"
@@ -152,7 +152,7 @@ def _serve(answers: Endpoints, port: int, *, quiet: bool) -> ExitStatus:
             print_stderr(f"zabcheck: exploring on {server.address} (Ctrl-C ends)")
             server.serve_forever()
         except KeyboardInterrupt:
-            answers.closing.set()
+            endpoints.closing.set()
             if not quiet:
                 print_stderr("zabcheck: ended")
     return ExitStatus.HOLDS

@@ -1,4 +1,4 @@
-"""``zabcheck graph``: all states of a small scope and the steps between them, as a file."""
+"""``zabcheck graph``: export the state graph of a model in a small scope."""
 
 from __future__ import annotations
 
@@ -27,48 +27,48 @@ GRAPH_SUFFIXES = (".dot", ".graphml", ".json", ".svg")
 
 
 def build_parser() -> CommandParser:
-    """The options of the command, without those of any scope."""
-    made = CommandParser("graph", DESCRIPTION, EPILOG)
-    add_query_options(made)
-    add_option(made, "-o --output FILE", "where to write the graph", required=True)
+    """Build the parser of ``zabcheck graph``, without the model's scope options."""
+    parser = CommandParser("graph", DESCRIPTION, EPILOG)
+    add_query_options(parser)
+    add_option(parser, "-o --output FILE", "where to write the graph", required=True)
     add_option(
-        made,
+        parser,
         "--collapse FIELD...",
         "tell states apart by this field alone, such as 'servers[*].role' (repeatable)",
     )
-    return made
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Enumerate the reachable states and write the graph in the format that the output's suffix selects."""
     model, parsed = build_parser().parse_and_load_model(arguments)
-    asked = build_query(model, parsed)
-    print_remarks(asked, parsed)
-    ending = next((ending for ending in GRAPH_SUFFIXES if parsed.output.endswith(ending)), None)
-    if ending is None:
+    query = build_query(model, parsed)
+    print_remarks(query, parsed)
+    suffix = next((suffix for suffix in GRAPH_SUFFIXES if parsed.output.endswith(suffix)), None)
+    if suffix is None:
         raise UsageError(
             f"--output: the name {parsed.output} says no format; known are {', '.join(GRAPH_SUFFIXES)}"
         )
-    where = check_destination(parsed.output, "--output")
+    output = check_destination(parsed.output, "--output")
     from zabcheck.checker.exploration.state_graph import build_state_graph
 
-    graph = build_state_graph(model, asked.varied_scope, parsed.collapse)
-    if where is not None:
-        write_file(where, _serialize_graph(graph, ending).encode("utf-8", "replace"))
+    graph = build_state_graph(model, query.varied_scope, parsed.collapse)
+    if output is not None:
+        write_file(output, _serialize_graph(graph, suffix).encode("utf-8", "replace"))
         if not parsed.quiet:
             print_stderr(
-                f"zabcheck: {len(graph.nodes):,} nodes and {len(graph.edges):,} steps in {where.name}"
+                f"zabcheck: {len(graph.nodes):,} nodes and {len(graph.edges):,} steps in {output.name}"
             )
     return ExitStatus.HOLDS
 
 
-def _serialize_graph(graph: StateGraph, ending: str) -> str:
+def _serialize_graph(graph: StateGraph, suffix: str) -> str:
     from zabcheck.reports.diagram import state_graph as formats
 
-    makers: dict[str, Callable[[StateGraph], str]] = {
+    serializers: dict[str, Callable[[StateGraph], str]] = {
         ".dot": formats.render_dot,
         ".graphml": formats.render_graphml,
         ".json": formats.render_json,
         ".svg": formats.render_svg,
     }
-    return makers[ending](graph)
+    return serializers[suffix](graph)

@@ -1,4 +1,4 @@
-"""``zabcheck prove``: the safety of abstract Zab, for any number of servers, epochs and transactions."""
+"""``zabcheck prove``: prove abstract Zab safe for any number of servers, epochs and transactions."""
 
 from __future__ import annotations
 
@@ -31,30 +31,29 @@ exit status: 0 all that was asked for is proved, 1 something is refuted, 2 wrong
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("prove", DESCRIPTION, EPILOG)
-    add_option(made, "--obligation NAME...", "check only a subset: a stage, a claim, or stage/claim")
-    add_option(made, "--mutant NAME", "put a mistake into the protocol (--mutants lists them)")
-    add_option(made, "--mutants", "list the mistakes there are, and prove nothing")
+    parser = CommandParser("prove", DESCRIPTION, EPILOG)
+    add_option(parser, "--obligation NAME...", "check only a subset: a stage, a claim, or stage/claim")
+    add_option(parser, "--mutant NAME", "put a mistake into the protocol (--mutants lists them)")
+    add_option(parser, "--mutants", "list the mistakes there are, and prove nothing")
     add_option(
-        made,
+        parser,
         "--servers N",
         "only ensembles of at most N servers; by default any number",
         type=IntegerParser(1, 9),
     )
-    text = "wall-clock limit per obligation; replaces the default budget, which is independent of load"
-    add_option(made, "--obligation-seconds S", text, type=parse_seconds)
-    add_option(made, "--seed S", "the first seed of z3 (0)", type=IntegerParser(0, 2**31), default=0)
+    help_text = "wall-clock limit per obligation; replaces the default budget, which is independent of load"
+    add_option(parser, "--obligation-seconds S", help_text, type=parse_seconds)
+    add_option(parser, "--seed S", "the first seed of z3 (0)", type=IntegerParser(0, 2**31), default=0)
     add_option(
-        made, "--smtlib DIR", "write each obligation as SMT-LIB into this new or empty folder; prove nothing"
+        parser, "--smtlib DIR", "write each obligation as SMT-LIB into this new or empty folder; prove nothing"
     )
-    add_json_option(made)
-    add_verbose_option(made)
-    return made
+    add_json_option(parser)
+    add_verbose_option(parser)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """List the mutants, export the proof obligations, or prove them, and return the exit status."""
     parsed = build_parser().parse(arguments)
     from zabcheck.model.abstract import MUTANTS, THEORY
 
@@ -79,33 +78,34 @@ def _list_mutants(mutants: Iterable[Mutant]) -> None:
         show_entries(
             create_console(stream),
             [
-                (m.name, f"violates {m.refutes}" if m.refutes else "harmless: proved", (m.sentence, m.source))
-                for m in mutants
+                (entry.name, f"violates {entry.refutes}" if entry.refutes else "harmless: proved", (entry.sentence, entry.source))
+                for entry in mutants
             ],
         )
 
 
 def _prove(parsed: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> ExitStatus:
-    delivery = ReportWriter(parsed)
+    """Discharge the selected obligations with z3, replay the mutant's scenario if it has one, and report."""
+    writer = ReportWriter(parsed)
     from zabcheck.checker.proof.finite_model import replay_until_violation
     from zabcheck.checker.proof.prover import SolverLimits, prove
     from zabcheck.model.abstract import individuals, start_of
     from zabcheck.reports.commands.prove import StagePrinter, print_proof, serialize_proof, summarize_proof
     from zabcheck.reports.tty.console import create_console
 
-    effort = SolverLimits(parsed.obligation_seconds, parsed.seed, parsed.servers)
-    with InterruptHandler(quiet=parsed.quiet) as interruption:
+    limits = SolverLimits(parsed.obligation_seconds, parsed.seed, parsed.servers)
+    with InterruptHandler(quiet=parsed.quiet) as interrupts:
         stages = StagePrinter(create_console(sys.stdout))
 
-        def listener(judged: ObligationResult) -> None:
-            if delivery.prints_text and parsed.verbose:
+        def listener(obligation: ObligationResult) -> None:
+            if writer.prints_text and parsed.verbose:
                 with open_stdout():
-                    stages.add(judged)
+                    stages.add(obligation)
             elif not parsed.quiet:
-                redraw_status_line(f"{judged.stage}: {judged.claim}")
+                redraw_status_line(f"{obligation.stage}: {obligation.claim}")
 
         result = prove(
-            theory, tuple(parsed.obligation), effort, interruption.wrap_listener(listener), individuals
+            theory, tuple(parsed.obligation), limits, interrupts.wrap_listener(listener), individuals
         )
         redraw_status_line("")
         with open_stdout():
@@ -115,7 +115,7 @@ def _prove(parsed: argparse.Namespace, theory: Theory, mutant: Mutant | None) ->
             replay_until_violation(theory, start_of(theory, mutant), mutant.script) if mutant.script else None
         )
         result = replace(result, mutant=mutant.name, mutant_sentence=mutant.sentence, replay=replay)
-    delivery.write_and_show(
+    writer.write_and_show(
         serialize_proof(result),
         lambda console: print_proof(console, result),
         brief=replace(
@@ -125,27 +125,27 @@ def _prove(parsed: argparse.Namespace, theory: Theory, mutant: Mutant | None) ->
     return STATUS_BY_VERDICT[result.verdict]
 
 
-def _export_smtlib(theory: Theory, names: tuple[str, ...], name: str) -> ExitStatus:
-    """Write obligations as SMT-LIB into a folder."""
+def _export_smtlib(theory: Theory, names: tuple[str, ...], directory: str) -> ExitStatus:
+    """Write one SMT-LIB file per selected obligation into ``directory``, which must be new or empty."""
     from zabcheck.checker.proof.prover import select_obligations
     from zabcheck.checker.proof.smtlib import format_script, make_file_name
     from zabcheck.checker.proof.solver import Z3Encoder
 
-    todo = select_obligations(theory, names)
+    obligations = select_obligations(theory, names)
     language = Z3Encoder(theory)
     scripts = {
-        make_file_name(n, obligation): format_script(language, obligation)
-        for n, obligation in enumerate(todo, 1)
+        make_file_name(number, obligation): format_script(language, obligation)
+        for number, obligation in enumerate(obligations, 1)
     }
-    with open_empty_folder(name, "--smtlib") as folder:
+    with open_empty_folder(directory, "--smtlib") as folder:
         for file, text in scripts.items():
             (folder / file).write_text(text, encoding="utf-8")
     total = len(select_obligations(theory, ()))
-    written = (
-        f"{len(todo):,} of {total:,} obligations (a subset)"
-        if len(todo) < total
+    description = (
+        f"{len(obligations):,} of {total:,} obligations (a subset)"
+        if len(obligations) < total
         else f"{total:,} obligations"
     )
     with open_stdout() as stream:
-        stream.write(f"{written} in {folder}; each is proved if a solver answers unsat\n")
+        stream.write(f"{description} in {folder}; each is proved if a solver answers unsat\n")
     return ExitStatus.HOLDS

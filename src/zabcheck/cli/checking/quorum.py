@@ -1,4 +1,4 @@
-"""``zabcheck quorum``: whether any two quorums of a configured ensemble intersect, and what stops it."""
+"""``zabcheck quorum``: prove quorum intersection for a zoo.cfg, or check a membership change."""
 
 from __future__ import annotations
 
@@ -26,22 +26,21 @@ exit status: 0 any two quorums intersect, or the change is safe, 1 not so, or th
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("quorum", DESCRIPTION, EPILOG)
-    add_option(made, "FILE", "a zoo.cfg, or the dynamic part of one")
-    add_option(made, "NEW", "the configuration that the ensemble is to have instead", nargs="?")
-    text = "reconfig (default), or restart: one server after the other with the new file"
-    add_option(made, "--change-by WAY", text, choices=("reconfig", "restart"))
-    add_time_limit(made.add_argument_group("limits"))
-    add_json_option(made)
-    add_verbose_option(made)
-    return made
+    parser = CommandParser("quorum", DESCRIPTION, EPILOG)
+    add_option(parser, "FILE", "a zoo.cfg, or the dynamic part of one")
+    add_option(parser, "NEW", "the configuration that the ensemble is to have instead", nargs="?")
+    help_text = "reconfig (default), or restart: one server after the other with the new file"
+    add_option(parser, "--change-by WAY", help_text, choices=("reconfig", "restart"))
+    add_time_limit(parser.add_argument_group("limits"))
+    add_json_option(parser)
+    add_verbose_option(parser)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Analyze one configuration, or the change between two, and return the exit status."""
     parsed = build_parser().parse(arguments)
-    delivery = ReportWriter(parsed)
+    writer = ReportWriter(parsed)
     from zabcheck.checker.proof.quorum_intersection import analyse_quorum_system
     from zabcheck.formats.config.zoo_cfg import read_ensemble
     from zabcheck.reports.commands.quorum import print_quorums, serialize_quorums, summarize_quorums
@@ -62,11 +61,11 @@ def run(arguments: Sequence[str]) -> int:
         delivery.write_and_show(
             serialize_quorum_change(change), lambda console: print_quorum_change(console, change), brief=brief
         )
-        return STATUS_BY_VERDICT[brief.verdict]
+        return STATUS_BY_VERDICT[summary.verdict]
     if parsed.change_by:
         raise UsageError("--change-by needs two configurations: zabcheck quorum OLD NEW")
     analysis = analyse_quorum_system(ensemble.quorums.voters, ensemble.quorums.is_quorum, parsed.max_seconds)
-    delivery.write_and_show(
+    writer.write_and_show(
         serialize_quorums(ensemble, analysis),
         lambda console: print_quorums(console, ensemble, analysis),
         brief=replace(

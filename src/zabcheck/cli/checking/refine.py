@@ -1,4 +1,4 @@
-"""``zabcheck refine``: whether a model does only what abstract Zab allows, step by step."""
+"""``zabcheck refine``: check that a model refines abstract Zab, or the specification that the model declares."""
 
 from __future__ import annotations
 
@@ -38,47 +38,47 @@ exit status: 0 every step within the bounds is allowed, 1 a step is not, 2 wrong
 
 
 def build_parser() -> CommandParser:
-    """The options of the command, without those of any scope."""
-    made = CommandParser("refine", DESCRIPTION, EPILOG)
-    add_query_options(made)
+    """Build the parser of ``zabcheck refine``, without the model's scope options."""
+    parser = CommandParser("refine", DESCRIPTION, EPILOG)
+    add_query_options(parser)
     add_option(
-        made, "--counterexample", "follow a shortest run that violates a property, rather than every run"
+        parser, "--counterexample", "follow a shortest run that violates a property, rather than every run"
     )
-    limits = made.add_argument_group("limits (reaching one makes the verdict incomplete)")
+    limits = parser.add_argument_group("limits (reaching one makes the verdict incomplete)")
     add_option(limits, "--max-steps N", "steps of the model", type=IntegerParser(1))
     add_time_limit(limits)
-    output = made.add_argument_group("output")
+    output = parser.add_argument_group("output")
     add_json_option(output)
     add_diagram_options(output, "the run that leads to the wrong step")
     add_verbose_option(output)
-    return made
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Check the model's refinement mapping, report the result, and return the exit status."""
     model, parsed = build_parser().parse_and_load_model(arguments)
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
     if model.base.name not in REFINEMENTS:
         return _check_declared_refinements(model, parsed, arguments)
-    asked = build_query(model, parsed)
-    delivery = ReportWriter(parsed)
-    with show_progress(asked, quiet=parsed.quiet) as listener:
-        result = _check_against_abstract_zab(asked, parsed, listener)
+    query = build_query(model, parsed)
+    writer = ReportWriter(parsed)
+    with show_progress(query, quiet=parsed.quiet) as listener:
+        result = _check_against_abstract_zab(query, parsed, listener)
     if result is None:
         print_stderr("zabcheck: no property was seen violated, so there is no run to follow")
         return ExitStatus.UNDECIDED
     from zabcheck.reports.commands.refine import print_refinement, serialize_refinement, summarize_refinement
     from zabcheck.reports.html import build_refinement_page
 
-    result = replace(result, subject=asked.subject)
-    delivery.write_and_show(
+    result = replace(result, subject=query.subject)
+    writer.write_and_show(
         serialize_refinement(result),
         lambda console: print_refinement(console, result),
         page=lambda: build_refinement_page(result),
         brief=replace(
             summarize_refinement(result),
-            caveats=asked.remarks,
+            caveats=query.remarks,
             next_commands=(("more", format_command(parsed, "--verbose")),),
         ),
     )
@@ -88,7 +88,7 @@ def run(arguments: Sequence[str]) -> int:
 def _check_declared_refinements(
     model: Model[Any], parsed: argparse.Namespace, arguments: Sequence[str]
 ) -> int:
-    """Check the refinements that a model declares itself, which are properties like any other."""
+    """Delegate to ``zabcheck check``, selecting the properties that the model declares with ``@model.refines``."""
     from zabcheck.cli.checking import check
 
     names = [prop.name for prop in model.properties.values() if isinstance(prop, RefinementProperty)]
@@ -100,36 +100,39 @@ def _check_declared_refinements(
 
 
 def _check_against_abstract_zab(
-    asked: Query, parsed: argparse.Namespace, listener: Callable[[Progress], None]
+    query: Query, parsed: argparse.Namespace, listener: Callable[[Progress], None]
 ) -> RefinementResult | None:
-    """Follow every run, or one that violates a property, if there is one."""
+    """Check refinement for every step in the scope or, with ``--counterexample``, along a shortest counterexample.
+
+    Returns None if ``--counterexample`` was given and no property is violated.
+    """
     from zabcheck.checker.proof.refinement import check_refinement, check_refinement_of_run
     from zabcheck.model.abstract import THEORY
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
-    refinement = REFINEMENTS[asked.model.base.name]
+    refinement = REFINEMENTS[query.model.base.name]
     if not parsed.counterexample:
         limits = Limits(seconds=parsed.max_seconds)
-        options = Options((_pick_invariant(asked),), limits, on_progress=listener)
-        problem = Problem(asked.model, asked.varied_scope, options, asked.variants)
+        options = Options((_pick_invariant(query),), limits, on_progress=listener)
+        problem = Problem(query.model, query.varied_scope, options, query.variants)
         return check_refinement(problem, THEORY, refinement, parsed.max_steps)
-    options = Options(asked.options.properties, liveness=False, on_progress=listener)
-    problem = Problem(asked.model, asked.varied_scope, options, asked.variants)
-    found = run_search(problem).hits
+    options = Options(query.options.properties, liveness=False, on_progress=listener)
+    problem = Problem(query.model, query.varied_scope, options, query.variants)
+    discoveries = run_search(problem).hits
     violated = [
-        found[p.name]
+        discoveries[p.name]
         for p in problem.selection.checked
-        if p.kind is not PropertyKind.GOAL and p.name in found
+        if p.kind is not PropertyKind.GOAL and p.name in discoveries
     ]
     if not violated:
         return None
-    root, path = min(violated, key=lambda one: one.depth).build_path()
+    root, path = min(violated, key=lambda violation: violation.depth).build_path()
     return check_refinement_of_run(problem, THEORY, refinement, root, path)
 
 
-def _pick_invariant(asked: Query) -> str:
-    """One property, since none means all: they are not what is asked for."""
-    properties = asked.model.properties.values()
+def _pick_invariant(query: Query) -> str:
+    """Return the name of any applicable invariant, because selecting no property would check all of them."""
+    properties = query.model.properties.values()
     return next(
-        p.name for p in properties if p.kind is PropertyKind.INVARIANT and p.is_applicable(asked.scope)
+        p.name for p in properties if p.kind is PropertyKind.INVARIANT and p.is_applicable(query.scope)
     )

@@ -67,85 +67,84 @@ exit status: 0 a complete search found no violation, or a witness reaches its go
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("replay", DESCRIPTION, EPILOG)
-    add_option(made, "FILE", "the JSON report of a check or a simulation")
-    add_model_file_option(made)
-    add_option(made, "--release NAME", "model zookeeper: take it with this release, without the bug")
-    text = "model zookeeper: let unmodified servers of Apache ZooKeeper take it, step by step"
-    add_option(made, "--on apache", text, choices=("apache",))
-    add_option(made, "--jars DIR", "take it with Apache ZooKeeper's servers, which run from these jars")
-    add_option(made, "--data DIR", "keep what the servers write in this empty folder")
-    text = "print an expression over the state where it changes, such as 'len(servers[1].to_log) > 0' (repeatable)"
-    add_option(made, "--watch EXPR...", text)
-    add_search_limits(made)
-    add_option(made, "--no-cache", "do not read or write any cache when the stored query runs again")
-    add_json_option(made)
-    add_verbose_option(made)
-    return made
+    parser = CommandParser("replay", DESCRIPTION, EPILOG)
+    add_option(parser, "FILE", "the JSON report of a check or a simulation")
+    add_model_file_option(parser)
+    add_option(parser, "--release NAME", "model zookeeper: take it with this release, without the bug")
+    help_text = "model zookeeper: let unmodified servers of Apache ZooKeeper take it, step by step"
+    add_option(parser, "--on apache", help_text, choices=("apache",))
+    add_option(parser, "--jars DIR", "take it with Apache ZooKeeper's servers, which run from these jars")
+    add_option(parser, "--data DIR", "keep what the servers write in this empty folder")
+    help_text = "print an expression over the state where it changes, such as 'len(servers[1].to_log) > 0' (repeatable)"
+    add_option(parser, "--watch EXPR...", help_text)
+    add_search_limits(parser)
+    add_option(parser, "--no-cache", "do not read or write any cache when the stored query runs again")
+    add_json_option(parser)
+    add_verbose_option(parser)
+    return parser
 
 
-def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+def shown_trace(arguments: Sequence[str]) -> int:
+    """Replay a stored trace on the model and, where supported, on servers, and return the exit status."""
     parsed = build_parser().parse(arguments)
-    written = read_result(Path(parsed.file))
-    if written.differences:
-        return _replay_divergences(written.differences, parsed)
-    delivery = ReportWriter(parsed)
-    stored_trace = written.counterexample or written.witness
-    assert stored_trace is not None  # noqa: S101 - `read_result` refuses a file without a run
+    stored = read_result(Path(parsed.file))
+    if stored.differences:
+        return _replay_divergences(stored.differences, parsed)
+    writer = ReportWriter(parsed)
+    stored_trace = stored.counterexample or stored.witness
+    assert stored_trace is not None  # noqa: S101 - `read_result` rejects a file without a trace
     recorded = stored_trace.to_trace()
     parse_watch_expressions(recorded, parsed.watch)  # reject a mistyped expression before a long search
-    model = load_result_model(parsed.file, written.model, parsed.of)
+    model = load_result_model(parsed.file, stored.model, parsed.of)
     recipe = model if isinstance(model, Coordination) else None
     is_zookeeper = model.base.name == "zookeeper" and model.base is shipped("zookeeper")
-    for option, has_it, whose in (
+    for option, is_supported, supported_by in (
         ("data", recipe or is_zookeeper, "model zookeeper and recipes have"),
         ("release", is_zookeeper, "model zookeeper has"),
         ("on", is_zookeeper, "model zookeeper has"),
         ("jars", recipe or is_zookeeper, "model zookeeper and recipes have"),
     ):
-        if getattr(parsed, option) is not None and not has_it:
-            raise UsageError(f"--{option}: only {whose} servers that take it, not {model.name}")
-    asked = prepare_query(model, written.scope, variant=written.variants)
+        if getattr(parsed, option) is not None and not is_supported:
+            raise UsageError(f"--{option}: only {supported_by} servers that take it, not {model.name}")
+    asked = prepare_query(model, stored.scope, variant=stored.variants)
     require_known_steps(Stepper(model, asked.varied_scope).evaluator, recorded, parsed.file)
     if parsed.release is not None:
-        asked = prepare_query(model, written.scope | {"release": parsed.release})
+        asked = prepare_query(model, stored.scope | {"release": parsed.release})
         print_remarks(asked, parsed)
     asked = replace(
         asked, given=frozenset(collect_explicit_values(model, asked.scope))
-    )  # a file has all of them
-    can_act = (
+    )  # a result stores every bound
+    can_run_in_process = (
         is_zookeeper and not (parsed.on or parsed.jars) and _can_replay_in_process(asked.varied_scope, parsed)
     )
-    again = _replay_or_search(asked, written, recorded, parsed)
-    played: ServerReplayResult | None = None
+    again = _replay_or_search(asked, stored, recorded, parsed)
+    server_result: ServerReplayResult | None = None
     outcome: Outcome | None = None
     if recipe and again.result.trace and not again.result.is_witness:
-        played, outcome = _replay_with_kazoo(recipe, again, parsed)
+        server_result, outcome = _replay_with_kazoo(recipe, again, parsed)
     elif is_zookeeper and (parsed.on or parsed.jars):
-        played, outcome = _replay_on_apache(again, parsed)
-    elif can_act:
+        server_result, outcome = _replay_on_apache(again, parsed)
+    elif can_run_in_process:
         from zabcheck.conformance.in_process.replay import replay_in_process
 
         with _open_data_dir(parsed) as folder:
-            played = replay_in_process(again.evaluator, again.path, again.states, folder)
+            server_result = replay_in_process(again.evaluator, again.path, again.states, folder)
             outcome = validate(folder)
     from zabcheck.reports.commands.replay import print_replay, serialize_replay, summarize_replay
 
-    about, found = asked.subject, (played, outcome, parsed.data)
-    brief = summarize_replay(again.result, about, played, outcome)
-    delivery.write_and_show(
-        serialize_replay(again.result, *found),
-        lambda console: print_replay(console, again.result, about, *found),
-        brief=replace(brief, next_commands=tuple(_suggest_commands(parsed, played))),
+    subject, server_details = asked.subject, (server_result, outcome, parsed.data)
+    summary = summarize_replay(again.result, subject, server_result, outcome)
+    writer.write_and_show(
+        serialize_replay(again.result, *server_details),
+        lambda console: print_replay(console, again.result, subject, *server_details),
+        brief=replace(summary, next_commands=tuple(_suggest_commands(parsed, server_result))),
     )
     if parsed.watch and not parsed.quiet:
-        run = again.result.trace or recorded
-        delivery.show(
-            lambda console: print_watch_values(console, run, parse_watch_expressions(run, parsed.watch))
+        shown_trace = again.result.trace or recorded
+        writer.show(
+            lambda console: print_watch_values(console, shown_trace, parse_watch_expressions(shown_trace, parsed.watch))
         )
-    return STATUS_BY_VERDICT[brief.verdict]
+    return STATUS_BY_VERDICT[summary.verdict]
 
 
 def _replay_or_search(
@@ -179,8 +178,8 @@ def _replay_or_search(
     return replace(replayed, result=result)
 
 
-def _replay_divergences(written: Sequence[StoredDivergence], parsed: argparse.Namespace) -> int:
-    """Let real servers take the runs again in which they did something else than the model."""
+def _replay_divergences(divergences: Sequence[StoredDivergence], parsed: argparse.Namespace) -> int:
+    """Replay on Apache ZooKeeper the diverging runs that ``zabcheck conform`` stored."""
     if not (parsed.on or parsed.jars):
         raise UsageError(f"{parsed.file} has runs that real servers took another way: add --on apache")
     if parsed.data is not None:
@@ -188,35 +187,35 @@ def _replay_divergences(written: Sequence[StoredDivergence], parsed: argparse.Na
     from zabcheck.cli.checking.conform import make_evaluator, run_campaign
     from zabcheck.conformance.apache.random_runs import ModelRun
 
-    for each in written:
-        require_known_steps(make_evaluator(each.scope, lambda: None), each.trace.to_trace(), parsed.file)
+    for divergence in divergences:
+        require_known_steps(make_evaluator(divergence.scope, lambda: None), divergence.trace.to_trace(), parsed.file)
 
-    def runs(pause: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
-        for each in written:
-            given = {"release": parsed.release} if parsed.release else {}
-            made = make_evaluator(each.scope | given, pause)
-            path, states, _, reason = replay_steps(made, each.trace.to_trace())
+    def generate_runs(poll: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
+        for divergence in divergences:
+            overrides = {"release": parsed.release} if parsed.release else {}
+            run_evaluator = make_evaluator(divergence.scope | overrides, poll)
+            path, states, _, reason = replay_steps(run_evaluator, divergence.trace.to_trace())
             if reason:
                 print_stderr(f"zabcheck: the model takes another way now: {reason}")
-            yield each.seed, ModelRun(made, tuple(path), tuple(states))
+            yield divergence.seed, ModelRun(run_evaluator, tuple(path), tuple(states))
 
-    return run_campaign(parsed, runs, len(written), is_again=True)
+    return run_campaign(parsed, generate_runs, len(divergences), is_again=True)
 
 
 def _suggest_commands(
-    parsed: argparse.Namespace, played: ServerReplayResult | None
+    parsed: argparse.Namespace, server_result: ServerReplayResult | None
 ) -> Iterator[tuple[str, str]]:
-    """The commands that one would type next, each after what it is good for."""
+    """Yield (label, command) for the follow-up commands to suggest after a replay."""
     yield "every step", again_with(parsed, "--verbose")
-    if played and parsed.data:
+    if server_result and parsed.data:
         yield "what they recorded", shlex.join(["zabcheck", "validate", parsed.data])
-    elif played:
+    elif server_result:
         yield "keep their files", again_with(parsed, "--data", "servers")
 
 
 @contextmanager
 def _open_data_dir(parsed: argparse.Namespace) -> Iterator[Path]:
-    """The folder for what servers write."""
+    """Yield an empty directory for server data: the one given by ``--data``, or a temporary one."""
     with (
         tempfile.TemporaryDirectory(prefix="zabcheck-replay-") as temporary,
         open_empty_folder(parsed.data or temporary, "--data") as folder,
@@ -225,44 +224,44 @@ def _open_data_dir(parsed: argparse.Namespace) -> Iterator[Path]:
 
 
 def _replay_with_kazoo(
-    model: Coordination, run: ReplayedRun, parsed: argparse.Namespace
+    model: Coordination, replayed: ReplayedRun, parsed: argparse.Namespace
 ) -> tuple[ServerReplayResult, Outcome | None]:
-    """Let clients of real servers take the run of a recipe, and judge what the servers have recorded."""
+    """Replay a recipe's counterexample with kazoo clients on a local ensemble, and validate the recording."""
     with require_kazoo():
         from zabcheck.conformance.recipes.replay import (
             count_required_servers,
             explain_unsupported,
             replay_recipe,
         )
-    if why := explain_unsupported(model, run):
-        return ServerReplayResult(0, why), None
+    if reason := explain_unsupported(model, replayed):
+        return ServerReplayResult(0, reason), None
     with _open_data_dir(parsed) as folder:
-        ensemble = ensemble_of(folder, count_required_servers(run), parsed.jars)
+        ensemble = ensemble_of(folder, count_required_servers(replayed), parsed.jars)
         try:
             ensemble.start()
-            played = replay_recipe(model, run, ensemble)
+            result = replay_recipe(model, replayed, ensemble)
         finally:
             ensemble.stop()
-        return played, validate(folder)
+        return result, validate(folder)
 
 
-def _replay_on_apache(run: ReplayedRun, parsed: argparse.Namespace) -> tuple[ServerReplayResult, Outcome]:
-    """Let unmodified servers take the run, holding their threads, and judge what they have written."""
+def _replay_on_apache(replayed: ReplayedRun, parsed: argparse.Namespace) -> tuple[ServerReplayResult, Outcome]:
+    """Replay a trace on Apache ZooKeeper under the debugger, and validate the recording."""
     with require_kazoo():
         from zabcheck.conformance.apache.replay import replay_counterexample
     jars = Path(parsed.jars) if parsed.jars else find_installed_jar_dir()
     with _open_data_dir(parsed) as folder:
-        played = replay_counterexample(run.evaluator, run.path, run.states, folder, jars)
-        return played, validate(folder)
+        result = replay_counterexample(replayed.evaluator, replayed.path, replayed.states, folder, jars)
+        return result, validate(folder)
 
 
 def _can_replay_in_process(scope: Any, parsed: argparse.Namespace) -> bool:
-    """True if servers can take the run; if they cannot, the reason is said."""
+    """Return whether the in-process ensemble supports ``scope``. If not, print the reason, or raise with ``--data``."""
     from zabcheck.conformance.in_process.replay import explain_unsupported
 
-    why = explain_unsupported(scope)
-    if why and parsed.data is not None:
-        raise UsageError(f"--data: no servers take this run: {why}")
-    if why and not parsed.quiet:
-        print_stderr(f"zabcheck: no servers take this run: {why}")
-    return not why
+    reason = explain_unsupported(scope)
+    if reason and parsed.data is not None:
+        raise UsageError(f"--data: no servers take this run: {reason}")
+    if reason and not parsed.quiet:
+        print_stderr(f"zabcheck: no servers take this run: {reason}")
+    return not reason

@@ -1,4 +1,4 @@
-"""The part that `check` and `simulate` share: one long run, from the first progress to the report."""
+"""Running a search with a progress display and writing its reports; shared by ``check`` and ``simulate``."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 def add_output_options(parser: CommandParser) -> None:
-    """Add what is shown and written."""
+    """Add the report, diagram and verbosity options of a search."""
     output = parser.add_argument_group("output")
     add_json_option(output)
     add_ci_options(output)
@@ -45,25 +45,25 @@ def add_output_options(parser: CommandParser) -> None:
 
 
 @contextmanager
-def show_progress(asked: Query, *, quiet: bool) -> Iterator[Callable[[Progress], None]]:
-    """A listener to the progress of a search, which is shown on the terminal, and which Ctrl-C ends."""
+def show_progress(query: Query, *, quiet: bool) -> Iterator[Callable[[Progress], None]]:
+    """Yield a listener that displays search progress on standard error and stops the search on Ctrl-C."""
     from zabcheck.reports.tty.progress import create_reporter
 
     with (
-        InterruptHandler(quiet=quiet) as interruption,
-        create_reporter(sys.stderr, asked.title, quiet=quiet) as reporter,
+        InterruptHandler(quiet=quiet) as interrupts,
+        create_reporter(sys.stderr, query.title, quiet=quiet) as reporter,
     ):
-        yield interruption.wrap_listener(reporter)
+        yield interrupts.wrap_listener(reporter)
 
 
 def search_and_report(
-    parsed: argparse.Namespace, asked: Query, simulation: Simulation | None = None
+    parsed: argparse.Namespace, query: Query, simulation: Simulation | None = None
 ) -> CheckResult:
-    """Answer a question, showing its progress, and deliver the result."""
-    delivery = ReportWriter(parsed, EXPORT_FORMATS | EVENT_FORMATS)
+    """Run an exhaustive search, or ``simulation`` if given, then print the result and write the requested reports."""
+    writer = ReportWriter(parsed, EXPORT_FORMATS | EVENT_FORMATS)
     charts = check_destination(parsed.charts, "--charts")
-    with show_progress(asked, quiet=parsed.quiet) as listener:
-        result = run_and_explain(asked.with_progress_listener(listener), parsed.engine, simulation)
+    with show_progress(query, quiet=parsed.quiet) as listener:
+        result = run_and_explain(query.with_progress_listener(listener), parsed.engine, simulation)
     from zabcheck.reports.commands.check_suite import build_check_suite
     from zabcheck.reports.commands.check_summary import summarize_check
     from zabcheck.reports.commands.check_verbose import show_result
@@ -72,17 +72,17 @@ def search_and_report(
     from zabcheck.reports.json import serialize_check_result
     from zabcheck.reports.json_keys import SIMULATION, serialize
 
-    walks = f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
-    delivery.write_and_show(
+    walks_description = f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
+    writer.write_and_show(
         serialize_check_result(
-            _add_skipped_properties(result, asked), serialize(simulation, SIMULATION) if simulation else None
+            _add_skipped_properties(result, query), serialize(simulation, SIMULATION) if simulation else None
         ),
-        lambda console: show_result(console, result, walks=walks),
-        [build_check_suite(result, asked.title, parsed.model, format_command(parsed))],
+        lambda console: show_result(console, result, walks=walks_description),
+        [build_check_suite(result, query.title, parsed.model, format_command(parsed))],
         lambda: build_check_page(result),
-        lambda: _record_trace_events(result, asked),
+        lambda: _record_trace_events(result, query),
         dataclasses.replace(
-            summarize_check(result, walks), next_commands=tuple(_suggest_commands(parsed, result))
+            summarize_check(result, walks_description), next_commands=tuple(_suggest_commands(parsed, result))
         ),
     )
     if charts is not None:
@@ -90,45 +90,45 @@ def search_and_report(
     return result
 
 
-def _add_skipped_properties(result: CheckResult, asked: Query) -> CheckResult:
+def _add_skipped_properties(result: CheckResult, query: Query) -> CheckResult:
     """List the properties that ``--bug`` skips once the bug's own property is violated."""
     from zabcheck.checker.result import PropertyResult
 
-    if asked.options.properties or len(result.properties) != 1:
+    if query.options.properties or len(result.properties) != 1:
         return result
     note = "the search checked only the bug's own property; use --property or --all-violations"
     skipped = {
         name: PropertyResult("not checked", prop.kind.value, prop.sentence, note=note, where=prop.where)
-        for name, prop in asked.model.properties.items()
+        for name, prop in query.model.properties.items()
         if name not in result.properties
     }
     return dataclasses.replace(result, properties={**result.properties, **skipped})
 
 
 def _suggest_commands(parsed: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:
-    """The commands that one would type next, each after what it is good for."""
+    """Yield (label, command) for the follow-up commands to suggest after a search."""
     from zabcheck.reports.commands.guarantees import list_exercised
 
-    has_run = result.counterexample or result.witness
-    for name in () if has_run else list_exercised(result):
+    has_trace = result.counterexample or result.witness
+    for name in () if has_trace else list_exercised(result):
         if goal := result.properties[name].coverage_goal:
             yield f"run for {name}", format_command(parsed, "--witness", goal.name)
-    yield from ((each.purpose, each.command) for each in result.suggestions)
-    yield "every step" if has_run else "more", format_command(parsed, "--verbose")
-    if has_run and not parsed.html:
+    yield from ((suggestion.purpose, suggestion.command) for suggestion in result.suggestions)
+    yield "every step" if has_trace else "more", format_command(parsed, "--verbose")
+    if has_trace and not parsed.html:
         yield "as a page", format_command(parsed, "--html", "run.html")
-    if has_run and parsed.json:
-        own = ["--model", parsed.model] if is_model_path(parsed.model) else []
-        yield "take it again", shlex.join(["zabcheck", "replay", parsed.json, *own])
+    if has_trace and parsed.json:
+        model_option = ["--model", parsed.model] if is_model_path(parsed.model) else []
+        yield "take it again", shlex.join(["zabcheck", "replay", parsed.json, *model_option])
 
 
-def _record_trace_events(result: CheckResult, asked: Query) -> list[Base]:
-    """The counterexample or witness, taken once more, as events."""
+def _record_trace_events(result: CheckResult, query: Query) -> list[Base]:
+    """Replay the counterexample or witness and return it as trace events, or an empty list if there is none."""
     from zabcheck.checker.counterexample.replay import replay_trace
     from zabcheck.traces.step_matching.recorder import record_run
 
     trace = result.counterexample or result.witness
     if trace is None:
         return []
-    path = replay_trace(asked.model, asked.varied_scope, trace).path
-    return record_run(asked.model, asked.varied_scope, path, trace, "zabcheck")
+    path = replay_trace(query.model, query.varied_scope, trace).path
+    return record_run(query.model, query.varied_scope, path, trace, "zabcheck")

@@ -1,4 +1,4 @@
-"""``zabcheck simulate``: random walks, reproducible by their seed."""
+"""``zabcheck simulate``: search for violations with seeded random walks."""
 
 from __future__ import annotations
 
@@ -28,49 +28,49 @@ exit status: 1 a property is violated, 3 no violation was found (never 0: this i
 
 
 def build_parser() -> CommandParser:
-    """The options of the command, without those of any scope."""
-    made = CommandParser("simulate", DESCRIPTION, EPILOG)
-    add_query_options(made)
-    how = made.add_argument_group("the walks")
-    for name, least, most, what in (
+    """Build the parser of ``zabcheck simulate``, without the model's scope options."""
+    parser = CommandParser("simulate", DESCRIPTION, EPILOG)
+    add_query_options(parser)
+    walks = parser.add_argument_group("the walks")
+    for name, minimum, maximum, help_text in (
         ("walks", 1, MAX_INTEGER, "how many"),
         ("length", 1, 2**31 - 1, "most states of each"),
         ("seed", 0, 2**63 - 1, "the same seed, the same walks"),
     ):
         default = getattr(Simulation, name)
         add_option(
-            how,
+            walks,
             f"--{name} N",
-            f"{what} (default {default})",
-            type=IntegerParser(least, most),
+            f"{help_text} (default {default})",
+            type=IntegerParser(minimum, maximum),
             default=default,
         )
-    add_option(how, "--record FILE", "also write one walk as events, which zabcheck validate takes")
-    add_engine_option(how)
-    add_time_limit(made.add_argument_group("limits"))
-    add_output_options(made)
-    return made
+    add_option(walks, "--record FILE", "also write one walk as events, which zabcheck validate takes")
+    add_engine_option(walks)
+    add_time_limit(parser.add_argument_group("limits"))
+    add_output_options(parser)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Run the random walks, report the result, and return the exit status."""
     model, parsed = build_parser().parse_and_load_model(arguments)
-    asked = build_query(model, parsed)
-    _record_walk(parsed, asked)
+    query = build_query(model, parsed)
+    _record_walk(parsed, query)
     simulation = Simulation(seed=parsed.seed, walks=parsed.walks, length=parsed.length)
-    return STATUS_BY_VERDICT[search_and_report(parsed, asked, simulation).verdict]
+    return STATUS_BY_VERDICT[search_and_report(parsed, query, simulation).verdict]
 
 
-def _record_walk(parsed: argparse.Namespace, asked: Query) -> None:
-    """Write a walk as a recording, if that was asked for."""
-    where = check_destination(parsed.record, "--record")
-    if where is None:
+def _record_walk(parsed: argparse.Namespace, query: Query) -> None:
+    """Write one random walk as JSON Lines events if ``--record`` was given."""
+    output = check_destination(parsed.record, "--record")
+    if output is None:
         return
     from zabcheck.traces import jsonl
     from zabcheck.traces.step_matching.recorder import StepRecorder, record_walk
 
-    header = StepRecorder(asked.model).build_header(asked.scope, made_by="zabcheck simulate")
-    with open_stream(where) as stream:
+    header = StepRecorder(query.model).build_header(query.scope, made_by="zabcheck simulate")
+    with open_stream(output) as stream:
         jsonl.write(
-            [header, *record_walk(asked.model, asked.varied_scope, parsed.seed, parsed.length)], stream
+            [header, *record_walk(query.model, query.varied_scope, parsed.seed, parsed.length)], stream
         )

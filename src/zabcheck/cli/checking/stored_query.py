@@ -56,7 +56,7 @@ def run_stored_query(
 def _restore_options(model: Model[Any], stored: StoredResult, violated: str, defaults: Options) -> Options:
     """Infer the properties and search options of the query that produced ``stored``."""
     listed = {violated, *map(model.property_name, stored.properties)}
-    skipped = {model.property_name(name) for name, was in stored.properties.items() if was == "not checked"}
+    skipped = {model.property_name(name) for name, status in stored.properties.items() if status == "not checked"}
     checked = [p for p in model.properties.values() if p.name == violated or p.name in listed - skipped]
     # A result does not record whether its goals were required, so they are left out.
     names = tuple(p.name for p in checked if p.kind is not PropertyKind.GOAL)

@@ -1,4 +1,4 @@
-"""``zabcheck check MODEL --servers 2..4 --epochs 1,2``: one question in several scopes, and a table of the answers."""
+"""Parameter sweeps: ``zabcheck check MODEL --servers 2..4 --epochs 1,2`` checks every combination of the bounds."""
 
 from __future__ import annotations
 
@@ -22,8 +22,9 @@ if TYPE_CHECKING:
     from zabcheck.cli.arguments import CommandParser
 
 RANGE_OR_LIST = re.compile(r"[0-9]{1,9}(\.\.[0-9]{1,9}|(,[0-9]{1,9})+)")
+# A larger sweep is assumed to be a typo.
 MAX_QUERIES = 1000
-"""Questions in a table; more are a typing mistake."""
+# The ``dest`` of options that apply to one search only, and are therefore rejected in a sweep.
 SINGLE_SEARCH_OPTIONS = (
     "html",
     "export",
@@ -35,28 +36,28 @@ SINGLE_SEARCH_OPTIONS = (
     "resume",
     "witness",
 )
-"""Options, as they are parsed, that show or keep one search."""
 
 
 def expand_ranges(parser: CommandParser, arguments: Sequence[str]) -> list[list[str]]:
-    """The command lines that one stands for: each with a single value for every bound that has several."""
-    ours = {name for action in parser.option_actions for name in action.option_strings}
+    """Return one command line per combination of the bounds given as ranges (``2..4``) or lists (``1,2``)."""
+    command_options = {name for action in parser.option_actions for name in action.option_strings}
     words = [part for word in arguments for part in (word.split("=", 1) if word.startswith("--") else [word])]
     choices = [
-        _expand_range(before, word) if before.startswith("--") and before not in ours else [word]
-        for before, word in zip(["", *words], words, strict=False)
+        _expand_range(previous, word) if previous.startswith("--") and previous not in command_options else [word]
+        for previous, word in zip(["", *words], words, strict=False)
     ]
-    number = 1
-    for each in choices:
-        number *= len(each)
-    if number > MAX_QUERIES:
+    combinations = 1
+    for values in choices:
+        combinations *= len(values)
+    if combinations > MAX_QUERIES:
         raise UsageError(
-            f"these are {number:,} questions, and a table has at most {MAX_QUERIES:,}: give fewer bounds"
+            f"these are {combinations:,} questions, and a table has at most {MAX_QUERIES:,}: give fewer bounds"
         )
-    return [list(arguments)] if number == 1 else [list(chosen) for chosen in product(*choices)]
+    return [list(arguments)] if combinations == 1 else [list(chosen) for chosen in product(*choices)]
 
 
 def _expand_range(option: str, word: str) -> Sequence[str]:
+    """Return the values of a range or list such as ``2..4`` or ``1,2``, or ``[word]`` for any other word."""
     if not RANGE_OR_LIST.fullmatch(word):
         return [word]
     first, is_range, last = word.partition("..")
@@ -71,16 +72,16 @@ def _expand_range(option: str, word: str) -> Sequence[str]:
     return [str(number) for number in range(int(first), int(last) + 1)]
 
 
-def run_sweep(parsers: Sequence[CommandParser], lines: Sequence[Sequence[str]]) -> int:
-    """Ask each of several command lines in turn, and print a table. The exit status is that of the worst answer."""
-    parsed = [parser.parse_and_load_model(line) for parser, line in zip(parsers, lines, strict=True)]
-    first = parsed[0][1]
+def run_sweep(parsers: Sequence[CommandParser], command_lines: Sequence[Sequence[str]]) -> int:
+    """Check each command line in turn, print a table of the results, and return the worst exit status."""
+    parsed_lines = [parser.parse_and_load_model(line) for parser, line in zip(parsers, command_lines, strict=True)]
+    first = parsed_lines[0][1]
     for name in SINGLE_SEARCH_OPTIONS:
         if getattr(first, name, None):
             raise UsageError(f"--{name.replace('_', '-')} is for one search: give each bound a single value")
-    delivery = ReportWriter(first, {})
-    asked = [(build_query(model, words), words) for model, words in parsed]
-    answers = _run_queries(asked)
+    writer = ReportWriter(first, {})
+    queries = [(build_query(model, args), args) for model, args in parsed_lines]
+    results = _run_queries(queries)
     from zabcheck.reports.commands.check_suite import build_check_suite
     from zabcheck.reports.commands.sweep import (
         SweepRow,
@@ -90,50 +91,50 @@ def run_sweep(parsers: Sequence[CommandParser], lines: Sequence[Sequence[str]]) 
     )
 
     rows = [
-        SweepRow(_find_varying_bounds(words, parsed), result, format_command(words))
-        for (_, words), result in zip(asked, answers, strict=True)
+        SweepRow(_find_varying_bounds(args, parsed_lines), result, format_command(args))
+        for (_, args), result in zip(queries, results, strict=True)
     ]
-    brief = summarize_sweep(asked[0][0].model.name, rows)
+    summary = summarize_sweep(queries[0][0].model.name, rows)
     suites = [
-        build_check_suite(result, each.title, words.model, format_command(words))
+        build_check_suite(result, query.title, args.model, format_command(args))
         if result
-        else build_interrupted_suite(each.title, words.model)
-        for (each, words), result in zip(asked, answers, strict=True)
+        else build_interrupted_suite(query.title, args.model)
+        for (query, args), result in zip(queries, results, strict=True)
     ]
     from zabcheck.reports.tty.summary import print_summary
 
-    delivery.write_and_show(
-        serialize_sweep(brief.verdict, rows),
-        lambda console: print_summary(console, brief),
+    writer.write_and_show(
+        serialize_sweep(summary.verdict, rows),
+        lambda console: print_summary(console, summary),
         suites,
-        brief=brief,
+        brief=summary,
     )
-    return STATUS_BY_VERDICT[brief.verdict]
+    return STATUS_BY_VERDICT[summary.verdict]
 
 
 def _find_varying_bounds(
-    words: argparse.Namespace, parsed: Sequence[tuple[object, argparse.Namespace]]
+    args: argparse.Namespace, parsed_lines: Sequence[tuple[object, argparse.Namespace]]
 ) -> dict[str, int | str]:
-    """The bounds of a question that are not the same in all."""
-    every = [get_scope_overrides(other) for _, other in parsed]
+    """Return the bounds in ``args`` whose values are not the same throughout the sweep."""
+    all_bounds = [get_scope_overrides(other) for _, other in parsed_lines]
     return {
         name: value
-        for name, value in get_scope_overrides(words).items()
-        if any(other[name] != value for other in every)
+        for name, value in get_scope_overrides(args).items()
+        if any(other[name] != value for other in all_bounds)
     }
 
 
-def _run_queries(asked: Sequence[tuple[Query, argparse.Namespace]]) -> list[CheckResult | None]:
-    """The answers in turn; after an interruption, nothing for the questions that are left."""
+def _run_queries(queries: Sequence[tuple[Query, argparse.Namespace]]) -> list[CheckResult | None]:
+    """Run the queries in order. After an interrupt, the result of each remaining query is None."""
     from zabcheck.api import run_and_explain
 
-    answers: list[CheckResult | None] = []
+    results: list[CheckResult | None] = []
     try:
-        for each, words in asked:
-            with show_progress(each, quiet=words.quiet) as listener:
-                answers.append(run_and_explain(each.with_progress_listener(listener), words.engine))
-            if answers[-1] and answers[-1].reason == "interrupted":
+        for query, args in queries:
+            with show_progress(query, quiet=args.quiet) as listener:
+                results.append(run_and_explain(query.with_progress_listener(listener), args.engine))
+            if results[-1] and results[-1].reason == "interrupted":
                 break
     except KeyboardInterrupt:
         pass
-    return answers + [None] * (len(asked) - len(answers))
+    return results + [None] * (len(queries) - len(results))

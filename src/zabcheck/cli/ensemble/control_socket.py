@@ -1,6 +1,7 @@
-"""Orders to an ensemble that runs, from other terminals and from scripts: a socket in its folder.
+"""The Unix socket in an ensemble's directory through which other processes send shell commands.
 
-An order is a line of JSON text, and so is its answer, which may have several lines and tells a mistake apart.
+A request is one line holding a JSON string. The response is one line holding a JSON object, with either the command's
+output or an error message.
 """
 
 from __future__ import annotations
@@ -21,30 +22,30 @@ SOCKET_NAME = "control.socket"
 OUTPUT_KEY, ERROR_KEY = "said", "mistake"
 
 
-def send_command(folder: Path, order: str) -> str:
-    """Give an order to the ensemble that runs in a folder; what it says.
+def send_command(folder: Path, command: str) -> str:
+    """Send a shell command to the ensemble running in ``folder`` and return the command's output.
 
     Raises:
-        UsageError: None runs there, or it cannot do that.
+        UsageError: No ensemble is running there, or the command failed.
     """
     try:
         with _connect(folder) as connection, connection.makefile("rwb") as stream:
-            stream.write(json.dumps(order).encode() + b"\n")
+            stream.write(json.dumps(command).encode() + b"\n")
             stream.flush()
-            answer = json.loads(stream.readline() or "{}")
+            response = json.loads(stream.readline() or "{}")
     except OSError as error:
         raise UsageError(
             f"no ensemble runs in {folder} ({error.strerror}); zabcheck run --data {folder} starts one"
         ) from error
-    if OUTPUT_KEY not in answer:
-        raise UsageError(answer.get(ERROR_KEY, f"the ensemble in {folder} ended before it answered"))
-    return str(answer[OUTPUT_KEY])
+    if OUTPUT_KEY not in response:
+        raise UsageError(response.get(ERROR_KEY, f"the ensemble in {folder} ended before it answered"))
+    return str(response[OUTPUT_KEY])
 
 
 def _connect(folder: Path) -> socket.socket:
     connection = socket.socket(socket.AF_UNIX)
     try:
-        with contextlib.chdir(folder):  # the path of a socket must be short
+        with contextlib.chdir(folder):  # socket paths are limited to about 100 bytes
             connection.connect(SOCKET_NAME)
     except OSError:
         connection.close()
@@ -54,45 +55,45 @@ def _connect(folder: Path) -> socket.socket:
 
 @contextlib.contextmanager
 def bind_control_socket(folder: Path) -> Iterator[socket.socket]:
-    """The socket for orders to the ensemble in a folder; only its owner may run the ensemble.
+    """Yield a listening control socket in ``folder``. It also prevents a second ensemble from using the directory.
 
     Raises:
-        UsageError: It runs already.
+        UsageError: An ensemble is already running there, or the socket cannot be created.
     """
     with contextlib.suppress(OSError):
         _connect(folder).close()
         raise UsageError(
             f"an ensemble runs in {folder}; zabcheck run --data {folder} --tell status says more of it"
         )
-    with socket.socket(socket.AF_UNIX) as orders:
+    with socket.socket(socket.AF_UNIX) as listener:
         try:
             (folder / SOCKET_NAME).unlink(missing_ok=True)
             with contextlib.chdir(folder):
-                orders.bind(SOCKET_NAME)
+                listener.bind(SOCKET_NAME)
         except OSError as error:
             raise UsageError(f"cannot use {folder} for orders: {error.strerror}") from error
-        orders.listen()
+        listener.listen()
         try:
-            yield orders
+            yield listener
         finally:
             (folder / SOCKET_NAME).unlink(missing_ok=True)
 
 
 @contextlib.asynccontextmanager
-async def serve_commands(orders: socket.socket, obey: Callable[[str], Awaitable[str]]) -> AsyncIterator[None]:
-    """While entered, orders are taken."""
+async def serve_commands(listener: socket.socket, execute: Callable[[str], Awaitable[str]]) -> AsyncIterator[None]:
+    """Accept connections while the context is active, and pass the command of each to ``execute``."""
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(OSError, ValueError):
-            order = json.loads(await reader.readline())
+            command = json.loads(await reader.readline())
             try:
-                answer = {OUTPUT_KEY: await obey(str(order))}
+                response = {OUTPUT_KEY: await execute(str(command))}
             except UsageError as error:
-                answer = {ERROR_KEY: str(error)}
-            writer.write(json.dumps(answer).encode() + b"\n")
+                response = {ERROR_KEY: str(error)}
+            writer.write(json.dumps(response).encode() + b"\n")
             await writer.drain()
 
-    server = await asyncio.start_unix_server(serve, sock=orders)
+    server = await asyncio.start_unix_server(serve, sock=listener)
     try:
         yield
     finally:

@@ -1,4 +1,4 @@
-"""Faults while clients run a recipe: orders to their ensemble, each taken back before the next one."""
+"""Random fault injection during a recipe workload. Each server or link fault is undone before the next fault."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 
     from zabcheck.conformance.recipes.workload import RecipeWorkload
 
+# Maps each fault to the shell command that undoes it. With one fault at a time, a quorum remains or recovers.
 UNDO_COMMANDS = {
     "kill leader": "start",
     "kill follower": "start",
@@ -23,39 +24,38 @@ UNDO_COMMANDS = {
     "isolate leader": "heal",
     "cut leader follower": "heal",
 }
-"""By order, the one that takes it back: one server or link at a time, so that a quorum is left or comes back."""
 
+# Seconds. The upper end lets some sessions expire.
 FAULT_DURATION_RANGE = (0.2, 4.0)
-"""The fewest and most seconds of such a fault; some outlast a session."""
 
+# Seconds between faults.
 FAULT_INTERVAL_RANGE = (0.1, 1.0)
-"""The fewest and most seconds between two faults."""
 
+# Client faults barely affect the other clients, so they can be frequent.
 CLIENT_FAULT_PROBABILITY = 0.7
-"""The share of faults that are a client's, which the others hardly notice."""
 
 
 def inject_faults(
-    give: Callable[[str], object], company: RecipeWorkload, seconds: float, seed: int
+    execute: Callable[[str], object], workload: RecipeWorkload, seconds: float, seed: int
 ) -> Counter[str]:
-    """Let things go wrong for so long, and put all right. Returns how often each fault happened.
+    """Inject random client, server and link faults for ``seconds``, and return the count of each kind.
 
     Args:
-        give: gives an order to the ensemble.
-        company: the clients.
-        seconds: the time for faults, which ends early if the company's does.
-        seed: the same one gives the same faults, at the same distances.
+        execute: runs a shell command on the ensemble.
+        workload: the clients. Injection ends early if the workload stops.
+        seconds: how long to inject faults.
+        seed: determines the sequence of faults and their timing.
     """
-    random, happened = Random(seed), Counter[str]()
-    end = time.monotonic() + seconds
-    while time.monotonic() < end and not company.stopping.wait(random.uniform(*FAULT_INTERVAL_RANGE)):
+    random, counts = Random(seed), Counter[str]()
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline and not workload.stopping.wait(random.uniform(*FAULT_INTERVAL_RANGE)):
         if random.random() < CLIENT_FAULT_PROBABILITY:
-            happened[company.inject_client_fault(random)] += 1
+            counts[workload.inject_client_fault(random)] += 1
             continue
         fault = random.choice([*UNDO_COMMANDS])
-        with suppress(UsageError):  # nobody leads just now
-            give(fault)
-            happened[fault] += 1
-            company.stopping.wait(random.uniform(*FAULT_DURATION_RANGE))
-        give(UNDO_COMMANDS[fault])
-    return happened
+        with suppress(UsageError):  # no server has the role at the moment
+            execute(fault)
+            counts[fault] += 1
+            workload.stopping.wait(random.uniform(*FAULT_DURATION_RANGE))
+        execute(UNDO_COMMANDS[fault])
+    return counts

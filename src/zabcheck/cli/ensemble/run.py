@@ -1,4 +1,4 @@
-"""``zabcheck run``: an ensemble on this machine."""
+"""``zabcheck run``: start a local ensemble, send it a command, or run a recipe workload."""
 
 from __future__ import annotations
 
@@ -45,24 +45,23 @@ with --recipe: 0 all that was noted conforms, 1 a property is violated, or a cli
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("run", DESCRIPTION, EPILOG)
+    parser = CommandParser("run", DESCRIPTION, EPILOG)
     add_option(
-        made, "--data DIR", "the folder; one that has an ensemble goes on (default: a new one, which is kept)"
+        parser, "--data DIR", "the folder; one that has an ensemble goes on (default: a new one, which is kept)"
     )
-    add_option(made, "--servers N", "how many vote (default 3)", type=IntegerParser(2, 99))
-    add_option(made, "--observers N", "how many do not (default 0)", type=IntegerParser(0, 99))
-    text = "of the first server, the others count on (default 2181)"
-    add_option(made, "--client-port PORT", text, type=IntegerParser(1, 65000))
-    add_option(made, "--tick MS", "tickTime in milliseconds (default 500)", type=IntegerParser(10, 60_000))
+    add_option(parser, "--servers N", "how many vote (default 3)", type=IntegerParser(2, 99))
+    add_option(parser, "--observers N", "how many do not (default 0)", type=IntegerParser(0, 99))
+    help_text = "of the first server, the others count on (default 2181)"
+    add_option(parser, "--client-port PORT", help_text, type=IntegerParser(1, 65000))
+    add_option(parser, "--tick MS", "tickTime in milliseconds (default 500)", type=IntegerParser(10, 60_000))
     add_option(
-        made,
+        parser,
         "--set KEY=VALUE...",
         "a line in the zoo.cfg of all servers, such as snapCount=1000 (repeatable)",
     )
-    add_release_options(made)
-    add_option(made, "--tell ORDER", "give an order, such as 'kill leader', to the ensemble that runs in DIR")
-    recipe = made.add_argument_group("recipes")
+    add_release_options(parser)
+    add_option(parser, "--tell ORDER", "give an order, such as 'kill leader', to the ensemble that runs in DIR")
+    recipe = parser.add_argument_group("recipes")
     add_option(
         recipe, "--recipe NAME", "let clients run this recipe (zabcheck models), or that of a .py file"
     )
@@ -74,35 +73,35 @@ def build_parser() -> CommandParser:
     )
     add_option(recipe, "--seconds S", "for so long (default 30)", type=parse_seconds)
     add_option(recipe, "--seed N", "other faults (default 0)", type=IntegerParser(0, MAX_INTEGER))
-    text = "on these servers, such as a:2181,b:2181, without faults, below one new node that is deleted then"
-    add_option(recipe, "--hosts HOSTS", text)
-    return made
+    help_text = "on these servers, such as a:2181,b:2181, without faults, below one new node that is deleted then"
+    add_option(recipe, "--hosts HOSTS", help_text)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Run an ensemble until it is stopped, or handle ``--tell`` or ``--recipe``, and return the exit status."""
     parsed = build_parser().parse(arguments)
     _check_option_conflicts(parsed)
     if parsed.tell is not None:
-        if said := give(Path(parsed.data), parsed.tell):
+        if output := give(Path(parsed.data), parsed.tell):
             with open_stdout() as stream:
-                stream.write(f"{said}\n")
+                stream.write(f"{output}\n")
         return ExitStatus.HOLDS
-    play = None
+    runner = None
     if parsed.recipe is not None:
         from zabcheck.cli.ensemble.workload import WorkloadRunner
 
-        play = WorkloadRunner(parsed)
+        runner = WorkloadRunner(parsed)
         if parsed.hosts is not None:
-            asyncio.run(play.run_on_hosts(parsed.hosts, _create_history_dir(parsed)))
-            return play.validate_and_report()
+            asyncio.run(runner.run_on_hosts(parsed.hosts, _create_history_dir(parsed)))
+            return runner.validate_and_report()
     from zabcheck.cli.ensemble.shell import EnsembleShell
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
     ensemble = LocalEnsemble(_build_layout(parsed))
-    with bind_control_socket(ensemble.layout.folder) as orders:
-        asyncio.run(EnsembleShell(ensemble, quiet=parsed.quiet).run(orders, play))
-    return play.validate_and_report() if play else ExitStatus.HOLDS
+    with bind_control_socket(ensemble.layout.folder) as control_socket:
+        asyncio.run(EnsembleShell(ensemble, quiet=parsed.quiet).run(control_socket, runner))
+    return runner.validate_and_report() if runner else ExitStatus.HOLDS
 
 
 def check_paths(paths: CommandPaths) -> None:
@@ -136,7 +135,7 @@ def _is_foreign(home: Path) -> bool:
 
 
 def _check_option_conflicts(parsed: Namespace) -> None:
-    """Refuse options that need another one, or that say nothing beside another one."""
+    """Raise a `UsageError` for options that conflict or that lack a required companion option."""
     if parsed.data == "":
         raise UsageError("--data: expected a folder, not an empty name; without --data, a new one is made")
     if parsed.data is None and parsed.tell is not None:
@@ -157,7 +156,7 @@ def _check_option_conflicts(parsed: Namespace) -> None:
 
 
 def _create_history_dir(parsed: Namespace) -> Path:
-    """The folder for what clients note."""
+    """Return an empty directory for the client history: the one given by ``--data``, or a new temporary one."""
     if not parsed.data:
         return Path(mkdtemp(prefix="zabcheck-"))
     folder = Path(parsed.data)
@@ -171,20 +170,20 @@ def _create_history_dir(parsed: Namespace) -> Path:
 
 
 def _build_layout(parsed: Namespace) -> EnsembleLayout:
-    """The ensemble in the folder, with what was asked for besides."""
+    """Return the layout of the ensemble in ``--data``, or of a new one, with the command line's overrides."""
     from zabcheck.implementation.local.layout import EnsembleLayout
 
     settings, (release, bugs) = tuple(map(_parse_setting, parsed.set)), resolve_release_and_bugs(parsed)
     names = ("servers", "observers", "client_port", "tick")
-    given = {name: value for name in names if (value := getattr(parsed, name)) is not None}
-    there = EnsembleLayout.in_folder(Path(parsed.data)) if parsed.data else EnsembleLayout(Path())
-    layout = replace(there, release=release, bugs=bugs, settings=settings, **given)
+    overrides = {name: value for name in names if (value := getattr(parsed, name)) is not None}
+    existing = EnsembleLayout.in_folder(Path(parsed.data)) if parsed.data else EnsembleLayout(Path())
+    layout = replace(existing, release=release, bugs=bugs, settings=settings, **overrides)
     layout.check_settings()
     return layout if parsed.data else replace(layout, folder=Path(mkdtemp(prefix="zabcheck-")))
 
 
 def _parse_setting(setting: str) -> str:
-    """A line of ``zoo.cfg`` that a server of ours follows."""
+    """Convert ``--set KEY=VALUE`` to a zoo.cfg line, rejecting settings that the reference server lacks."""
     from zabcheck.formats.config.java_properties import JavaProperty
     from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS, find_unsupported_settings
 

@@ -1,4 +1,4 @@
-"""``zabcheck server``: run one server, as its ``zoo.cfg`` says."""
+"""``zabcheck server``: start one reference server from a zoo.cfg."""
 
 from __future__ import annotations
 
@@ -26,20 +26,19 @@ EPILOG = """\
 exit status: 0 the server was stopped, 2 it could not start or not go on; one line says why"""
 
 
+# Allocations between young-generation collections. A server creates few cycles and keeps most objects for long.
 GC_THRESHOLD = 20_000
-"""Objects after which Python looks for cycles: a server makes hardly any, and most that it keeps it keeps for long."""
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("server", DESCRIPTION, EPILOG)
-    add_option(made, "FILE", "the zoo.cfg")
-    add_release_options(made, "in an ensemble: ")
-    return made
+    parser = CommandParser("server", DESCRIPTION, EPILOG)
+    add_option(parser, "FILE", "the zoo.cfg")
+    add_release_options(parser, "in an ensemble: ")
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Run a standalone server or an ensemble member until SIGTERM or Ctrl-C."""
     parsed = build_parser().parse(arguments)
     from zabcheck.implementation.configuration import read_configuration
     from zabcheck.implementation.quorum_server import QuorumPeerMain
@@ -49,10 +48,10 @@ def run(arguments: Sequence[str]) -> int:
     gc.set_threshold(GC_THRESHOLD)
     configuration = read_configuration(Path(parsed.file))
     if not parsed.quiet and (
-        without := find_unsupported_settings(configuration.settings.properties.values())
+        ignored := find_unsupported_settings(configuration.settings.properties.values())
     ):
         print_stderr(
-            f"zabcheck: {parsed.file}: this server does without {', '.join(line.key for line in without)}"
+            f"zabcheck: {parsed.file}: this server does without {', '.join(line.key for line in ignored)}"
         )
     release, bugs = resolve_release_and_bugs(parsed)
     server = (
@@ -60,12 +59,12 @@ def run(arguments: Sequence[str]) -> int:
         if configuration.ensemble is None
         else QuorumPeerMain(configuration, release, bugs)
     )
-    asyncio.run(_serve(server, lambda what: None if parsed.quiet else print_stderr(f"zabcheck: {what}")))
+    asyncio.run(_serve(server, lambda message: None if parsed.quiet else print_stderr(f"zabcheck: {message}")))
     return ExitStatus.HOLDS
 
 
-async def _serve(server: StandaloneServer | QuorumPeerMain, told: Callable[[str], None]) -> None:
-    """Run a server until a signal comes."""
-    for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, server.stop)
-    await server.run(told)
+async def _serve(server: StandaloneServer | QuorumPeerMain, log: Callable[[str], None]) -> None:
+    """Run ``server`` until SIGTERM or SIGINT, passing its status messages to ``log``."""
+    for signum in (signal.SIGTERM, signal.SIGINT):
+        asyncio.get_running_loop().add_signal_handler(signum, server.stop)
+    await server.run(log)

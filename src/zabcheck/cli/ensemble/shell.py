@@ -1,4 +1,4 @@
-"""The terminal of an ensemble that runs: changes are printed, and orders are taken at a prompt."""
+"""The interactive shell of ``zabcheck run``."""
 
 from __future__ import annotations
 
@@ -24,12 +24,15 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 T = TypeVar("T")
+# Seconds.
 POLL_INTERVAL = 0.5
-"""Seconds between two looks."""
 
 
 class EnsembleShell:
-    """One thing at a time is done with the ensemble, so that looks and orders do not meet."""
+    """Supervisor of a local ensemble, which prints server state changes and executes shell commands.
+
+    `LocalEnsemble` calls block, so they run in a worker thread. A lock serializes polling and commands.
+    """
 
     def __init__(self, ensemble: LocalEnsemble, *, quiet: bool) -> None:
         self._ensemble = ensemble
@@ -40,38 +43,39 @@ class EnsembleShell:
         self._lock = asyncio.Lock()
         self._stopping = asyncio.Event()
         self._states: list[ServerState] = []
+        # (process, role, epoch, failure reason) by sid.
         self._last_printed: dict[int, tuple[str, str | None, int, str | None]] = {}
-        """by server, the state that was told last"""
+        # Printed at the prompt already, so polling must not repeat it.
         self._last_error = ""
-        """the last error that the prompt has told"""
         self._has_had_leader = False
 
-    async def run(self, orders: socket.socket, play: WorkloadRunner | None = None) -> None:
-        """Run the ensemble until ``quit``, Ctrl-C or SIGTERM, or until clients have run a recipe on it."""
+    async def run(self, control_socket: socket.socket, workload: WorkloadRunner | None = None) -> None:
+        """Start the ensemble, and stop it on ``quit``, Ctrl-C, SIGTERM or the end of ``workload``."""
         loop = asyncio.get_running_loop()
-        for number in (signal.SIGINT, signal.SIGTERM):
-            loop.add_signal_handler(number, self._stopping.set)
+        for signum in (signal.SIGINT, signal.SIGTERM):
+            loop.add_signal_handler(signum, self._stopping.set)
         try:
             await self._call_locked(self._ensemble.start)
             self._log(f"all that the servers write is in {self._ensemble.layout.folder}")
             self._log(f"clients connect to {self._ensemble.hosts}")
             self._log(f"{'help lists the orders; ' if self._has_prompt else ''}Ctrl-C stops the ensemble")
-            async with serve_commands(orders, self._execute):
-                await self._run_tasks(play)
+            async with serve_commands(control_socket, self._execute):
+                await self._run_tasks(workload)
         finally:
             await self._call_locked(self._ensemble.stop)
         self._log(
             f"stopped; zabcheck validate {quote(str(self._ensemble.layout.folder))} judges what they did"
         )
 
-    def _log(self, what: str) -> None:
+    def _log(self, message: str) -> None:
         if not self._quiet:
-            print_stderr(f"zabcheck: {what}")
+            print_stderr(f"zabcheck: {message}")
 
-    async def _run_tasks(self, play: WorkloadRunner | None) -> None:
+    async def _run_tasks(self, workload: WorkloadRunner | None) -> None:
+        """Run the poller, the workload and the prompt concurrently until the first of them finishes."""
         tasks = [asyncio.create_task(self._poll_until_stopped())]
-        if play:
-            tasks.append(asyncio.create_task(self._run_workload(play)))
+        if workload:
+            tasks.append(asyncio.create_task(self._run_workload(workload)))
         if self._has_prompt:
             tasks.append(asyncio.create_task(self._run_prompt()))
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -82,52 +86,51 @@ class EnsembleShell:
             if isinstance(outcome, Exception):
                 raise outcome
 
-    async def _run_workload(self, play: WorkloadRunner) -> None:
-        """Let clients run a recipe in a thread of their own, which gives orders; they end before the servers do."""
+    async def _run_workload(self, workload: WorkloadRunner) -> None:
+        """Run the workload in a thread. If cancelled, wait for it, so that clients stop before the servers."""
         loop = asyncio.get_running_loop()
 
-        def give(order: str) -> str:
-            self._log(order)
-            return asyncio.run_coroutine_threadsafe(self._execute(order), loop).result()
+        def execute(command: str) -> str:
+            self._log(command)
+            return asyncio.run_coroutine_threadsafe(self._execute(command), loop).result()
 
         folder = self._ensemble.layout.folder
-        running = asyncio.create_task(asyncio.to_thread(play.run, self._ensemble.hosts, folder, give))
+        running = asyncio.create_task(asyncio.to_thread(workload.run, self._ensemble.hosts, folder, execute))
         try:
             await asyncio.shield(running)
         except asyncio.CancelledError:
-            play.stop()
+            workload.stop()
             await running
 
     async def _execute(self, line: str) -> str:
-        """Carry out an order, to its end even if nobody waits for it any more."""
+        """Execute one shell command and return its output. The command completes even if the caller is cancelled."""
         if line.split() == ["quit"]:
             self._stopping.set()
             return ""
         return await asyncio.shield(self._call_locked(execute_command, self._ensemble, line))
 
-    async def _call_locked(self, do: Callable[P, T], *args: P.args, **options: P.kwargs) -> T:
-        """Do something with the ensemble, and nothing else meanwhile."""
+    async def _call_locked(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Call a blocking ensemble operation in a worker thread while holding the lock."""
         async with self._lock:
-            return await asyncio.to_thread(do, *args, **options)
+            return await asyncio.to_thread(function, *args, **kwargs)
 
     async def _poll_until_stopped(self) -> None:
-        """Look again and again, and say what has changed."""
         while not self._stopping.is_set():
             await self._poll_servers()
             with suppress(TimeoutError):
                 await asyncio.wait_for(self._stopping.wait(), POLL_INTERVAL)
 
     async def _poll_servers(self) -> None:
-        """Look at the servers, and say what has changed since the last look."""
+        """Read the state of every server and print the changes since the previous poll."""
         if not (folder := self._ensemble.layout.folder).exists():
             raise ServerError(f"{folder} is gone, and so the ensemble ends")
         self._states = await self._call_locked(self._ensemble.states)
         self._require_quorum()
         for state in self._states:
-            what = (state.process, state.role, state.epoch or 0, state.reason)
-            if self._last_printed.get(state.sid) == what:
+            summary = (state.process, state.role, state.epoch or 0, state.reason)
+            if self._last_printed.get(state.sid) == summary:
                 continue
-            self._last_printed[state.sid] = what
+            self._last_printed[state.sid] = summary
             if not state.reason:
                 self._log(f"server {state.sid}: {_format_state(state)}")
             elif state.reason not in self._last_error:
@@ -136,7 +139,7 @@ class EnsembleShell:
                 )
 
     def _require_quorum(self) -> None:
-        """Give up if there has been no leader yet, and too few servers could start for one."""
+        """Raise a `ServerError` if there has never been a leader and too few servers started to form a quorum."""
         self._has_had_leader = self._has_had_leader or any(state.role == "leader" for state in self._states)
         failed = {state.sid: state.reason for state in self._states if state.reason}
         if failed and not self._has_had_leader and not self._ensemble.layout.has_quorum(without=failed):
@@ -144,20 +147,20 @@ class EnsembleShell:
             raise ServerError(f"too few servers could start for a quorum: {reasons}")
 
     async def _run_prompt(self) -> None:
-        """Take orders from the terminal, with what each server is below."""
+        """Read and execute commands at a prompt, with the server status table as its toolbar."""
         from prompt_toolkit import PromptSession
         from prompt_toolkit.completion import DynamicCompleter, WordCompleter
         from prompt_toolkit.output import create_output
         from prompt_toolkit.patch_stdout import patch_stdout
 
-        def typed() -> str:
+        def get_typed_text() -> str:
             return session.default_buffer.document.text_before_cursor
 
         session: PromptSession[str] = PromptSession(
             "zabcheck> ",
             output=create_output(sys.stderr),
             completer=DynamicCompleter(
-                lambda: WordCompleter(list_completions(self._ensemble.layout.sids, typed()))
+                lambda: WordCompleter(list_completions(self._ensemble.layout.sids, get_typed_text()))
             ),
             bottom_toolbar=lambda: "\n".join(format_status_table(self._states, self._ensemble.cuts)),
             refresh_interval=POLL_INTERVAL,
@@ -169,8 +172,8 @@ class EnsembleShell:
                 except (EOFError, KeyboardInterrupt):
                     return
                 try:
-                    if said := line.strip() and await self._execute(line):
-                        print_stderr(said)
+                    if output := line.strip() and await self._execute(line):
+                        print_stderr(output)
                 except UsageError as error:
                     self._last_error = str(error)
                     print_error(self._last_error)

@@ -1,4 +1,4 @@
-"""Orders to an ensemble that runs, a line each, at the prompt and from elsewhere."""
+"""The commands that control a running local ensemble, such as ``kill leader`` and ``cut 1 2``."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ShellCommand:
-    """An order; its servers are numbers or roles behind it."""
+    """A command of the ensemble shell. Its arguments are server ids or role names."""
 
     usage: str
     description: str
     action: Callable[[LocalEnsemble, Sequence[int]], object]
+    # The accepted numbers of arguments.
     arity: range
-    """the numbers of servers that it may name"""
 
 
 MAX_ARGUMENTS = 1000
@@ -30,13 +30,13 @@ ROLES = ("leader", "follower", "observer")
 ARGUMENT_HELP = "N and M are numbers of servers, or leader, follower, observer"
 
 
-def _apply_to_each(name: str) -> Callable[[LocalEnsemble, Sequence[int]], object]:
-    """Do something to each of the servers, to all if none is named."""
-    return lambda ensemble, sids: [getattr(ensemble, name)(sid) for sid in sids or ensemble.layout.sids]
+def _apply_to_each(method: str) -> Callable[[LocalEnsemble, Sequence[int]], object]:
+    """Return an action that calls the ensemble's ``method`` for each named server, or for all if none is named."""
+    return lambda ensemble, sids: [getattr(ensemble, method)(sid) for sid in sids or ensemble.layout.sids]
 
 
 def _start_servers(ensemble: LocalEnsemble, sids: Sequence[int]) -> None:
-    """Start servers, and wait until it is known that they have."""
+    """Start servers and wait until they are up, raising an error if one fails to start."""
     ensemble.start(*sids)
     ensemble.require_started(*sids)
 
@@ -87,61 +87,61 @@ SHELL_COMMANDS = {
 
 
 def execute_command(ensemble: LocalEnsemble, line: str) -> str:
-    """Carry out the order in a line, except ``quit``, which is the caller's part; the answer, or an empty text.
+    """Parse and execute a shell command and return its output, which may be empty. The caller handles ``quit``.
 
     Raises:
-        UsageError: It says nothing that can be done, or it could not be done.
+        UsageError: The command is invalid or failed.
     """
     name, *words = line.split() or ["status"]
-    if (order := SHELL_COMMANDS.get(name)) is None:
+    if (command := SHELL_COMMANDS.get(name)) is None:
         raise UsageError(f"unknown order {name}{suggest_name(name, SHELL_COMMANDS)}; help lists them")
-    if len(words) not in order.arity:
-        raise UsageError(f"expected {order.usage}, not {line.strip()}")
-    order.action(ensemble, _resolve_sids(ensemble, words))
+    if len(words) not in command.arity:
+        raise UsageError(f"expected {command.usage}, not {line.strip()}")
+    command.action(ensemble, _resolve_sids(ensemble, words))
     if name == "help":
         return "\n".join(
-            [*(f"{each.usage:<14}  {each.description}" for each in SHELL_COMMANDS.values()), ARGUMENT_HELP]
+            [*(f"{entry.usage:<14}  {entry.description}" for entry in SHELL_COMMANDS.values()), ARGUMENT_HELP]
         )
     return "\n".join(format_status_table(ensemble.states(), ensemble.cuts)) if name == "status" else ""
 
 
 def _resolve_sids(ensemble: LocalEnsemble, words: Sequence[str]) -> list[int]:
-    """The servers that words name: each role is the next server that has it, in the latest epoch."""
-    found: list[int] = []
+    """Resolve arguments to server ids. A role selects a server not yet chosen, preferring the highest epoch."""
+    sids: list[int] = []
     states = sorted(ensemble.states(), key=lambda state: -(state.epoch or 0)) if {*words} & {*ROLES} else []
     for word in words:
         if word in ROLES:
-            having = [state.sid for state in states if state.role == word and state.sid not in found]
-            if not having:
-                raise UsageError(f"no {'other ' if found else ''}server is {word} now")
-            found.append(having[0])
+            matching = [state.sid for state in states if state.role == word and state.sid not in sids]
+            if not matching:
+                raise UsageError(f"no {'other ' if sids else ''}server is {word} now")
+            sids.append(matching[0])
         elif word.isascii() and word.isdigit():
             ensemble.layout.require(int(word))
-            found.append(int(word))
+            sids.append(int(word))
         else:
             raise UsageError(f"there is no server {word}{suggest_name(word, ROLES)}; {ARGUMENT_HELP}")
-    return found
+    return sids
 
 
 def list_completions(sids: Iterable[int], typed: str) -> list[str]:
-    """The words that can be next in a line, or go on with its last one."""
-    name, *words = f"{typed}-".split()  # a word that is being typed counts, even if it is empty yet
+    """Return the candidates for the word being typed at the end of ``typed``."""
+    name, *words = f"{typed}-".split()  # the suffix makes an empty last word count
     if not words:
         return list(SHELL_COMMANDS)
-    order = SHELL_COMMANDS.get(name)
-    return [*ROLES, *map(str, sids)] if order and len(words) < order.arity.stop else []
+    command = SHELL_COMMANDS.get(name)
+    return [*ROLES, *map(str, sids)] if command and len(words) < command.arity.stop else []
 
 
 def format_status_table(states: Iterable[ServerState], cuts: Iterable[tuple[int, int]]) -> list[str]:
-    """A line for each server, with its role, epoch and zxid, and lines for the links that are cut."""
+    """Return the lines of ``status``: each server's role, epoch and zxid, followed by the cut links."""
     lines = [f"{'server':<6}  {'process':<7}  {'role':<8}  {'epoch':>5}  zxid"]
     lines += [
         f"{state.sid:<6}  {state.process:<7}  {state.role or '-':<8}  {state.epoch or 0:>5}  {state.zxid or '-'}"
         for state in states
     ]
-    gone = set(cuts)
-    if both := sorted((a, b) for a, b in gone if a < b and (b, a) in gone):
-        lines.append("cut: " + ", ".join(f"{a}-{b}" for a, b in both))
-    if one_way := sorted((a, b) for a, b in gone if (b, a) not in gone):
+    blocked = set(cuts)
+    if two_way := sorted((a, b) for a, b in blocked if a < b and (b, a) in blocked):
+        lines.append("cut: " + ", ".join(f"{a}-{b}" for a, b in two_way))
+    if one_way := sorted((a, b) for a, b in blocked if (b, a) not in blocked):
         lines.append("nothing passes: " + ", ".join(f"{a} to {b}" for a, b in one_way))
     return lines

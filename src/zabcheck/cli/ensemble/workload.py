@@ -1,4 +1,4 @@
-"""``zabcheck run --recipe``: clients that run a recipe on real servers, and what came of it."""
+"""``zabcheck run --recipe``: run a recipe with kazoo clients on real servers and validate the client history."""
 
 from __future__ import annotations
 
@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 DEFAULT_SECONDS = 30.0
-"""Seconds that a recipe is run if nobody says how long."""
 HISTORY_FILE = "history.jsonl"
 VERDICTS = {
     ExitStatus.HOLDS: "conforms",
@@ -44,34 +43,34 @@ VERDICTS = {
     ExitStatus.OUTAGE: "inconclusive",
     ExitStatus.UNDECIDED: "inconclusive",
 }
+# Time that clients get to finish after Ctrl-C.
 INTERRUPT_GRACE_SECONDS = 2.0
-"""Seconds that clients have to come to the end after Ctrl-C."""
 
 
 def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tuple[Coordination, Any]:
-    """The model of a recipe, by its name or file, and the scope with so many clients and with these variants."""
+    """Load a recipe by name or path, and return its model and its scope with the given clients and variants."""
     model = load_model(word)
     if not isinstance(model, Coordination):
         raise UsageError(
             f"--recipe: {word} is no recipe; recipes are {', '.join(RECIPES)}, "
             "or the path of a .py file that makes one with coordination(...)"
         )
-    asked = api.prepare_query(model, {} if clients is None else {"clients": clients}, None, variants)
-    if asked.scope.earlier:
+    query = api.prepare_query(model, {} if clients is None else {"clients": clients}, None, variants)
+    if query.scope.earlier:
         raise UsageError(
-            f"--variant: {' '.join(variants)} shows in folders that have had {asked.scope.earlier} nodes, which "
+            f"--variant: {' '.join(variants)} shows in folders that have had {query.scope.earlier} nodes, which "
             f"takes days: zabcheck check {word} shows it"
         )
-    return model, asked.varied_scope
+    return model, query.varied_scope
 
 
 class WorkloadRunner:
-    """A recipe that clients run for some time; ``parsed`` are the arguments of the command."""
+    """One execution of ``zabcheck run --recipe``: runs the clients, injects faults and reports the verdict."""
 
     def __init__(self, parsed: Namespace) -> None:
         self._model, self._scope = load_recipe(parsed.recipe, parsed.clients, parsed.variant)
         if parsed.hosts is not None:
-            create_client(parsed.hosts)  # refuses what is no address
+            create_client(parsed.hosts)  # validates the connect string
         self._title = " with ".join([self._model.name, *parsed.variant])
         self._seconds = parsed.seconds or DEFAULT_SECONDS
         self._seed = parsed.seed or 0
@@ -82,33 +81,33 @@ class WorkloadRunner:
         self._result = WorkloadResult()
         self._faults = Counter[str]()
 
-    def run(self, hosts: str, folder: Path, give: Callable[[str], object] | None = None) -> None:
-        """Let clients run it.
+    def run(self, hosts: str, folder: Path, execute: Callable[[str], object] | None = None) -> None:
+        """Run the workload for the configured time. This call blocks.
 
         Args:
-            hosts: the servers, as kazoo takes them.
-            folder: the folder for the history.
-            give: gives an order to the ensemble; without it nothing goes wrong.
+            hosts: the ZooKeeper connect string.
+            folder: the directory for the client history.
+            execute: runs a shell command on the ensemble. If None, no faults are injected.
         """
         self._folder = folder
         with RecipeWorkload(
             self._model, self._scope, hosts, folder / HISTORY_FILE, self._stopping
-        ) as company:
-            if give:
-                self._faults = inject_faults(give, company, self._seconds, self._seed)
+        ) as workload:
+            if execute:
+                self._faults = inject_faults(execute, workload, self._seconds, self._seed)
             else:
-                company.stopping.wait(self._seconds)
-            self._result = company.finish(INTERRUPT_GRACE_SECONDS if self._is_interrupted else FINISH_TIMEOUT)
+                workload.stopping.wait(self._seconds)
+            self._result = workload.finish(INTERRUPT_GRACE_SECONDS if self._is_interrupted else FINISH_TIMEOUT)
 
     def stop(self) -> None:
-        """End it early."""
+        """Ask a running workload to stop early. May be called from another thread."""
         self._is_interrupted = True
         self._stopping.set()
 
     async def run_on_hosts(self, hosts: str, folder: Path) -> None:
-        """Run it on servers that others run, until Ctrl-C or SIGTERM at most."""
-        for number in (signal.SIGINT, signal.SIGTERM):
-            asyncio.get_running_loop().add_signal_handler(number, self.stop)
+        """Run the workload on external servers, without faults, stopping early on Ctrl-C or SIGTERM."""
+        for signum in (signal.SIGINT, signal.SIGTERM):
+            asyncio.get_running_loop().add_signal_handler(signum, self.stop)
         if not self._is_quiet:
             print_stderr(
                 f"zabcheck: {self._title} runs on {hosts} for {self._seconds:g} seconds; Ctrl-C ends it"
@@ -116,11 +115,11 @@ class WorkloadRunner:
         await asyncio.to_thread(self.run, hosts, folder)
 
     def validate_and_report(self) -> ExitStatus:
-        """Say what came of it."""
+        """Validate the recorded history, print the summary, and return the exit status."""
         outcome = api.validate(self._folder)
         status = self._compute_status(outcome)
         first, *lines = (*self._describe_violations(outcome), *self._describe_statistics(outcome))
-        brief = Summary(
+        summary = Summary(
             VERDICTS[status],
             f"{self._title}: {first}",
             caveats=tuple(lines),
@@ -128,46 +127,46 @@ class WorkloadRunner:
         )
         with open_stdout() as stream:
             if self._is_quiet:
-                stream.write(f"{brief.verdict_line}\n")
+                stream.write(f"{summary.verdict_line}\n")
             else:
-                print_summary(create_console(stream), brief)
+                print_summary(create_console(stream), summary)
         return status
 
     def _compute_status(self, outcome: Outcome) -> ExitStatus:
-        """The worse of what the clients and the validator say."""
-        played, status = self._result, compute_exit_status(outcome)
-        if played.unfenced or (played.stuck and not self._is_interrupted):
+        """Combine the validator's verdict with fencing failures and stuck clients into an exit status."""
+        result, status = self._result, compute_exit_status(outcome)
+        if result.unfenced or (result.stuck and not self._is_interrupted):
             return ExitStatus.VIOLATED
-        is_decided = played.rounds and not (played.is_unavailable or self._is_interrupted)
+        is_decided = result.rounds and not (result.is_unavailable or self._is_interrupted)
         return ExitStatus.UNDECIDED if status is ExitStatus.HOLDS and not is_decided else status
 
     def _describe_violations(self, outcome: Outcome) -> Iterator[str]:
-        """The faults, the worst first."""
-        played = self._result
-        if played.unfenced:
-            yield f"Fencing: {format_count(played.unfenced, 'use')} of what is protected came after somebody newer's"
+        """Yield one line per violation: fencing failures, then validator findings, then stuck clients."""
+        result = self._result
+        if result.unfenced:
+            yield f"Fencing: {format_count(result.unfenced, 'use')} of what is protected came after somebody newer's"
         for name, finding in {finding.property: finding for finding in reversed(outcome.findings)}.items():
             yield f"{name}: {finding.observed}"
-        for waiting in () if self._is_interrupted else played.stuck:
+        for waiting in () if self._is_interrupted else result.stuck:
             yield f"stuck: {waiting}, and nothing happens any more"
 
     def _describe_statistics(self, outcome: Outcome) -> Iterator[str]:
-        """Everything else that happened."""
-        played = self._result
-        clients, rounds = format_count(self._scope.clients, "client"), format_count(played.rounds, "round")
-        beliefs = (
-            f"one {belief}, {format_count(number, 'time')}" for belief, number in played.claims.items()
+        """Yield summary lines on the rounds, injected faults, client errors and validator verdict."""
+        result = self._result
+        clients, rounds = format_count(self._scope.clients, "client"), format_count(result.rounds, "round")
+        claims = (
+            f"one {claim}, {format_count(number, 'time')}" for claim, number in result.claims.items()
         )
-        yield f"{clients}, {rounds}: {'; '.join(beliefs) or 'nothing happened'}"
+        yield f"{clients}, {rounds}: {'; '.join(claims) or 'nothing happened'}"
         if self._faults:
             yield f"meanwhile: {', '.join(f'{fault} ({number})' for fault, number in self._faults.items())}"
         if self._is_interrupted:
             yield "it was ended early"
-        elif played.is_unavailable:
+        elif result.is_unavailable:
             yield "in the end no server let clients write, so that nobody can tell who is stuck"
-        if played.fatal_errors:
-            errors = ", ".join(f"{error} ({number})" for error, number in played.fatal_errors.items())
+        if result.fatal_errors:
+            errors = ", ".join(f"{error} ({number})" for error, number in result.fatal_errors.items())
             yield f"ended by an error: {errors}"
-        if played.fenced:
-            yield f"refused by its old token: {format_count(played.fenced, 'use')} of what is protected"
+        if result.fenced:
+            yield f"refused by its old token: {format_count(result.fenced, 'use')} of what is protected"
         yield f"all that was noted {outcome.verdict}: {outcome.reason}"

@@ -1,4 +1,4 @@
-"""``zabcheck validate --follow``: an ensemble as it runs, by the logs that its servers write."""
+"""``zabcheck validate --follow``: tail the logs of a running ensemble and validate them continuously."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from zabcheck.traces.live import LiveValidator
     from zabcheck.traces.results.outcome import Outcome
 
+# Seconds between reads of files that have not grown.
 POLL_INTERVAL = 0.3
-"""Seconds between two looks at files that do not grow."""
+# Seconds.
 MIN_VALIDATION_INTERVAL = 1.0
-"""Seconds between two judgements at least."""
+# Seconds between scans of the directories for new files.
 RESCAN_INTERVAL = 5.0
-"""Seconds between two looks for new files in folders."""
 
 
 def follow_logs(
@@ -34,25 +34,25 @@ def follow_logs(
     release: str | None,
     config: str | None,
     limits: Limits,
-    interruption: InterruptHandler,
-    say: Callable[..., None],
+    interrupts: InterruptHandler,
+    emit: Callable[..., None],
 ) -> tuple[OpenRecording, Outcome]:
-    """Say what changes until Ctrl-C, a limit, or the end of standard input; gives the last state."""
+    """Pass status changes to ``emit`` until Ctrl-C, a limit or the end of standard input; return the final result."""
     from zabcheck.traces.live import LiveValidator
     from zabcheck.traces.validate import check_limits
 
-    begun = time.monotonic()
-    given = _FollowedPaths(paths, release, config)
-    following = LiveValidator(given.open())
-    with interruption:
-        listener = interruption.wrap_listener(lambda _: check_limits(limits, begun))
+    started_at = time.monotonic()
+    sources = _FollowedPaths(paths, release, config)
+    validator = LiveValidator(sources.open())
+    with interrupts:
+        listener = interrupts.wrap_listener(lambda _: check_limits(limits, started_at))
         with suppress(StopSearch):
-            _print_changes(following, given, lambda: listener(None), say)
-    return following.recording, following.finish()
+            _print_changes(validator, sources, lambda: listener(None), emit)
+    return validator.recording, validator.finish()
 
 
 class _FollowedPaths:
-    """The paths that are followed. ``-`` is standard input."""
+    """The log files and directories being tailed. ``-`` stands for standard input."""
 
     def __init__(self, paths: Sequence[str], release: str | None, config: str | None) -> None:
         from zabcheck.traces.readers.logs.tail import StdinSpool
@@ -66,85 +66,91 @@ class _FollowedPaths:
         self._scanned_at = time.monotonic()
 
     def open(self) -> OpenRecording:
-        """The recording so far; of standard input enough to know whose log it is."""
+        """Open the recording as it is now. For standard input, wait until enough has arrived to identify a log."""
         from zabcheck.traces.ingest.recording import open_recording
 
         while True:
             if self._spool:
                 self._spool.wait_until_idle(POLL_INTERVAL, MIN_VALIDATION_INTERVAL)
-            is_all = self.has_ended or self._spool is None
-            with nullcontext() if is_all else suppress(UsageError):
-                whole = open_recording(self._names, *self._release_and_config)
-                if whole.files.logs:
-                    return whole
-                if is_all:
+            is_complete = self.has_ended or self._spool is None
+            with nullcontext() if is_complete else suppress(UsageError):
+                recording = open_recording(self._names, *self._release_and_config)
+                if recording.files.logs:
+                    return recording
+                if is_complete:
                     raise UsageError(f"{' '.join(self._names)}: no log of a server that could be followed")
             time.sleep(MIN_VALIDATION_INTERVAL)
 
     @property
     def has_ended(self) -> bool:
-        """True if nothing more comes from standard input."""
+        """Whether standard input is being followed and has reached its end."""
         return self._spool is not None and self._spool.has_ended
 
     def has_new_files(self) -> bool:
-        """True if there are files in the folders that were not there the last time, under any name."""
+        """Return whether a file appeared since the last scan, ignoring renames. Scans once per `RESCAN_INTERVAL`."""
         if time.monotonic() - self._scanned_at < RESCAN_INTERVAL:
             return False
         before, self._files, self._scanned_at = self._files, self._scan_files(), time.monotonic()
         return not self._files <= before
 
     def _scan_files(self) -> set[tuple[int, int]]:
+        """Return the (device, inode) pairs of the uncompressed files below the followed directories."""
         from zabcheck.traces.readers.logs.rotation import COMPRESSED_SUFFIX_PATTERN
         from zabcheck.traces.readers.logs.tail import get_file_id
 
-        inside = (file for name in self._names if Path(name).is_dir() for file in Path(name).rglob("*"))
-        found = {get_file_id(str(file)) for file in inside if not COMPRESSED_SUFFIX_PATTERN.search(file.name)}
-        return {file for file in found if file is not None}
+        files = (file for name in self._names if Path(name).is_dir() for file in Path(name).rglob("*"))
+        identities = {get_file_id(str(file)) for file in files if not COMPRESSED_SUFFIX_PATTERN.search(file.name)}
+        return {file for file in identities if file is not None}
 
 
 def _print_changes(
-    following: LiveValidator, given: _FollowedPaths, listen: Callable[[], None], say: Callable[..., None]
+    validator: LiveValidator, sources: _FollowedPaths, poll: Callable[[], None], emit: Callable[..., None]
 ) -> None:
-    """Tell the state at first, then events that change it, and the state again when it is another one."""
+    """Tail the logs, emitting the initial status, then each status change and each confirmed violation.
+
+    ``poll`` is called often and ends the loop by raising. Otherwise the loop ends only with standard input.
+    """
     from zabcheck.reports.text.events import format_time_of_day
     from zabcheck.reports.text.incident import describe_incident
     from zabcheck.reports.text.status_changes import describe_status_change, describe_violations
 
     state: object = None
-    known, suspected = set[str](), set[str]()
-    next_look, is_first, is_new = 0.0, True, True
+    reported, suspected = set[str](), set[str]()
+    next_validation, is_first, has_new_events = 0.0, True, True
     while True:
-        has_ended = given.has_ended
-        for event in following.poll_events():
-            is_new = True
-            listen()
-            if not is_first and (said := describe_status_change(event)):
-                say(f"{format_time_of_day(event.wall)} {said}".lstrip())
+        has_ended = sources.has_ended
+        for event in validator.poll_events():
+            has_new_events = True
+            poll()
+            if not is_first and (description := describe_status_change(event)):
+                emit(f"{format_time_of_day(event.wall)} {description}".lstrip())
         is_first = False
-        listen()
-        if (is_new or suspected - known) and (begun := time.monotonic()) >= next_look:
-            outcome, is_new = following.compute_outcome(), False
-            next_look = time.monotonic() + max(MIN_VALIDATION_INTERVAL, 10 * (time.monotonic() - begun))
-            before, found = state, outcome.incident
-            if found and (state := (found.is_outage, found.out, found.replaced, found.loss)) != before:
-                say(*describe_incident(outcome))
-            confirmed = describe_violations(outcome) & suspected - known  # another log may be a moment behind
-            say(*sorted(confirmed))
-            known, suspected = known | confirmed, describe_violations(outcome)
-        if following.is_caught_up:
+        poll()
+        if (has_new_events or suspected - reported) and (started_at := time.monotonic()) >= next_validation:
+            outcome, has_new_events = validator.compute_outcome(), False
+            # Spend at most about a tenth of the time on validation.
+            next_validation = time.monotonic() + max(MIN_VALIDATION_INTERVAL, 10 * (time.monotonic() - started_at))
+            previous_state, incident = state, outcome.incident
+            if incident and (state := (incident.is_outage, incident.out, incident.replaced, incident.loss)) != previous_state:
+                emit(*describe_incident(outcome))
+            # Report a violation only when it is seen twice, because another server's log may lag.
+            confirmed = describe_violations(outcome) & suspected - known
+            emit(*sorted(confirmed))
+            reported, suspected = reported | confirmed, describe_violations(outcome)
+        if validator.is_caught_up:
             if has_ended:
                 return
-            if given.has_new_files():
-                following.add_new_logs(given.open())
+            if sources.has_new_files():
+                validator.add_new_logs(sources.open())
             time.sleep(POLL_INTERVAL)
 
 
 def print_lines(*lines: str) -> None:
-    """Print lines at once; `Stop` if nobody reads them any longer."""
-    is_read = False
+    """Print and flush lines. If the reader has closed the pipe, raise the exception that stops the search."""
+    was_written = False
     with open_stdout() as stream:
         stream.writelines(f"{line}\n" for line in lines)
         stream.flush()
-        is_read = True
-    if not is_read:
+        was_written = True
+    if not was_written:
         raise StopSearch

@@ -1,4 +1,4 @@
-"""``zabcheck trace``: a recording as events, to keep or to read."""
+"""``zabcheck trace``: export a recording as JSON Lines events, or print it as a timeline."""
 
 from __future__ import annotations
 
@@ -21,16 +21,15 @@ EPILOG = "exit status: 0 done, 2 wrong usage, or nothing that can be read"
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("trace", DESCRIPTION, EPILOG)
-    add_recording_options(made)
-    add_option(made, "-o --output FILE", "write events here; - for standard output")
-    add_option(made, "--show", "print a timeline to read")
-    return made
+    parser = CommandParser("trace", DESCRIPTION, EPILOG)
+    add_recording_options(parser)
+    add_option(parser, "-o --output FILE", "write events here; - for standard output")
+    add_option(parser, "--show", "print a timeline to read")
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Print the timeline of a recording, write its events to ``--output``, or both."""
     parsed = build_parser().parse(arguments)
     output = check_destination(parsed.output, "--output")
     from zabcheck.reports.tty.console import create_console
@@ -39,9 +38,9 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.traces.diagnosis.timeline import Timeline, drop_duplicate_log_events
     from zabcheck.traces.ingest.recording import open_recording
 
-    whole = open_recording(parsed.paths, parsed.release, parsed.config, redaction=prepare_redaction(parsed))
+    recording = open_recording(parsed.paths, parsed.release, parsed.config, redaction=prepare_redaction(parsed))
     if output is None or parsed.show:
-        timeline = replace(Timeline.from_recording(whole), all_logs=True)
+        timeline = replace(Timeline.from_recording(recording), all_logs=True)
         with open_stdout() as stream:
             causes = timeline.happens_before
             print_timeline(
@@ -53,9 +52,9 @@ def run(arguments: Sequence[str]) -> int:
     if output is not None:
         count = None
         with open_stream(output) as stream:
-            count = jsonl.write(whole.export_events(), stream)
-        if count is not None and not parsed.quiet:  # unless the reader went away
+            count = jsonl.write(recording.export_events(), stream)
+        if count is not None and not parsed.quiet:  # None after a broken pipe
             print_stderr(f"zabcheck: {count:,} events in {output.name}")
-    for note in () if parsed.quiet else whole.notes:
+    for note in () if parsed.quiet else recording.notes:
         print_stderr(f"zabcheck: {note}")
     return ExitStatus.HOLDS

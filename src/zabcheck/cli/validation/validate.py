@@ -1,4 +1,4 @@
-"""``zabcheck validate``: whether what a real ensemble left behind is what the protocol allows."""
+"""``zabcheck validate``: check a real ensemble's logs, data directories and packet captures against the protocol."""
 
 from __future__ import annotations
 
@@ -43,33 +43,32 @@ exit status: 0 the recording conforms, 1 it violates a property, or acknowledged
              suffice to tell, 4 no violation, but at the end of the logs there is no leader, or a
              server cannot start or join"""
 
+# A longer recording is reduced to the events of its findings in the evidence directory.
 MAX_EVIDENCE_EVENTS = 1_000_000
-"""Events of a recording that is kept whole as evidence."""
+# With ``--each``, the first of these that any recording produced is the exit status.
 STATUS_PRECEDENCE = (ExitStatus.VIOLATED, ExitStatus.OUTAGE, ExitStatus.UNDECIDED, ExitStatus.HOLDS)
-"""Exit statuses of recordings, the one first that counts for several."""
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("validate", DESCRIPTION, EPILOG)
-    add_recording_options(made)
-    add_option(made, "--each", "each PATH is a recording of its own; coverage adds up")
-    add_option(made, "--follow", "read logs as they are written, and say what changes; - is standard input")
+    parser = CommandParser("validate", DESCRIPTION, EPILOG)
+    add_recording_options(parser)
+    add_option(parser, "--each", "each PATH is a recording of its own; coverage adds up")
+    add_option(parser, "--follow", "read logs as they are written, and say what changes; - is standard input")
     add_option(
-        made, "--recipe lock=PATH...", "find who stands twice in the line for a lock below PATH (repeatable)"
+        parser, "--recipe lock=PATH...", "find who stands twice in the line for a lock below PATH (repeatable)"
     )
-    limits = made.add_argument_group("limits (reaching one makes the verdict inconclusive)")
+    limits = parser.add_argument_group("limits (reaching one makes the verdict inconclusive)")
     add_memory_limit(limits)
     add_time_limit(limits)
-    add_json_option(made)
-    add_ci_options(made)
-    add_diagram_options(made.add_argument_group("to look at"), "the first violation")
-    add_verbose_option(made)
-    return made
+    add_json_option(parser)
+    add_ci_options(parser)
+    add_diagram_options(parser.add_argument_group("to look at"), "the first violation")
+    add_verbose_option(parser)
+    return parser
 
 
 def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
-    """The paths of the locks that were named."""
+    """Return the znode paths of the ``--recipe lock=PATH`` options, without trailing slashes."""
     for recipe in recipes:
         if not recipe.startswith("lock=/"):
             raise UsageError(f"--recipe {recipe}: logs tell of locks alone, as in --recipe lock=/path")
@@ -77,7 +76,7 @@ def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Validate one recording, or one per path with ``--each``, and return the worst exit status."""
     parsed = build_parser().parse(arguments)
     if parsed.follow and parsed.each:
         raise UsageError("--follow is for one ensemble, --each makes several recordings")
@@ -88,11 +87,11 @@ def run(arguments: Sequence[str]) -> int:
         raise UsageError(
             "--redact is for what can be shown to others, and --follow shows it here: leave one out"
         )
-    is_told, names = not parsed.quiet, prepare_redaction(parsed)
-    parsed.quiet = parsed.quiet or parsed.follow  # what it says as it goes is enough
-    delivery = ReportWriter(parsed)
-    say = print_lines if is_told and delivery.prints_text else lambda *_: None
-    if parsed.each and delivery.needs_diagram:
+    prints_changes, names = not parsed.quiet, prepare_redaction(parsed)
+    parsed.quiet = parsed.quiet or parsed.follow  # --follow has already printed the details
+    writer = ReportWriter(parsed)
+    emit = print_lines if prints_changes and writer.prints_text else lambda *_: None
+    if parsed.each and writer.needs_diagram:
         raise UsageError("--each makes several recordings: a page, picture or diagram is of one")
     from zabcheck.reports.commands.validate import (
         build_coverage_document,
@@ -108,46 +107,46 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.traces.validate import validate_recording
 
     suites, documents, statuses, coverage, page = [], [], set(), CoverageTracker(), None
-    interruption = InterruptHandler(quiet=parsed.quiet)
+    interrupts = InterruptHandler(quiet=parsed.quiet)
     for paths in [(path,) for path in parsed.paths] if parsed.each else [tuple(parsed.paths)]:
-        shown = paths if names is None else tuple(map(names.redact_file_path, paths))
+        shown_paths = paths if names is None else tuple(map(names.redact_file_path, paths))
         if parsed.follow:
-            whole, outcome = follow_logs(
-                paths, parsed.release, parsed.config, parse_limits(vars(parsed)), interruption, say
+            recording, outcome = follow_logs(
+                paths, parsed.release, parsed.config, parse_limits(vars(parsed)), interrupts, emit
             )
         else:
-            whole = open_recording(paths, parsed.release, parsed.config, locks, names)
-            with interruption, _show_read_progress(interruption) as listener:
-                outcome = validate_recording(whole, parse_limits(vars(parsed)), listener)
-        if whole.model_name is None:
+            recording = open_recording(paths, parsed.release, parsed.config, locks, names)
+            with interrupts, _show_read_progress(interrupts) as listener:
+                outcome = validate_recording(recording, parse_limits(vars(parsed)), listener)
+        if recording.model_name is None:
             coverage.merge(outcome.coverage)
-        page = build_validation_page(outcome, shown) if delivery.needs_diagram else None
-        documents.append(build_validation_document(outcome, whole.build_header(), shown))
-        suites.append(build_validation_suite(outcome, shown, format_command(parsed) if names is None else ""))
+        page = build_validation_page(outcome, shown_paths) if writer.needs_diagram else None
+        documents.append(build_validation_document(outcome, recording.build_header(), shown_paths))
+        suites.append(build_validation_suite(outcome, shown_paths, format_command(parsed) if names is None else ""))
         statuses.add(compute_exit_status(outcome))
-        delivery.show(
-            partial(show_validation, outcome=outcome, names=shown),
+        writer.show(
+            partial(show_validation, outcome=outcome, names=shown_paths),
             page,
             replace(
-                summarize_outcome(outcome, shown),
-                next_commands=tuple(_suggest_commands(parsed, outcome, shown)),
+                summarize_outcome(outcome, shown_paths),
+                next_commands=tuple(_suggest_commands(parsed, outcome, shown_paths)),
             ),
         )
     covered = coverage.summarize()
     if parsed.each and parsed.verbose:
-        delivery.show(lambda console: show_coverage(console, covered))
-    together = {"recordings": documents, "coverage": build_coverage_document(covered)}
-    document = together if parsed.each else documents[0]
-    delivery.write(document, suites, page, lambda: _select_evidence_events(whole, outcome))
+        writer.show(lambda console: show_coverage(console, covered))
+    combined = {"recordings": documents, "coverage": build_coverage_document(covered)}
+    document = combined if parsed.each else documents[0]
+    writer.write(document, suites, page, lambda: _select_evidence_events(recording, outcome))
     return next(status for status in STATUS_PRECEDENCE if status in statuses)
 
 
 def _suggest_commands(
     parsed: argparse.Namespace, outcome: Outcome, paths: tuple[str, ...]
 ) -> Iterator[tuple[str, str]]:
-    """The commands that one would type next, each after what it is good for."""
+    """Yield (label, command) for the follow-up commands to suggest after a validation."""
     if "-" in paths:
-        return  # that has been read, and is gone
+        return  # standard input cannot be read again
     yield "all there is", format_command(parsed, "--verbose")
     if outcome.first:
         if not (parsed.html or parsed.each):
@@ -155,35 +154,35 @@ def _suggest_commands(
         yield "every event", shlex.join(["zabcheck", "trace", "--show", *paths])
 
 
-def _select_evidence_events(whole: OpenRecording, outcome: Outcome) -> Iterator[Base]:
-    """The recording as events, each log of it; of a very long one, those that belong to what went wrong."""
+def _select_evidence_events(recording: OpenRecording, outcome: Outcome) -> Iterator[Base]:
+    """Yield all events of the recording or, above `MAX_EVIDENCE_EVENTS`, only those that the report shows."""
     from zabcheck.traces.diagnosis.lifecycle import ProcessStopped
 
     if outcome.events <= MAX_EVIDENCE_EVENTS:
-        yield from whole.export_events()
+        yield from recording.export_events()
     else:
-        yield whole.build_header()
+        yield recording.build_header()
         yield from (event for _, event in outcome.shown if not isinstance(event, ProcessStopped))
 
 
 @contextmanager
-def _show_read_progress(interruption: InterruptHandler) -> Iterator[Callable[[int, Base], None]]:
-    """A listener that tells a terminal how much was read, and that Ctrl-C ends."""
-    begun = time.monotonic()
+def _show_read_progress(interrupts: InterruptHandler) -> Iterator[Callable[[int, Base], None]]:
+    """Yield a listener that shows the number of events read on a terminal and stops validation on Ctrl-C."""
+    started_at = time.monotonic()
 
-    def show(read: tuple[int, Base]) -> None:
-        number, event = read
-        if number:
-            rate = number / (time.monotonic() - begun)
-            redraw_status_line(f"{number:,} events, {rate:,.0f}/s, reading {event.track}")
+    def show(progress: tuple[int, Base]) -> None:
+        event_count, event = progress
+        if event_count:
+            rate = event_count / (time.monotonic() - started_at)
+            redraw_status_line(f"{event_count:,} events, {rate:,.0f}/s, reading {event.track}")
 
-    listener = interruption.wrap_listener(show)
-    yield lambda number, event: listener((number, event))
+    listener = interrupts.wrap_listener(show)
+    yield lambda event_count, event: listener((event_count, event))
     redraw_status_line("")
 
 
 def compute_exit_status(outcome: Outcome) -> ExitStatus:
-    """The exit status that says what ``outcome`` says."""
+    """Return the exit status of a validation. Data loss counts as a violation, and a violation outranks an outage."""
     if outcome.has_lost:
         return ExitStatus.VIOLATED
     outage = outcome.incident is not None and outcome.incident.needs_help

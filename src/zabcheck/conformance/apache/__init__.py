@@ -1,22 +1,28 @@
-"""Unmodified servers of Apache ZooKeeper that take the steps of the model, in an order that somebody chooses.
+"""Deterministic replay of model runs on unmodified Apache ZooKeeper servers.
 
-No jar is patched. A debugger holds single threads at the entries of methods: there, where a step of the model ends and
-the next one begins. Letting one thread go on to its next place is taking one step.
+No jar is patched. A debugger sets breakpoints at the methods where one model step ends and the next begins, and
+suspends only the thread that hits one. Resuming that thread until its next breakpoint executes one model step. A *hit*
+is a thread suspended at a breakpoint. Proxies between the servers cut and reset links.
 
-==============  ===============================================================================
-`jdwp`          the Java debug wire protocol, as much of it as this needs
-`server`        a server whose threads stand where the model has a boundary
-`company`       all servers of a run, and the clients that write
-`named`         their addresses, where the ensemble changes
-`reaper`        ends them with the command, whatever becomes of that
-`steps`         each transition of the model as what is let go on
-`ballots`       those of an election whose votes are steps of their own
-`observed`      what a server has in memory and on disk, beside the model's state
-`answered`      a run with the answers that clients get before a server crashes
-`reenactment`   a whole run
-`conformance`   random runs
-`shorter`       a run with a difference, made as short as it can be
-`campaign`      many runs, and what was found in them
-`class_data`    servers start sooner with the classes that an earlier one has read
-==============  ===============================================================================
+==================  =======================================================================
+`jdwp`              a minimal Java Debug Wire Protocol client
+`server`            one JVM and its breakpoints
+`ensemble`          the JVMs of a run and the links between them
+`client`            the clients that issue and verify writes
+`host_aliases`      per-server hosts files, which keep the proxies working after ``reconfig``
+`reaper`            kills orphaned JVMs
+`cds_archive`       class data sharing, for faster JVM startup
+`steps`             maps each model transition to debugger actions
+`election_steps`    the same for vote-by-vote elections
+`state_comparison`  compares a server's memory and disk with the model
+`divergence`        the kinds of divergence
+`client_replies`    extends a counterexample so that clients get their replies before a crash
+`replay`            replays one run
+`random_runs`       generates runs
+`shrink`            minimizes a diverging run
+`campaign`          replays many runs and collects the divergences
+==================  =======================================================================
+
+May import the rest of ``conformance``, ``checker``, ``model``, ``formats``, ``traces``, ``implementation``, kazoo and
+platformdirs.
 """

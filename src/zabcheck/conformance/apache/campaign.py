@@ -1,4 +1,4 @@
-"""Runs of the model, each taken by real servers: whether the model is right about them."""
+"""Replays many model runs on Apache ZooKeeper, and confirms and shrinks the divergences."""
 
 from __future__ import annotations
 
@@ -24,78 +24,85 @@ if TYPE_CHECKING:
     from zabcheck.conformance.apache.shrink import DivergingRun
     from zabcheck.model.zookeeper.scope import Scope
 
+# The campaign gives up after this many runs in a row fail because of the host.
 MAX_CONSECUTIVE_FAILURES = 3
-"""Runs in a row that this machine cannot take, after which no other is tried."""
 
 
 class ConformanceCampaign:
-    """The findings so far, in runs that servers from ``jars`` take, each in a ``folder`` of its own.
+    """A series of replays on Apache ZooKeeper that keeps one shrunk divergence of each kind.
 
-    ``hear`` is called after each run, and with a sentence when there is a difference.
+    Args:
+        make_folder: returns a context manager that yields a fresh data directory for one replay.
+        jars: the directory of the ZooKeeper jars.
+        on_progress: called with an empty message after each run, and with a description of each new divergence.
     """
 
     def __init__(
         self,
-        folder: Callable[[], AbstractContextManager[Path]],
+        make_folder: Callable[[], AbstractContextManager[Path]],
         jars: Path,
-        hear: Callable[[ConformanceCampaign, str], None],
+        on_progress: Callable[[ConformanceCampaign, str], None],
     ) -> None:
-        self._make_folder, self._jars, self._on_progress = folder, jars, hear
+        self._make_folder, self._jars, self._on_progress = make_folder, jars, on_progress
         self.runs = self.steps = 0
         self.transition_counts = Counter[str]()
         self.differences: dict[str, ShrunkDivergence] = {}
-        """by kind"""
+        # Divergences that did not recur when the same steps were replayed.
         self.flaky: list[str] = []
+        # Host errors, one per run that could not be replayed.
         self.errors: list[str] = []
         self.is_interrupted = False
 
     def replay_all(
         self, runs: Iterable[tuple[int, ModelRun]], *, goes_on: bool, shortens: bool = True
     ) -> None:
-        """Let servers take runs, each with its seed.
+        """Replay (seed, run) pairs in order.
 
-        A difference ends that, unless it ``goes_on``; so do an interruption, and a machine that cannot do it.
+        Stops at an interrupt, after repeated host errors, and at the first divergence unless ``keep_going``.
         """
-        in_a_row = 0
+        consecutive_failures = 0
         try:
             for seed, run in runs:
                 try:
                     self._replay_and_shrink(seed, run, shortens=shortens)
-                    in_a_row = 0
+                    consecutive_failures = 0
                 except ServerError as error:
                     self.errors.append(str(error))
-                    in_a_row += 1
+                    consecutive_failures += 1
                 self._on_progress(self, "")
-                if in_a_row == MAX_CONSECUTIVE_FAILURES or (self.differences and not goes_on):
+                if consecutive_failures == MAX_CONSECUTIVE_FAILURES or (self.differences and not goes_on):
                     break
         except StopSearch:
             self.is_interrupted = True
 
     def _replay_and_shrink(self, seed: int, run: ModelRun, *, shortens: bool) -> None:
-        found, steps = self._replay_with_retry(run)
+        """Replay one run. Confirm a new kind of divergence with a second replay, then shrink and record it."""
+        diverging, steps = self._replay_with_retry(run)
         self.runs += 1
         self.steps += steps
         self.transition_counts.update(step.instance.name for step in run.path[:steps])
-        if found is None or found.kind in self.differences:
+        if diverging is None or diverging.kind in self.differences:
             return
         if not shortens:
-            self._record_difference(found, seed, is_shortest=True)
+            self._record_difference(diverging, seed, is_shortest=True)
             return
-        said = f"seed {seed}: {found.message}"
-        self._on_progress(self, f"{said}; making the run shorter, which can take minutes")
-        self.flaky.append(said)
-        if (again := self._find_divergence(found.run)) and again.kind == found.kind:
+        message = f"seed {seed}: {diverging.message}"
+        self._on_progress(self, f"{message}; making the run shorter, which can take minutes")
+        # Counted as flaky until confirmed, in case the second replay is interrupted.
+        self.flaky.append(message)
+        if (confirmed := self._find_divergence(diverging.run)) and confirmed.kind == diverging.kind:
             self.flaky.pop()
             self._record_difference(
                 again, seed, is_shortest=False
-            )  # somebody may end it before it is shorter
-            for least, is_shortest in shrink(again, self._find_divergence):
-                self._record_difference(least, seed, is_shortest=is_shortest)
+            )  # shrinking may be interrupted
+            for smaller, is_shortest in shrink(confirmed, self._find_divergence):
+                self._record_difference(smaller, seed, is_shortest=is_shortest)
 
-    def _record_difference(self, found: DivergingRun, seed: int, *, is_shortest: bool) -> None:
-        evaluator, path, states = found.run.evaluator, found.run.path, found.run.states
-        self.differences[found.kind] = ShrunkDivergence(
-            found.message,
+    def _record_difference(self, diverging: DivergingRun, seed: int, *, is_shortest: bool) -> None:
+        """Store a diverging run in the result, replacing any earlier one of the same kind."""
+        evaluator, path, states = diverging.run.evaluator, diverging.run.path, diverging.run.states
+        self.differences[diverging.kind] = ShrunkDivergence(
+            diverging.message,
             _list_bounds(evaluator.scope),
             build_trace(evaluator, states, path),
             seed,
@@ -103,30 +110,31 @@ class ConformanceCampaign:
         )
 
     def _replay_with_retry(self, run: ModelRun, *, is_last: bool = False) -> tuple[DivergingRun | None, int]:
-        """The step in which servers do something else, if there is one, and the number of those before.
+        """Replay ``run``, and return its diverging prefix, if any, and the number of steps that agreed.
 
-        A run is begun a second time if the machine could not do it: another process may have taken a port.
+        Retries once after a host error, since another process may have taken a port.
         """
         try:
-            with self._make_folder() as place:
-                played = replay_on_apache(run.evaluator, run.path, run.states, place, self._jars)
-            return truncate_at_divergence(run, played), played.steps
+            with self._make_folder() as folder:
+                result = replay_on_apache(run.evaluator, run.path, run.states, folder, self._jars)
+            return truncate_at_divergence(run, result), result.steps
         except (ServerError, OSError) as error:
             if is_last:
                 raise ServerError(str(error)) from error
         return self._replay_with_retry(run, is_last=True)
 
     def _find_divergence(self, run: ModelRun) -> DivergingRun | None:
+        """Replay ``run`` and return its diverging prefix; None if it conforms or the host fails."""
         try:
             return self._replay_with_retry(run)[0]
         except ServerError:
             return None
 
-    def build_result(self, asked: int, transitions: Iterable[str]) -> ConformanceResult:
-        """All of it, where so many runs were ``asked`` for, of a model with these transitions."""
+    def build_result(self, requested_runs: int, transitions: Iterable[str]) -> ConformanceResult:
+        """Summarize the campaign, with a coverage count for each of ``transitions`` that can be replayed."""
         return ConformanceResult(
             f"unmodified servers of ZooKeeper {detect_release(self._jars)}",
-            asked,
+            requested_runs,
             self.runs,
             self.steps,
             {name: self.transition_counts[name] for name in transitions if hasattr(StepExecutor, name)},
@@ -139,5 +147,5 @@ class ConformanceCampaign:
 
 
 def _list_bounds(scope: Scope) -> dict[str, int | str]:
-    """The bounds of a run, by name."""
+    """Return the value of every scope option by name."""
     return {option.name: getattr(scope, option.name) for option in list_options(type(scope))}

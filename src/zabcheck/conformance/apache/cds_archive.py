@@ -1,7 +1,7 @@
-"""The classes of Apache ZooKeeper's servers as the Java virtual machine has them in memory, kept in a file.
+"""A cached class data sharing (CDS) archive that speeds up the start of Apache ZooKeeper servers.
 
-A server that is started with it (``-XX:SharedArchiveFile``) need not read and verify two thousand classes again. Java
-itself sees whether it still fits the jars, and does without it if not.
+With ``-XX:SharedArchiveFile``, a JVM skips loading and verifying about two thousand classes. The JVM itself ignores an
+archive that no longer matches the jars.
 """
 
 from __future__ import annotations
@@ -18,30 +18,30 @@ from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 
 def list_archive_options(jars: Path) -> list[str]:
-    """The option with which servers from these jars share their class data, if there are any."""
-    kept = get_archive_path(jars)
-    return [f"-XX:SharedArchiveFile={kept}"] if kept.exists() else []
+    """Return the JVM options that use the cached archive for ``jars``; empty if there is no archive."""
+    archive = get_archive_path(jars)
+    return [f"-XX:SharedArchiveFile={archive}"] if archive.exists() else []
 
 
 def get_archive_path(jars: Path) -> Path:
-    """The file for these jars and this Java."""
-    import platformdirs  # noqa: PLC0415 - only for servers of Apache ZooKeeper
+    """Return the archive's path in the user cache, keyed by the Java binary and the jars."""
+    import platformdirs  # noqa: PLC0415 - needed only for Apache ZooKeeper
 
     java = Path(shutil.which("java") or "java").resolve()
     parts = (java, *sorted(jar.resolve() for jar in jars.glob("zookeeper-3*.jar")))
-    about = [f"{part} {part.stat().st_mtime_ns}" for part in parts if part.exists()]
-    name = sha256("\n".join([*map(str, build_classpath(jars.resolve())), *about]).encode()).hexdigest()[:16]
+    timestamps = [f"{part} {part.stat().st_mtime_ns}" for part in parts if part.exists()]
+    name = sha256("\n".join([*map(str, build_classpath(jars.resolve())), *timestamps]).encode()).hexdigest()[:16]
     return Path(platformdirs.user_cache_dir("zabcheck")) / "java" / f"{name}.jsa"
 
 
 def ensure_archive(jars: Path) -> None:
-    """Make the file, unless it is there: a server that has led writes it when it is told to stop."""
-    kept = get_archive_path(jars)
-    if kept.exists():
+    """Create the archive if it is missing, by starting two servers and having the leader dump its classes on exit."""
+    archive = get_archive_path(jars)
+    if archive.exists():
         return
     try:
-        kept.parent.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=kept.parent) as name:
+        archive.parent.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=archive.parent) as name:
             layout = EnsembleLayout(Path(name), 2, client_port=free_ports(2)[0], direct=True)
             ensemble, reaper = _ArchivingEnsemble(layout, jars), OrphanReaper(Path(name))
             try:
@@ -51,24 +51,25 @@ def ensure_archive(jars: Path) -> None:
             finally:
                 ensemble.stop()
                 reaper.close()
-            _get_dump_path(Path(name)).replace(kept)
+            _get_dump_path(Path(name)).replace(archive)
     except (OSError, ServerError):
-        return  # servers start without it, too
+        return  # the archive is only an optimization
 
 
 class _ArchivingEnsemble(ApacheEnsemble):
-    """Servers of which the one that will lead leaves its class data behind."""
+    """An ensemble whose server with the highest id, the future leader, writes a CDS archive when it exits."""
 
     def command(self, sid: int) -> list[str]:
-        """The command that runs a server."""
+        """Return the server's Java command line, with the archiving option for the future leader."""
         java, *rest = super().command(sid)
-        told = (
+        dump_options = (
             [f"-XX:ArchiveClassesAtExit={_get_dump_path(self.layout.folder)}"]
             if sid == self.layout.servers
             else []
         )
-        return [java, "-XX:+IgnoreUnrecognizedVMOptions", *told, *rest]
+        return [java, "-XX:+IgnoreUnrecognizedVMOptions", *dump_options, *rest]
 
 
 def _get_dump_path(folder: Path) -> Path:
+    """Return the temporary path to which the JVM writes the archive."""
     return folder / "classes.jsa"

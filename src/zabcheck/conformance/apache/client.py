@@ -1,4 +1,4 @@
-"""The clients that ask for the writes of a run, and look for them when it is over: what they saw is a file, too."""
+"""The kazoo clients that issue a run's writes, verify them afterwards, and record a client history."""
 
 from __future__ import annotations
 
@@ -25,93 +25,93 @@ if TYPE_CHECKING:
 
     from zabcheck.model.configuration import Configuration
 
+# Seconds to wait for a connection or a reply.
 CLIENT_TIMEOUT = 20.0
-"""Seconds that a client waits for a server, or for an answer."""
 CLIENT_ERRORS = (KazooException, KazooTimeoutError)
 
 
 class WriteClients:
-    """The writes that were asked for, each by a client of its own at the server that leads."""
+    """The clients of one replay. Each serving leader has one, which sends writes without waiting for the reply."""
 
     def __init__(self, port: Callable[[int], int], history: Path) -> None:
         self._port = port
         self._history = history
         self._clients: list[KazooClient] = []
         self._leader_clients: dict[int, KazooClient] = {}
-        """by leader that serves"""
+        # (incomplete history entry, kazoo async result) by write number.
         self._writes: dict[int, tuple[dict[str, Any], Any]] = {}
-        """by the number of a write: its line in the history so far, and what is to come"""
 
     def connect_to_leaders(self, leaders: Collection[int]) -> None:
-        """Connect to those who have begun to serve: with a write to be applied, a leader answers no new client."""
+        """Connect to each serving leader in advance: a leader with an unapplied write accepts no new session."""
         self._leader_clients = {sid: self._leader_clients.get(sid) or self._connect(sid) for sid in leaders}
 
     def write(self, leader: int) -> None:
-        """Ask a leader for the next write."""
+        """Send the next numbered create request to ``leader`` asynchronously."""
         number = len(self._writes) + 1
         client = self._leader_clients[leader]
-        line = self._start_history_entry("create", leader, get_znode_path(number), f"writer-{number}", client)
-        waits = client.create_async(get_znode_path(number), str(number).encode(), include_data=True)
-        waits.rawlink(lambda _: line.update(end=time.time()))
-        self._writes[number] = line, waits
+        entry = self._start_history_entry("create", leader, get_znode_path(number), f"writer-{number}", client)
+        pending = client.create_async(get_znode_path(number), str(number).encode(), include_data=True)
+        pending.rawlink(lambda _: entry.update(end=time.time()))
+        self._writes[number] = entry, pending
 
     def reconfigure(self, leader: int, old: Configuration, new: Configuration) -> None:
-        """Ask a leader for a change from this version: by joiners and leavers where ZooKeeper allows that."""
-        ask = partial(self._leader_clients[leader].reconfig_async, from_config=zxids.pack_zxid(old.version))
+        """Request a change from ``old`` to ``new``: incremental for majority quorums, otherwise non-incremental."""
+        reconfig = partial(self._leader_clients[leader].reconfig_async, from_config=zxids.pack_zxid(old.version))
         if isinstance(old.quorums, Majority) and isinstance(new.quorums, Majority):
             joining = ",".join(line for *_, line in set(new.lines) - set(old.lines))
-            ask(joining, ",".join(map(str, old.sids - new.sids)), None)
+            reconfig(joining, ",".join(map(str, old.sids - new.sids)), None)
         else:
-            ask(None, None, ",".join(encode_configuration(new).splitlines()[:-1]))
+            reconfig(None, None, ",".join(encode_configuration(new).splitlines()[:-1]))
 
     def await_reply(self, leader: int) -> None:
-        """Wait for the answer to the first write at a leader that has none, where there is one."""
-        waits = (
-            waits for line, waits in self._writes.values() if line["server"] == leader and not waits.ready()
+        """Wait for the reply to the oldest pending write at ``leader``, if there is one."""
+        pending = (
+            pending for entry, pending in self._writes.values() if entry["server"] == leader and not pending.ready()
         )
-        if first := next(waits, None):
+        if first := next(pending, None):
             first.wait(CLIENT_TIMEOUT)
 
     def verify_writes(self, servers: list[int]) -> list[str]:
-        """The answer that the client of each write got, and those of ``servers`` that have it now."""
+        """Check which of ``servers`` have each write, append the history, and return one sentence per write."""
         lines = []
-        with self._history.open("a", encoding="utf-8") as file:
-            for number, (line, waits) in self._writes.items():
-                told = f"a client was told that {get_znode_path(number)} is created"
+        with self._history.open("a", encoding="utf-8") as history:
+            for number, (entry, pending) in self._writes.items():
+                reply = f"a client was told that {get_znode_path(number)} is created"
                 try:
-                    line |= {
+                    entry |= {
                         "ok": True,
-                        "zxid": waits.get(timeout=CLIENT_TIMEOUT)[1].czxid,
+                        "zxid": pending.get(timeout=CLIENT_TIMEOUT)[1].czxid,
                         "value": str(number),
                     }
                 except CLIENT_ERRORS as error:
-                    line |= {"ok": None, "error": type(error).__name__}
-                    told = f"the client that created {get_znode_path(number)} was told nothing"
+                    entry |= {"ok": None, "error": type(error).__name__}
+                    reply = f"the client that created {get_znode_path(number)} was told nothing"
                 try:
-                    kept = _describe_holders(
-                        [sid for sid in servers if self._has_znode(sid, get_znode_path(number), file)],
+                    holders = _describe_holders(
+                        [sid for sid in servers if self._has_znode(sid, get_znode_path(number), history)],
                         servers,
                     )
                 except CLIENT_ERRORS:
-                    kept = f"in the end a server that serves does not answer in {CLIENT_TIMEOUT:.0f} s"
-                file.write(format_line(line))
-                lines.append(f"{told}; {kept}")
+                    holders = f"in the end a server that serves does not answer in {CLIENT_TIMEOUT:.0f} s"
+                history.write(format_line(entry))
+                lines.append(f"{reply}; {holders}")
         return lines
 
-    def _has_znode(self, sid: int, path: str, file: Any) -> bool:
-        """True if a server has a node, once it has all that its leader has."""
+    def _has_znode(self, sid: int, path: str, history: Any) -> bool:
+        """Sync with server ``sid`` and return whether it has ``path``. The read is appended to ``history``."""
         client = self._connect(sid)
         client.sync_async("/").get(timeout=CLIENT_TIMEOUT)
-        line = self._start_history_entry("get", sid, path, f"reader-{sid}", client)
+        entry = self._start_history_entry("get", sid, path, f"reader-{sid}", client)
         with suppress(NoNodeError):
             value, stat = client.get(path)
-            line |= {"ok": True, "value": value.decode(), "mzxid": stat.mzxid, "version": stat.version}
-        file.write(format_line({"ok": False, "error": "NoNodeError", "end": time.time()} | line))
-        return "mzxid" in line
+            entry |= {"ok": True, "value": value.decode(), "mzxid": stat.mzxid, "version": stat.version}
+        history.write(format_line({"ok": False, "error": "NoNodeError", "end": time.time()} | entry))
+        return "mzxid" in entry
 
     def _start_history_entry(
         self, op: str, sid: int, path: str, name: str, client: KazooClient
     ) -> dict[str, Any]:
+        """Return the history entry of an operation that starts now, without its outcome."""
         session = client.client_id[0] if client.client_id else None
         return {
             "client": name,
@@ -129,7 +129,7 @@ class WriteClients:
         return client
 
     def close(self) -> None:
-        """End all clients."""
+        """Close all sessions."""
         for client in self._clients:
             with suppress(Exception):
                 client.stop()
@@ -137,7 +137,7 @@ class WriteClients:
 
 
 def _describe_holders(holders: list[int], servers: list[int]) -> str:
-    """The servers that have a write, in words."""
+    """Describe which of the serving ``servers`` have a write."""
     if not servers:
         return "in the end no server answers"
     if not holders:

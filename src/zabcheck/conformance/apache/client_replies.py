@@ -1,7 +1,7 @@
-"""A run in which clients are told of what was committed before a server dies: the same violation, seen from outside.
+"""Extends a counterexample so that clients receive replies for committed writes before a server crashes.
 
-A shortest run leaves out what the violation does not need, and so the answer to the client whose write is lost. The
-steps that send it can be taken all the same: they change nothing but the memory of a server that is about to crash.
+A shortest counterexample omits the reply to the client whose write is lost, so the loss is not visible to clients. The
+inserted steps preserve the violation, because they change only the memory of a server that is about to crash.
 """
 
 from __future__ import annotations
@@ -19,30 +19,33 @@ if TYPE_CHECKING:
 def insert_reply_steps(
     evaluator: Evaluator, path: Sequence[PathStep], states: Sequence[State]
 ) -> tuple[Sequence[PathStep], Sequence[State]]:
-    """``path`` and ``states`` with these steps, or as they are where the run could not go on behind them."""
-    longer: list[PathStep] = []
-    reached = [states[0]]
-    for taken in path:
-        ahead = (
-            _drain_commit_thread(evaluator, reached[-1], taken)
-            if taken.instance.name == "crash"
+    """Return the run with the server's enabled ``commit_thread_apply`` steps inserted before each crash.
+
+    Returns the run unchanged if the insertion disables a later step.
+    """
+    new_path: list[PathStep] = []
+    new_states = [states[0]]
+    for original in path:
+        applies = (
+            _drain_commit_thread(evaluator, new_states[-1], original)
+            if original.instance.name == "crash"
             else iter(())
         )
-        for step, after in ahead:
-            longer.append(step)
-            reached.append(after)
-        after_it = evaluator.take_step(reached[-1], taken)
-        if after_it is None:
+        for step, after in applies:
+            new_path.append(step)
+            new_states.append(after)
+        successor = evaluator.take_step(new_states[-1], original)
+        if successor is None:
             return path, states
-        longer.append(taken)
-        reached.append(after_it)
-    return longer, reached
+        new_path.append(original)
+        new_states.append(successor)
+    return new_path, new_states
 
 
 def _drain_commit_thread(
     evaluator: Evaluator, state: State, crash: PathStep
 ) -> Iterator[tuple[PathStep, State]]:
-    """The steps that the commit thread of the server that crashes can still take."""
+    """Yield (step, successor state) while the commit thread of the server about to ``crash`` can apply a write."""
     for instance in evaluator.selection.transitions:
         if instance.name == "commit_thread_apply" and instance.arguments == crash.instance.arguments:
             step = PathStep(instance)

@@ -1,8 +1,8 @@
-"""Single votes, with ``--election fine``: which of them arrives, and when a candidate has waited long enough.
+"""Replay of ``--election fine``: controls the delivery of each vote and the expiry of ``finalizeWait``.
 
-A candidate says its vote again and again, and once more over each new connection; the model has the newest one alone.
-So all votes wait at the door of whom they are for, and a step lets in the one that the model has there. Those before it
-are turned away, as if a newer one had taken their place in time (``QuorumCnxManager.queueSendMap``).
+A real candidate resends its vote repeatedly, and again on every new connection, whereas the model's mailbox holds only
+the latest vote. All votes are therefore suspended at the receiver, and a step delivers the one that the model has.
+Earlier votes are dropped, as if the newer one had replaced them in ``QuorumCnxManager.queueSendMap``.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ if TYPE_CHECKING:
 
 
 def make_election_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
-    """The places where votes wait, and candidates that a quorum agrees with."""
+    """Return the breakpoints that hold incoming votes, and candidates whose proposal has a quorum."""
 
-    def is_decision(stop: BreakpointHit) -> bool:
-        """A quorum has the vote of a candidate, who now waits for a better one (``finalizeWait``)."""
-        votes = stop.vm.read_field(stop.read_argument("ackSet"), "map.size")
-        return server.role is Role.LOOKING and bool(votes > stop.vm.read_field(stop.this, "half"))
+    def is_decision(hit: BreakpointHit) -> bool:
+        """Return whether a quorum backs the candidate's proposal, so that it is about to enter ``finalizeWait``."""
+        votes = hit.vm.read_field(hit.read_argument("ackSet"), "map.size")
+        return server.role is Role.LOOKING and bool(votes > hit.vm.read_field(hit.this, "half"))
 
     return {
         "vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", _decode_vote),
@@ -40,45 +40,47 @@ def make_election_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
 
 
 def make_reconfig_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
-    """The place at which a vote is lost that would bring a later configuration, until the model has that step."""
+    """Return a breakpoint that drops votes carrying a newer configuration until the model adopts it."""
 
-    def is_held(stop: BreakpointHit) -> bool:
-        _decode_vote(stop)
-        is_later = stop.captured["version"] > server.config_version
-        # One that is held before its first election votes for nobody, which ends an election with weights.
-        said = stop.captured["vote"]
-        is_void = said and (said.round, said.role) == (0, Role.LOOKING) and not server.find_hit("election")
+    def drop_premature_vote(hit: BreakpointHit) -> bool:
+        _decode_vote(hit)
+        is_later = hit.captured["version"] > server.config_version
+        # A server suspended before its first election sends an empty vote, which would end a weighted election.
+        vote = hit.captured["vote"]
+        is_empty_vote = vote and (vote.round, vote.role) == (0, Role.LOOKING) and not server.find_hit("election")
         if (
-            stop.captured["version"] != server.adoptable_version if is_later else is_void
+            hit.captured["version"] != server.adoptable_version if is_later else is_empty_vote
         ) and server.role is Role.LOOKING:
-            stop.vm.force_early_return(stop)
+            hit.vm.force_early_return(hit)
         return False
 
-    return {"vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", is_held)}
+    return {"vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", drop_premature_vote)}
 
 
-def _decode_vote(stop: BreakpointHit) -> bool:
-    message = stop.read_argument("msg")
-    body = stop.vm.read_bytes(stop.vm.read_field(message, "buffer.hb"))
-    (said,) = ElectionDecoder(from_initiator=False).feed(len(body).to_bytes(4, "big") + body)
-    stop.captured["sender"] = stop.vm.read_field(message, "sid")
-    stop.captured["vote"] = decode_notification(said) if isinstance(said, VoteMessage) else None
-    stop.captured["version"] = (
-        config_string.decode_configuration(said.config).version
-        if isinstance(said, VoteMessage)
+def _decode_vote(hit: BreakpointHit) -> bool:
+    """Capture the sender, vote and configuration version of an incoming election message. Always returns True."""
+    message = hit.read_argument("msg")
+    body = hit.vm.read_bytes(hit.vm.read_field(message, "buffer.hb"))
+    (parsed,) = ElectionDecoder(from_initiator=False).feed(len(body).to_bytes(4, "big") + body)
+    hit.captured["sender"] = hit.vm.read_field(message, "sid")
+    hit.captured["vote"] = decode_notification(parsed) if isinstance(parsed, VoteMessage) else None
+    hit.captured["version"] = (
+        config_string.decode_configuration(parsed.config).version
+        if isinstance(parsed, VoteMessage)
         else ZERO_ZXID
     )
     return True
 
 
 class ElectionSteps:
-    """The steps of an election."""
+    """The election transitions of `StepExecutor`. Each public method is named after a model transition."""
 
     _ensemble: DebuggedEnsemble
     _servers: dict[int, DebuggedServer]
     _before: State
 
     def process_notification(self, receiver: int, sender: int) -> None:
+        """Deliver the vote that the model's mailbox holds from ``sender`` to ``receiver``."""
         server = self._servers[receiver]
         expected = self._before.mail[receiver][sender].content
         if self._before.servers[receiver].proposal:
@@ -86,60 +88,61 @@ class ElectionSteps:
         server.vm.resume(self._await_vote(server, sender, expected))
 
     def _await_vote(self, server: DebuggedServer, sender: int, expected: Notification) -> BreakpointHit:
-        """A vote at the door of whom it is for; older ones before it are turned away."""
-        others: list[Notification] = []
+        """Wait until the ``expected`` vote is held at ``server``, dropping earlier votes from ``sender``."""
+        dropped: list[Notification] = []
 
-        def arrived() -> BreakpointHit | None:
-            counting = self._servers[sender].find_hit("decision") if sender in self._servers else None
-            if counting and not self._before.servers[sender].finalizing:
-                counting.vm.resume(counting)  # a quorum that follows one who does not lead decides nothing
-            for stop in _list_held_votes(server, sender):
-                if stop.captured["vote"] == expected:
-                    return stop
-                others[:] = [stop.captured["vote"]]
-                server.vm.skip_method(stop)
+        def find_vote() -> BreakpointHit | None:
+            deciding = self._servers[sender].find_hit("decision") if sender in self._servers else None
+            if deciding and not self._before.servers[sender].finalizing:
+                counting.vm.resume(counting)  # a quorum for a server that is not leading decides nothing
+            for hit in _list_held_votes(server, sender):
+                if hit.captured["vote"] == expected:
+                    return hit
+                dropped[:] = [hit.captured["vote"]]
+                server.vm.skip_method(hit)
             return None
 
-        stop: BreakpointHit = server.wait_until(
-            arrived,
+        hit: BreakpointHit = server.wait_until(
+            find_vote,
             lambda: (
                 f"server {sender} does not tell server {server.sid}: {expected}"
-                + (f"; it said last: {others[0]}" if others else "")
+                + (f"; it said last: {dropped[0]}" if dropped else "")
             ),
         )
-        return stop
+        return hit
 
     def _await_votes_in_flight(self, sender: int) -> None:
-        """Let the votes of a server that is about to crash arrive where they are under way to."""
+        """Wait until the votes that the model has in flight from ``sender`` have arrived, before it crashes."""
         for receiver, server in self._servers.items():
             if receiver != sender and not self._before.are_apart(receiver, sender):
-                box = self._before.mail[receiver][sender]
-                if not box.is_empty:
-                    self._await_vote(server, sender, box.content)
+                mailbox = self._before.mail[receiver][sender]
+                if not mailbox.is_empty:
+                    self._await_vote(server, sender, mailbox.content)
 
     def election_connection_reset(self, receiver: int, sender: int) -> None:
-        """It breaks with a vote that one of them has just got, and connects again, as for the next vote."""
+        """Close the election connection between two servers, dropping one held vote, and reconnect them."""
 
-        def breaks() -> bool:
+        def try_reset() -> bool:
             for to, other in ((receiver, sender), (sender, receiver)):
                 vm = self._servers[to].vm
-                for stop in _list_held_votes(self._servers[to], other):
-                    if vm.read_field(stop.caller, "running"):
-                        vm.invoke(stop.thread, vm.read_field(stop.caller, "sw"), "finish", "()Z")
-                        vm.invoke(stop.thread, stop.this, "connectAll")
-                        vm.skip_method(stop)
+                for hit in _list_held_votes(self._servers[to], other):
+                    if vm.read_field(hit.caller, "running"):
+                        vm.invoke(hit.thread, vm.read_field(hit.caller, "sw"), "finish", "()Z")
+                        vm.invoke(hit.thread, hit.this, "connectAll")
+                        vm.skip_method(hit)
                         return True
             return False
 
         self._servers[receiver].wait_until(
-            breaks, lambda: f"servers {receiver} and {sender} do not tell each other a vote"
+            try_reset, lambda: f"servers {receiver} and {sender} do not tell each other a vote"
         )
 
     def finalize_election(self, server: int) -> None:
+        """Note whether the server will lead. `_advance_election` then resumes it past ``finalizeWait``."""
         self._servers[server].will_lead = get_proposed_vote(self._before.servers[server]).leader == server
 
     def resend_notifications(self, server: int) -> None:
-        """It does so by itself, again and again, until a quorum has its vote: so it is waited for now."""
+        """Wait for the vote to reach every reachable server. A real candidate resends until it has a quorum."""
         me = self._before.servers[server]
         deaf = {sid: other.deaf for sid, other in self._before.servers.items()}
         assert me.proposal is not None  # noqa: S101 - a candidate has a vote
@@ -148,7 +151,7 @@ class ElectionSteps:
                 self._await_vote(other, server, Notification(me.proposal, me.round, Role.LOOKING))
 
     def _advance_election(self, me: Server) -> None:
-        """Let a candidate go on until its vote and its role are those of the model."""
+        """Resume a candidate until its role, round and proposal equal those of ``me`` in the model."""
         server = self._servers[me.sid]
         if server.find_hit("election"):
             self._start_election(server)
@@ -157,31 +160,31 @@ class ElectionSteps:
             is_same = server.role is me.role and (
                 me.proposal is None or _read_proposal(server) == (me.round, me.proposal)
             )
-            stop = server.find_hit("decision")
-            if stop and not (is_same and me.finalizing):
-                server.vm.resume(stop)
+            hit = server.find_hit("decision")
+            if hit and not (is_same and me.finalizing):
+                server.vm.resume(hit)
                 return False
-            return is_same and bool(stop) == me.finalizing
+            return is_same and bool(hit) == me.finalizing
 
         server.wait_until(agrees, lambda: _describe_vote_mismatch(server, me))
         if me.is_learner:
             server.await_hit("connect")
 
     def _start_election(self, server: DebuggedServer) -> None:
-        """Let a server begin an election, and wait for its first vote."""
+        """Resume a server at ``lookForLeader`` and wait until it has incremented its round."""
         before = server.round
         server.resume_at("election")
         server.wait_until(lambda: server.round > before, lambda: f"server {server.sid} does not vote")
 
 
 def _list_held_votes(server: DebuggedServer, sender: int) -> list[BreakpointHit]:
-    """The votes of a server that wait at the door of another."""
+    """Return the votes from ``sender`` that are suspended at ``server``, oldest first."""
     with server.vm.changed:
-        return [stop for stop in server.breakpoints["vote"].hits if stop.captured["sender"] == sender]
+        return [hit for hit in server.breakpoints["vote"].hits if hit.captured["sender"] == sender]
 
 
 def _read_proposal(server: DebuggedServer) -> tuple[int, Vote]:
-    """The round and the vote of a candidate (``FastLeaderElection.getVote``)."""
+    """Read a candidate's current round and proposed vote (``FastLeaderElection.getVote``)."""
     leader, last, epoch = (
         server.vm.read_field(server.peer, f"electionAlg.{name}")
         for name in ("proposedLeader", "proposedZxid", "proposedEpoch")
@@ -190,8 +193,9 @@ def _read_proposal(server: DebuggedServer) -> tuple[int, Vote]:
 
 
 def _describe_vote_mismatch(server: DebuggedServer, me: Server) -> str:
+    """Describe a candidate's role, vote and round next to those of ``me`` in the model."""
     round_, vote = _read_proposal(server)
-    has = f"is {server.role.value} and votes {vote} in round {round_}"
-    said = f"{me.role.value}" + (f" and votes {me.proposal} in round {me.round}" if me.proposal else "")
-    waits = ", with a quorum" * bool(server.find_hit("decision")), ", with a quorum" * me.finalizing
-    return f"server {server.sid} {has}{waits[0]}, in the model it is {said}{waits[1]}"
+    actual = f"is {server.role.value} and votes {vote} in round {round_}"
+    expected = f"{me.role.value}" + (f" and votes {me.proposal} in round {me.round}" if me.proposal else "")
+    quorum_notes = ", with a quorum" * bool(server.find_hit("decision")), ", with a quorum" * me.finalizing
+    return f"server {server.sid} {actual}{quorum_notes[0]}, in the model it is {expected}{quorum_notes[1]}"

@@ -1,4 +1,4 @@
-"""The processes of an ensemble under a debugger, what is between them, and the one client that writes."""
+"""An Apache ZooKeeper ensemble under the debugger: its processes, network links and clients."""
 
 from __future__ import annotations
 
@@ -32,33 +32,34 @@ if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import ServerState
     from zabcheck.model.zookeeper.scope import Scope
 
+# The first release with every breakpoint method (``MessageTracker``, ``LearnerHandler.packetSize``).
 MIN_RELEASE = "3.6.0"
-"""The first release with all methods at which threads are held (``MessageTracker``, ``LearnerHandler.packetSize``)."""
+# A server exits when its disk is full, which must not count as a divergence.
 MIN_FREE_BYTES = 2**20
-"""Bytes that a disk must have left: a server that cannot write ends by itself."""
+# Seconds for freely running servers to elect a leader.
 LEADER_TIMEOUT = 60.0
-"""Seconds in which servers that nobody holds must have a leader."""
+# Long enough that no timeout fires between two steps.
 TICK_TIME_MS = 60_000
-"""Milliseconds: no time-out comes between two steps."""
+# Local sessions need no transaction, so the log contains only the model's writes.
 SETTINGS = ("localSessionsEnabled=true", "minSessionTimeout=4000", "maxSessionTimeout=3600000")
-"""A session that one server alone knows needs no transaction."""
+# Any client may reconfigure the ensemble, down to a single voter.
 RECONFIG_SETTINGS = ("standaloneEnabled=false", "skipACL=yes")
-"""Any client may change the ensemble, down to one voter."""
 JVM_OPTIONS = (
+    # Flush the log after every record.
     "-Dzookeeper.maxBatchSize=1",
+    # A leader syncs from its log only if the log is smaller than the snapshot.
     "-Dzookeeper.preAllocSize=0",
     "-Dzookeeper.snapshot.trust.empty=true",
+    # Resend dropped votes quickly.
     "-Dzookeeper.fastleader.maxNotificationInterval=400",
+    # A process that lives for seconds gains nothing from JIT compilation or a large heap.
     "-XX:CompileThresholdScaling=10",
     "-Xmn8m",
 )
-"""The log thread flushes after each record. Logs are smaller than snapshots: else no leader would send its log. A vote
-that nobody has heard is soon sent again. A process that lives for seconds gains nothing by compiling, or by a
-large heap."""
 
 
 class DebuggableProcesses(ApacheEnsemble):
-    """Servers that are started with their debugger listening, and wait for it."""
+    """Apache ZooKeeper processes that start suspended and wait for a JDWP connection."""
 
     def __init__(self, layout: EnsembleLayout, jars: Path, *, sends_log: bool) -> None:
         super().__init__(layout, jars)
@@ -72,45 +73,45 @@ class DebuggableProcesses(ApacheEnsemble):
         self.debug_ports = dict(
             zip(layout.sids, free_ports(len(layout.sids), besides=layout.ports()), strict=True)
         )
+        # Once set, servers start without the debug agent.
         self.is_detached = False
-        """servers that are started from now on are held by nobody"""
 
     def command(self, sid: int) -> list[str]:
-        """The command that runs a server."""
+        """Return the server's Java command line, with the debug agent and the replay's JVM options."""
         command = super().command(sid)
-        place = command.index("-cp")  # of an option that is there twice, the last one counts
-        at = f"{HOST}:{self.debug_ports[sid]}"
+        place = command.index("-cp")  # insert last, because a repeated JVM option overrides earlier ones
+        address = f"{HOST}:{self.debug_ports[sid]}"
         agent = (
             []
             if self.is_detached
-            else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={at}"]
+            else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={address}"]
         )
         hosts = self.layout.write_hosts_file(sid) if isinstance(self.layout, AliasedLayout) else []
-        return [*command[:place], *agent, *hosts, *self._archive_options, *self._options, *command[place:]]
+        return [*command[:position], *agent, *hosts, *self._archive_options, *self._options, *command[position:]]
 
     def is_running(self, sid: int) -> bool:
-        """True while there is a process."""
+        """Return whether the server's process is alive."""
         return self._is_running(sid)
 
     def describe_kill_signal(self, sid: int) -> str:
-        """The signal with which somebody else ended a server, in words; empty if it has ended by itself."""
-        status = self._processes[sid].wait(LEADER_TIMEOUT)  # its connections end a moment before it does
+        """Wait for a server to exit, and describe the signal that killed it; empty if it exited by itself."""
+        status = self._processes[sid].wait(LEADER_TIMEOUT)  # its sockets close shortly before it exits
         return self.ended()[sid] if status < 0 else ""
 
 
 class DebuggedEnsemble:
-    """All servers that run, each with its debugger."""
+    """The Apache ZooKeeper servers of one replay, each attached to a debugger, with their links and clients."""
 
     def __init__(self, scope: Scope, folder: Path, jars: Path, *, sends_log: bool) -> None:
         self.scope, self.folder = scope, folder
-        changing = (*RECONFIG_SETTINGS, f"reconfigEnabled={str(scope.reconfig_enabled).lower()}")
+        reconfig_settings = (*RECONFIG_SETTINGS, f"reconfigEnabled={str(scope.reconfig_enabled).lower()}")
         layout = (AliasedLayout if scope.reconfigurations else EnsembleLayout)(
             folder,
             len(scope.voters),
             len(scope.sids) - len(scope.voters),
             client_port=free_ports(len(scope.sids))[0],
             tick=TICK_TIME_MS,
-            settings=SETTINGS + (changing if scope.reconfigurations else ()),
+            settings=SETTINGS + (reconfig_settings if scope.reconfigurations else ()),
             capture=folder / "peer-traffic.pcap",
         )
         self._processes = DebuggableProcesses(layout, jars, sends_log=sends_log)
@@ -123,13 +124,13 @@ class DebuggedEnsemble:
 
     @property
     def aliased_layout(self) -> AliasedLayout:
-        """The layout, of an ensemble that changes."""
+        """The layout as an `AliasedLayout`. Valid only if the scope has reconfigurations."""
         return cast("AliasedLayout", self._processes.layout)
 
     def start(self, *sids: int) -> None:
-        """Start servers; each stands before its first election when this is over."""
+        """Start servers, attach debuggers, and wait until each server is suspended before its first election."""
         self._start_processes(*sids)
-        more = (
+        extra_breakpoints = (
             make_reconfig_breakpoints
             if self.scope.reconfig_enabled
             else make_election_breakpoints
@@ -143,36 +144,36 @@ class DebuggedEnsemble:
                     sid,
                     port,
                     lambda sid=sid: self._processes.is_running(sid),  # type: ignore[misc]
-                    more,
+                    extra_breakpoints,
                 )
             except DebuggerError as error:
-                why = self._processes.ended().get(sid, str(error))
-                raise ServerError(f"server {sid} did not start: {why}") from error
+                reason = self._processes.ended().get(sid, str(error))
+                raise ServerError(f"server {sid} did not start: {reason}") from error
         for sid in sids:
             self.servers[sid].await_startup()
 
     def _start_processes(self, *sids: int) -> None:
         self._processes.start(*sids)
         if ended := self._processes.ended():
-            raise ServerError("; ".join(f"server {sid} did not start: {why}" for sid, why in ended.items()))
+            raise ServerError("; ".join(f"server {sid} did not start: {reason}" for sid, reason in ended.items()))
 
     def require_healthy_host(self) -> None:
-        """A `ServerError` if a server was ended by somebody else, or has no room for what it writes."""
+        """Raise a `ServerError` if the disk is full or a server was killed externally. Neither is a divergence."""
         if shutil.disk_usage(self.folder).free < MIN_FREE_BYTES:
             raise ServerError(f"there is no room left in {self.folder.parent}")
         for sid, server in self.servers.items():
-            if server.vm.has_ended and (why := self._processes.describe_kill_signal(sid)):
-                raise ServerError(f"server {sid}: {why}")
+            if server.vm.has_ended and (reason := self._processes.describe_kill_signal(sid)):
+                raise ServerError(f"server {sid}: {reason}")
 
     def kill(self, sid: int) -> None:
-        """End a server with SIGKILL."""
+        """Kill a server with SIGKILL and close its debugger connection."""
         self._processes.kill(sid)
         self.servers.pop(sid).vm.close()
 
     def set_election_round(self, sid: int, round_: int) -> None:
-        """Let a server's next election be the one after this round, as if there had been more elections, or fewer.
+        """Set a server's ``logicalclock`` to ``round_``, so that its next election uses the following round.
 
-        Its log says so: no server does that by itself, and the recording would be rejected for it.
+        Appends a marker to the server's log, without which the validator would reject the jump.
         """
         server = self.servers[sid]
         server.vm.write_field(server.vm.read_field(server.peer, "electionAlg.logicalclock"), "value", round_)
@@ -184,54 +185,55 @@ class DebuggedEnsemble:
             )
 
     def isolate(self, inside: Collection[int]) -> None:
-        """Let nothing pass between these servers and all others."""
+        """Cut every link between the servers in ``inside`` and the other running servers."""
         for one in inside:
             for other in self.servers.keys() - set(inside):
                 self._processes.cut(one, other)
 
     def cut_pairwise(self, sids: Collection[int]) -> None:
-        """Let nothing pass between any two of these servers, until they are let meet."""
+        """Cut every link among ``sids``."""
         for pair in combinations(sids, 2):
             self._processes.cut(*pair)
 
     def heal_pairwise(self, sids: Collection[int]) -> None:
-        """Let everything pass again between any two of these servers."""
+        """Restore every link among ``sids``."""
         for pair in combinations(sids, 2):
             self._processes.heal(*pair)
 
     def cut(self, one: int, other: int) -> None:
-        """Let nothing pass between two servers; a learner and its leader notice. Votes wait, and arrive late."""
+        """Partition two servers. Their quorum connection is reset; their votes are delayed until the link heals."""
         self._partitioned.add((one, other))
         self.reset(one, other)
         self._processes.cut(one, other)
 
     def reset(self, one: int, other: int) -> None:
-        """Break the connection between a leader and a learner; votes have others."""
+        """Reset the quorum connection between two servers, leaving their election connection intact."""
         self._processes.reset(one, other, votes=False)
 
     def heal(self, *pair: int) -> None:
-        """Let everything pass again between two servers, or between all that were not cut off from each other."""
+        """End the partition of ``pair``, if given, and restore all links except those partitioned by `cut`."""
         self._partitioned -= {pair}
         self._processes.heal()
         for one, other in self._partitioned:
             self._processes.cut(one, other)
 
-    def release_and_verify(self, candidates: Collection[int]) -> list[str]:
-        """The fate of each write, once nobody is held any longer and all servers are back.
+    def release_and_verify(self, pending_leaders: Collection[int]) -> list[str]:
+        """Detach the debuggers, heal and restart everything, and describe the fate of each write and server.
 
-        Leaders whose quorum has not come yet are ``candidates``; they give up at once, as by their time-out.
+        ``pending_leaders`` still wait for a quorum; they are interrupted, as if their timeout had expired.
         """
-        for server in map(self.servers.__getitem__, candidates):
+        for server in map(self.servers.__getitem__, pending_leaders):
             server.vm.interrupt(server.main_thread)
         self._processes.heal()
         for server in self.servers.values():
             server.vm.close()
         self._processes.is_detached = True
-        if self.scope.reconfigurations:  # those that are down would bring back a change that the others lack
+        # Let the running servers settle first: a restarted one could bring back a change that they lack.
+        if self.scope.reconfigurations:
             with suppress(ServerError):
                 self._processes.settle(LEADER_TIMEOUT / 4)
         self._processes.start()
-        with suppress(ServerError):  # a server that finds no leader is a result
+        with suppress(ServerError):  # failing to elect a leader is an outcome to report
             self._processes.settle(LEADER_TIMEOUT / 4 if self.scope.reconfigurations else LEADER_TIMEOUT)
         states = self._processes.states()
         return [
@@ -240,9 +242,9 @@ class DebuggedEnsemble:
         ]
 
     def _describe_final_states(self, states: list[ServerState]) -> Iterator[str]:
-        """The servers that do not serve in the end, and in an ensemble that changes, what each goes by."""
+        """Describe the servers that do not serve or, with reconfigurations, every server and its configuration."""
         for state in states:
-            does = (
+            status = (
                 f"is {state.role}"
                 if state.role
                 else "does not start any more"
@@ -250,16 +252,16 @@ class DebuggedEnsemble:
                 else "does not serve"
             )
             if self.scope.reconfigurations:
-                committed, seen = dynamic_files.read_configurations(
+                committed, last_seen = dynamic_files.read_configurations(
                     self.aliased_layout.home(state.sid) / "zoo.cfg"
                 )
-                pending = f", with {seen} pending" if seen.version > committed.version else ""
-                yield f"in the end server {state.sid} {does}, and goes by {committed}{pending}"
+                pending = f", with {last_seen} pending" if last_seen.version > committed.version else ""
+                yield f"in the end server {state.sid} {status}, and goes by {committed}{pending}"
             elif not state.role:
-                yield f"in the end server {state.sid} {does}"
+                yield f"in the end server {state.sid} {status}"
 
     def close(self) -> None:
-        """End all processes, and the clients."""
+        """Kill all servers and close the clients."""
         for sid in list(self.servers):
             self.kill(sid)
         self._processes.stop()

@@ -1,8 +1,8 @@
-"""Servers of Apache ZooKeeper that share one configuration, and yet talk through relays.
+"""Routes traffic through the proxies when all servers must share one configuration.
 
-Elsewhere each server has a zoo.cfg of its own, with the ports of the relays for all others. ``reconfig`` would put an
-end to that. So here the lines have names, and each server has its own file of hosts (``jdk.net.hosts.file``): its own
-name is the address at which it listens, any other is that of the relays.
+Normally each server has its own zoo.cfg, which lists proxy ports for its peers. ``reconfig`` would replace those with
+one common list. Here the configuration uses host names instead, and each server has its own hosts file
+(``jdk.net.hosts.file``) that maps its own name to its listening address and every other name to the proxies.
 """
 
 from __future__ import annotations
@@ -26,29 +26,29 @@ PROXY_HOST = "127.0.0.2"
 
 @dataclass(frozen=True)
 class AliasedLayout(EnsembleLayout):
-    """The layout of an ensemble that changes; `configure` says who is in it."""
+    """Layout of a reconfigurable ensemble whose servers address each other by the aliases ``s1``, ``s2``, ...."""
 
     @cached_property
     def _listen_addresses(self) -> dict[int, PeerAddress]:
         return self._read_addresses()[0]
 
     def routes(self) -> list[ProxyRoute]:
-        """The ways between servers."""
+        """Return one proxy route per server, using the server's own ports on `PROXY_HOST`."""
         return [
-            ProxyRoute(sid, at, replace(at, host=PROXY_HOST)) for sid, at in self._listen_addresses.items()
+            ProxyRoute(sid, address, replace(address, host=PROXY_HOST)) for sid, address in self._listen_addresses.items()
         ]
 
     def write_hosts_file(self, sid: int) -> list[str]:
-        """The option that gives a server its file of hosts, which is written for it."""
+        """Write a server's hosts file and return the JVM options that select it."""
         path = self.home(sid) / "conf" / "hosts"
         lines = (f"{HOST if other == sid else PROXY_HOST} s{other}\n" for other in self.sids)
         path.write_text(f"{HOST} localhost\n{''.join(lines)}", encoding="ascii")
         return [f"-Djdk.net.hosts.file={path.resolve()}"]
 
     def add_addresses(self, configuration: Configuration) -> Configuration:
-        """A configuration of the model, with the addresses of these servers."""
+        """Return a model configuration with the ``server.N`` address lines of this ensemble filled in."""
 
-        def servers(sids: frozenset[int]) -> tuple[QuorumServer, ...]:
+        def list_servers(sids: frozenset[int]) -> tuple[QuorumServer, ...]:
             return tuple(
                 QuorumServer(
                     sid,
@@ -59,13 +59,13 @@ class AliasedLayout(EnsembleLayout):
                 for sid in sids
             )
 
-        voters, observers = servers(configuration.voters), servers(configuration.observers)
+        voters, observers = list_servers(configuration.voters), list_servers(configuration.observers)
         return to_model_configuration(
             EnsembleConfig((), voters, observers, configuration.quorums, pack_zxid(configuration.version))
         )
 
     def write_configuration(self, sid: int, configuration: Configuration) -> None:
-        """Write the configuration with which a server starts next."""
+        """Write the configuration files that a server reads at its next start."""
         for path, text in dynamic_files.render_committed_files(
             self.home(sid) / "zoo.cfg", self.add_addresses(configuration)
         ).items():

@@ -1,7 +1,7 @@
-"""The Java debug wire protocol: methods at whose entry threads stop, and what a thread that stands there can see.
+"""A minimal Java Debug Wire Protocol (JDWP) client: method-entry breakpoints and access to objects and frames.
 
-Numbers are those of the specification ("Java Debug Wire Protocol Details", command sets and commands). Object ids have
-eight bytes, as in every 64-bit HotSpot.
+Command numbers and packet layouts follow "Java Debug Wire Protocol Details". Ids are assumed to have eight bytes, as in
+every 64-bit HotSpot JVM. Objects, classes and threads are passed as their JDWP ids; 0 is null.
 """
 
 from __future__ import annotations
@@ -28,52 +28,52 @@ PACKET_HEADER = struct.Struct(">iiBH")
 COMMAND_HEADER = struct.Struct(">iiBBB")
 REPLY_FLAG = 0x80
 BREAKPOINT, CLASS_PREPARED, VM_STARTED = 2, 8, 90
+# Suspend policy under which all other threads keep running.
 SUSPEND_EVENT_THREAD = 1
-"""The policy of an event: only the thread that it is about stands still."""
+# Native, abstract and synthetic methods get no breakpoint.
 SKIPPED_MODIFIERS = 0x0100 | 0x0400 | 0x1000
-"""Methods that are native, abstract, or made by the compiler."""
 STATIC = 0x0008
+# Commands whose reply never changes.
 CACHEABLE_COMMANDS = {(2, 4), (2, 5), (3, 1), (6, 2), (9, 1), (10, 1), (13, 1)}
-"""Commands whose answer never changes: members, superclass, variables, an object's class, a text, an array's length."""
+# `struct` format by JDWP type tag. Every other tag denotes an object id.
 PRIMITIVE_FORMATS = {"B": "b", "Z": "?", "C": "H", "S": "h", "I": "i", "J": "q", "F": "f", "D": "d"}
-"""The formats of primitive values, by their tag; all others are ids of objects."""
+# Seconds to wait for the JVM to accept the connection, to start, or to reply.
 JDWP_TIMEOUT = 60.0
-"""Seconds for a process to open its port, and for a thread to come."""
 
 
 class DebuggerError(ServerError):
-    """An answer with an error: the process does not have what is asked for."""
+    """A JDWP command failed or timed out, or the JVM lacks a requested class, field, method or variable."""
 
 
 class JvmExitedError(DebuggerError):
-    """No answer: the process has ended."""
+    """The JVM exited before it replied."""
 
 
 class PacketReader:
-    """The bytes of a packet, read from front to back."""
+    """Sequential decoder for the body of a JDWP packet."""
 
     def __init__(self, data: bytes) -> None:
         self._data, self._offset = data, 0
 
-    def read(self, form: str) -> Any:
-        """The next value in a format of `struct`, big-endian."""
-        (value,) = struct.unpack_from(f">{form}", self._data, self._offset)
-        self._offset += struct.calcsize(f">{form}")
+    def read(self, code: str) -> Any:
+        """Read one big-endian value in the `struct` format ``code``."""
+        (value,) = struct.unpack_from(f">{code}", self._data, self._offset)
+        self._offset += struct.calcsize(f">{code}")
         return value
 
     def read_string(self) -> str:
-        """The next string."""
+        """Read a length-prefixed UTF-8 string."""
         length = self.read("i")
         self._offset += length
         return self._data[self._offset - length : self._offset].decode(errors="replace")
 
     def read_tagged_value(self) -> Any:
-        """The next value with its tag: a number, or the id of an object."""
+        """Read a type tag and the primitive value or object id that follows it."""
         tag = chr(self.read("B"))
         return self.read(PRIMITIVE_FORMATS[tag]) if tag in PRIMITIVE_FORMATS else self.read("Q")
 
     def read_location(self) -> tuple[int, int, int]:
-        """The next location: class, method, index of the instruction."""
+        """Read a code location as (class id, method id, bytecode index)."""
         self.read("B")
         return self.read("Q"), self.read("Q"), self.read("Q")
 
@@ -84,21 +84,22 @@ def _encode_string(text: str) -> bytes:
 
 @dataclass(eq=False)
 class Breakpoint:
-    """The entry of a method, where threads that are wanted stop until they are let go on."""
+    """A breakpoint at the entry of a method. Matching threads stay suspended there until they are resumed."""
 
+    # Relative to the package ``org.apache.zookeeper.server``.
     class_name: str
-    """the class, without its package ``org.apache.zookeeper.server``"""
     method: str
+    # Regular expression searched for in the thread's name.
     thread_pattern: str = ""
-    """a pattern that the thread's name must contain"""
+    # Decides whether a matching thread stays suspended. May store values in `BreakpointHit.captured`.
     condition: Callable[[BreakpointHit], bool] = lambda _: True
-    """whether a thread that has come is to stand; it may note things in `Stop.seen`"""
+    # The threads suspended here, oldest first. Guarded by `JdwpClient.changed`.
     hits: list[BreakpointHit] = field(default_factory=list)
 
 
 @dataclass(eq=False)
 class BreakpointHit:
-    """A thread that stands at a place."""
+    """A thread that is suspended at a breakpoint."""
 
     vm: JdwpClient
     thread: int
@@ -107,22 +108,26 @@ class BreakpointHit:
     captured: dict[str, Any] = field(default_factory=dict)
 
     def read_argument(self, name: str) -> Any:
-        """An argument of the method, by its name in the source, which the jars of all releases keep."""
+        """Read a method argument by name. The jars of all releases include local variable tables."""
         return self.vm.read_local(self.thread, name)
 
     @property
     def this(self) -> int:
-        """The object whose method it is."""
+        """The receiver of the suspended method."""
         return self.vm.read_this(self.thread, 0)
 
     @property
     def caller(self) -> int:
-        """The object whose method has called this one."""
+        """The receiver of the calling method."""
         return self.vm.read_this(self.thread, 1)
 
 
 class JdwpClient:
-    """A connection with a Java process that was started with its debugger listening, and suspended."""
+    """A debugger connection to a JVM that was started with ``server=y,suspend=y``.
+
+    One background thread reads packets. A second one handles events, because breakpoint conditions send commands
+    and wait for their replies.
+    """
 
     def __init__(self, host: str, port: int, is_running: Callable[[], bool]) -> None:
         self._socket = _connect(host, port, is_running)
@@ -130,117 +135,117 @@ class JdwpClient:
         self._packet_ids = itertools.count(1)
         self._replies: dict[int, queue.SimpleQueue[tuple[int, bytes] | None]] = {}
         self._events: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
+        # By event request id.
         self._breakpoints: dict[int, Breakpoint] = {}
-        """by the number of their breakpoint"""
+        # Breakpoints in classes that are not loaded yet, by the id of the class-prepare request.
         self._deferred_breakpoints: dict[int, Breakpoint] = {}
-        """places in classes that are not loaded yet, by the number of the request"""
         self._send_cached = cache(self._send_command)
         self._members: dict[tuple[int, int, str], tuple[int, str] | None] = {}
+        # Notified when a thread is suspended at a breakpoint or the JVM exits.
         self.changed = threading.Condition()
-        """notified when a thread has come to a place, or the process has ended"""
         self.has_ended = False
+        # The first error raised while handling an event.
         self.failure = ""
-        """the first error at a place"""
         self._has_started = threading.Event()
         self._threads = [
-            threading.Thread(target=work, daemon=True) for work in (self._read_packets, self._dispatch_events)
+            threading.Thread(target=worker, daemon=True) for worker in (self._read_packets, self._dispatch_events)
         ]
-        for work in self._threads:
-            work.start()
+        for worker in self._threads:
+            worker.start()
 
-    def add_breakpoint(self, place: Breakpoint) -> None:
-        """Let threads stop at a place from now on."""
-        name = f"org.apache.zookeeper.server.{place.class_name}"
+    def add_breakpoint(self, point: Breakpoint) -> None:
+        """Install a breakpoint, or defer it until its class is loaded."""
+        name = f"org.apache.zookeeper.server.{point.class_name}"
         classes = self._request(1, 2, _encode_string(f"L{name.replace('.', '/')};"))
         if classes.read("i"):
             classes.read("B")
-            self._install_breakpoint(place, classes.read("Q"))
+            self._install_breakpoint(point, classes.read("Q"))
         else:
-            wanted = struct.pack(">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, 5) + _encode_string(name)
-            self._deferred_breakpoints[self._request(15, 1, wanted).read("i")] = place
+            request = struct.pack(">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, 5) + _encode_string(name)
+            self._deferred_breakpoints[self._request(15, 1, request).read("i")] = point
 
     def start(self) -> None:
-        """Let the process run, once it has said that it stands."""
+        """Wait for the VM_START event, then resume the JVM."""
         self._has_started.wait(JDWP_TIMEOUT)
         self._request(1, 9)
 
-    def resume(self, stop: BreakpointHit) -> None:
-        """Let a thread go on from where it stands."""
+    def resume(self, hit: BreakpointHit) -> None:
+        """Resume a thread that is suspended at a breakpoint."""
         with self.changed:
-            stop.breakpoint.hits.remove(stop)
-        self._resume_thread(stop.thread)
+            hit.breakpoint.hits.remove(hit)
+        self._resume_thread(hit.thread)
 
-    def skip_method(self, stop: BreakpointHit) -> None:
-        """Let a method without a result return at its entry, and do nothing."""
-        self.force_early_return(stop)
-        self.resume(stop)
+    def skip_method(self, hit: BreakpointHit) -> None:
+        """Resume a thread so that its void method returns without executing."""
+        self.force_early_return(hit)
+        self.resume(hit)
 
-    def force_early_return(self, stop: BreakpointHit) -> None:
-        """The same, whenever its thread goes on."""
-        self._request(11, 14, struct.pack(">QB", stop.thread, ord("V")))
+    def force_early_return(self, hit: BreakpointHit) -> None:
+        """Make the suspended void method return without executing when its thread is next resumed."""
+        self._request(11, 14, struct.pack(">QB", hit.thread, ord("V")))
 
-    def throw_io_exception(self, stop: BreakpointHit) -> None:
-        """Let the method at whose entry a thread stands throw an ``IOException``, in place of all that it does.
+    def throw_io_exception(self, hit: BreakpointHit) -> None:
+        """Resume a thread so that its method throws an ``IOException`` instead of executing.
 
-        The thread is also interrupted, so this is for threads that end with it.
+        This also interrupts the thread, so use it only on threads that the exception terminates.
         """
         classes = self._request(1, 2, _encode_string("Ljava/io/IOException;"))
         classes.read("i")
         classes.read("B")
-        owner = classes.read("Q")
-        made = self._find_member(owner, 5, "<init>", "()V")
-        assert made is not None  # noqa: S101 - every exception has it
+        class_id = classes.read("Q")
+        constructor = self._find_member(class_id, 5, "<init>", "()V")
+        assert constructor is not None  # noqa: S101 - every exception has it
         error = self._request(
-            3, 4, struct.pack(">QQQii", owner, stop.thread, made[0], 0, 1)
+            3, 4, struct.pack(">QQQii", class_id, hit.thread, constructor[0], 0, 1)
         ).read_tagged_value()
-        self._request(11, 10, struct.pack(">QQ", stop.thread, error))
-        self.resume(stop)
+        self._request(11, 10, struct.pack(">QQ", hit.thread, error))
+        self.resume(hit)
 
     def close(self) -> None:
-        """End the connection: every thread goes on, and stops nowhere."""
+        """Detach from the JVM, which clears all breakpoints and resumes all threads."""
         with suppress(OSError, DebuggerError):
             self._request(1, 6)
         with suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
-        for work in self._threads:
-            work.join()
+        for worker in self._threads:
+            worker.join()
         self._file.close()
         self._socket.close()
 
-    # -- what can be seen --
+    # -- object and frame access --
 
-    def find_instance(self, owner: str) -> int:
-        """The one object of a class of ZooKeeper's package ``server``."""
+    def find_instance(self, class_name: str) -> int:
+        """Return the single instance of a class, named relative to ``org.apache.zookeeper.server``."""
         classes = self._request(
-            1, 2, _encode_string(f"Lorg/apache/zookeeper/server/{owner.replace('.', '/')};")
+            1, 2, _encode_string(f"Lorg/apache/zookeeper/server/{class_name.replace('.', '/')};")
         )
         if classes.read("i"):
             classes.read("B")
-            found = self._request(2, 16, struct.pack(">Qi", classes.read("Q"), 1))
-            if found.read("i"):
-                return int(found.read_tagged_value())
-        raise DebuggerError(f"there is no {owner}")
+            instances = self._request(2, 16, struct.pack(">Qi", classes.read("Q"), 1))
+            if instances.read("i"):
+                return int(instances.read_tagged_value())
+        raise DebuggerError(f"there is no {class_name}")
 
-    def read_field(self, thing: int, path: str) -> Any:
-        """The value of a field, or of a field of a field: ``zkDb.dataTree.lastProcessedZxid``; 0 where one is null."""
+    def read_field(self, object_id: int, path: str) -> Any:
+        """Read a dotted field path such as ``zkDb.dataTree.lastProcessedZxid``. Returns 0 if any link is null."""
         for name in path.split("."):
-            if not thing:
+            if not object_id:
                 return 0
-            thing = self._read_direct_field(thing, name)
-        return thing
+            object_id = self._read_direct_field(object_id, name)
+        return object_id
 
-    def read_map(self, table: int) -> Iterator[tuple[int, int]]:
-        """The keys and values of a ``HashMap`` or ``ConcurrentHashMap``; none where there is no table."""
-        if not table:
+    def read_map(self, map_id: int) -> Iterator[tuple[int, int]]:
+        """Yield the (key, value) object ids of a ``HashMap`` or ``ConcurrentHashMap``; nothing for null."""
+        if not map_id:
             return
-        value = "value" if self._has_field(table, "threshold") else "val"
-        for node in self.read_array(self.read_field(table, "table")):
+        value_field = "value" if self._has_field(map_id, "threshold") else "val"
+        for node in self.read_array(self.read_field(map_id, "table")):
             while node:
-                yield self.read_field(node, "key"), self.read_field(node, value)
-                node = self.read_field(node, "next")  # noqa: PLW2901 - the next one in the same place of the table
+                yield self.read_field(node, "key"), self.read_field(node, value_field)
+                node = self.read_field(node, "next")  # noqa: PLW2901 - follows the bucket's chain
 
     def read_array(self, array: int) -> list[int]:
-        """The objects in an array."""
+        """Return the object ids in an object array; empty for null."""
         if not array:
             return []
         size = self._request(13, 1, struct.pack(">Q", array)).read("i")
@@ -248,12 +253,12 @@ class JdwpClient:
         values.read("B")
         return [values.read_tagged_value() for _ in range(values.read("i"))]
 
-    def read_string(self, thing: int) -> str:
-        """The text of a string."""
-        return self._request(10, 1, struct.pack(">Q", thing)).read_string()
+    def read_string(self, object_id: int) -> str:
+        """Return the contents of a ``java.lang.String``."""
+        return self._request(10, 1, struct.pack(">Q", object_id)).read_string()
 
     def read_bytes(self, array: int) -> bytes:
-        """The content of an array of bytes."""
+        """Return the contents of a byte array."""
         length = self._request(13, 1, struct.pack(">Q", array)).read("i")
         region = self._request(13, 2, struct.pack(">Qii", array, 0, length))
         region.read("B")
@@ -261,152 +266,157 @@ class JdwpClient:
         return bytes(region.read(f"{length}s"))
 
     def read_local(self, thread: int, name: str) -> Any:
-        """The value of a variable in the method in which a thread stands."""
-        frame, (owner, method, index) = self._get_frame(thread, 0)
-        table = self._request(6, 2, struct.pack(">QQ", owner, method))
+        """Read a local variable or argument in the top frame of a suspended thread."""
+        frame, (class_id, method, index) = self._get_frame(thread, 0)
+        table = self._request(6, 2, struct.pack(">QQ", class_id, method))
         table.read("i")
         for _ in range(table.read("i")):
-            begin, found, signature = table.read("Q"), table.read_string(), table.read_string()
+            start, variable, signature = table.read("Q"), table.read_string(), table.read_string()
             length, slot = table.read("i"), table.read("i")
-            if found == name and begin <= index < begin + length:
-                wanted = struct.pack(">QQiiB", thread, frame, 1, slot, ord(signature[0]))
-                values = self._request(16, 1, wanted)
+            if variable == name and start <= index < start + length:
+                request = struct.pack(">QQiiB", thread, frame, 1, slot, ord(signature[0]))
+                values = self._request(16, 1, request)
                 values.read("i")
                 return values.read_tagged_value()
         raise DebuggerError(f"there is no variable {name}")
 
     def read_this(self, thread: int, depth: int) -> int:
-        """The object in whose method a thread is, or in that which has called it."""
+        """Return ``this`` of a suspended thread's frame, where ``depth`` 0 is the top frame."""
         frame, _ = self._get_frame(thread, depth)
         return int(self._request(16, 3, struct.pack(">QQ", thread, frame)).read_tagged_value())
 
-    def invoke(self, thread: int, thing: int, method: str, signature: str = "()V") -> None:
-        """Let a thread that stands call a method without arguments."""
-        for owner in self._walk_class_hierarchy(thing):
-            if found := self._find_member(owner, 5, method, signature):
-                data = struct.pack(">QQQQii", thing, thread, owner, found[0], 0, 1)
+    def invoke(self, thread: int, object_id: int, method: str, signature: str = "()V") -> None:
+        """Invoke a method without arguments on ``object_id``, in a suspended thread, and discard the result."""
+        for class_id in self._walk_class_hierarchy(object_id):
+            if member := self._find_member(class_id, 5, method, signature):
+                data = struct.pack(">QQQQii", object_id, thread, class_id, member[0], 0, 1)
                 self._request(9, 6, data)
                 return
         raise DebuggerError(f"there is no method {method}()")
 
-    def write_field(self, thing: int, name: str, value: int) -> None:
-        """Give a field of an object, or a static one of its class, another number."""
-        for owner in self._walk_class_hierarchy(thing):
-            for number, found, shape, modifiers in self._list_members(owner, 4):
-                if found == name:
-                    command, whose = ((3, 2), owner) if modifiers & STATIC else ((9, 3), thing)
-                    data = struct.pack(f">QiQ{PRIMITIVE_FORMATS[shape]}", whose, 1, number, value)
+    def write_field(self, object_id: int, name: str, value: int) -> None:
+        """Set a primitive field of an object, or a static field of its class."""
+        for class_id in self._walk_class_hierarchy(object_id):
+            for field_id, field_name, member_signature, modifiers in self._list_members(class_id, 4):
+                if field_name == name:
+                    command, target = ((3, 2), class_id) if modifiers & STATIC else ((9, 3), object_id)
+                    data = struct.pack(f">QiQ{PRIMITIVE_FORMATS[member_signature]}", target, 1, field_id, value)
                     self._request(*command, data)
                     return
         raise DebuggerError(f"there is no field {name}")
 
     def interrupt(self, thread: int) -> None:
-        """Interrupt a thread, as a time-out does."""
+        """Call ``Thread.interrupt`` on a thread; the harness uses this to simulate a timeout."""
         self._request(11, 11, struct.pack(">Q", thread))
 
-    # -- below --
+    # -- protocol internals --
 
     def _get_frame(self, thread: int, depth: int) -> tuple[int, tuple[int, int, int]]:
+        """Return the id and current location of a suspended thread's frame."""
         frames = self._request(11, 6, struct.pack(">Qii", thread, depth, 1))
         frames.read("i")
         return frames.read("Q"), frames.read_location()
 
-    def _read_direct_field(self, thing: int, name: str) -> Any:
-        for owner in self._walk_class_hierarchy(thing):
-            if found := self._find_member(owner, 4, name):
-                values = self._request(9, 2, struct.pack(">QiQ", thing, 1, found[0]))
+    def _read_direct_field(self, object_id: int, name: str) -> Any:
+        for class_id in self._walk_class_hierarchy(object_id):
+            if member := self._find_member(class_id, 4, name):
+                values = self._request(9, 2, struct.pack(">QiQ", object_id, 1, member[0]))
                 values.read("i")
                 return values.read_tagged_value()
         raise DebuggerError(f"there is no field {name}")
 
-    def _has_field(self, thing: int, name: str) -> bool:
-        return any(self._find_member(owner, 4, name) for owner in self._walk_class_hierarchy(thing))
+    def _has_field(self, object_id: int, name: str) -> bool:
+        return any(self._find_member(class_id, 4, name) for class_id in self._walk_class_hierarchy(object_id))
 
-    def _walk_class_hierarchy(self, thing: int) -> Any:
-        """The class of an object, then those above it; a process that is asked for that of nothing would end."""
-        if not thing:
+    def _walk_class_hierarchy(self, object_id: int) -> Any:
+        """Yield the class of an object, then its superclasses. Null is rejected here, as it would crash the JVM."""
+        if not object_id:
             raise DebuggerError("there is no object")
-        answer = self._request(9, 1, struct.pack(">Q", thing))
-        answer.read("B")
-        owner = answer.read("Q")
-        while owner:
-            yield owner
-            owner = self._request(3, 1, struct.pack(">Q", owner)).read("Q")
+        reply = self._request(9, 1, struct.pack(">Q", object_id))
+        reply.read("B")
+        class_id = reply.read("Q")
+        while class_id:
+            yield class_id
+            class_id = self._request(3, 1, struct.pack(">Q", class_id)).read("Q")
 
-    def _find_member(self, owner: int, kind: int, name: str, signature: str = "") -> tuple[int, str] | None:
-        """A field (4) or method (5) that a class itself has, with its signature."""
-        key = owner, kind, name + signature
+    def _find_member(self, class_id: int, kind: int, name: str, signature: str = "") -> tuple[int, str] | None:
+        """Return the (id, signature) of a field or method declared by the class itself, or None."""
+        key = class_id, kind, name + signature
         if key not in self._members:
             self._members[key] = next(
                 (
-                    (number, shape)
-                    for number, found, shape, _ in self._list_members(owner, kind)
-                    if found == name and signature in ("", shape)
+                    (member_id, member_signature)
+                    for member_id, member_name, member_signature, _ in self._list_members(class_id, kind)
+                    if member_name == name and signature in ("", member_signature)
                 ),
                 None,
             )
         return self._members[key]
 
-    def _list_members(self, owner: int, kind: int) -> list[tuple[int, str, str, int]]:
-        table = self._request(2, kind, struct.pack(">Q", owner))
+    def _list_members(self, class_id: int, kind: int) -> list[tuple[int, str, str, int]]:
+        """Return (id, name, signature, modifiers) of each field or method that a class declares."""
+        table = self._request(2, kind, struct.pack(">Q", class_id))
         return [
             (table.read("Q"), table.read_string(), table.read_string(), table.read("i"))
             for _ in range(table.read("i"))
         ]
 
-    def _install_breakpoint(self, place: Breakpoint, owner: int) -> None:
-        """Set a breakpoint at the first instruction of each method of this name that has any."""
-        for method, name, _, modifiers in self._list_members(owner, 5):
-            if name == place.method and not modifiers & SKIPPED_MODIFIERS:
-                data = struct.pack(">BBiBBQQQ", BREAKPOINT, SUSPEND_EVENT_THREAD, 1, 7, 1, owner, method, 0)
-                self._breakpoints[self._request(15, 1, data).read("i")] = place
+    def _install_breakpoint(self, point: Breakpoint, class_id: int) -> None:
+        """Set a JDWP breakpoint at the first instruction of every overload of the method that has bytecode."""
+        for method, name, _, modifiers in self._list_members(class_id, 5):
+            if name == point.method and not modifiers & SKIPPED_MODIFIERS:
+                data = struct.pack(">BBiBBQQQ", BREAKPOINT, SUSPEND_EVENT_THREAD, 1, 7, 1, class_id, method, 0)
+                self._breakpoints[self._request(15, 1, data).read("i")] = point
 
     def _resume_thread(self, thread: int) -> None:
         self._request(11, 3, struct.pack(">Q", thread))
 
     def _request(self, commands: int, command: int, data: bytes = b"") -> PacketReader:
-        ask = self._send_cached if (commands, command) in CACHEABLE_COMMANDS else self._send_command
-        return PacketReader(ask(commands, command, data))
+        """Send a command, or reuse its cached reply, and return a reader for the reply body."""
+        send = self._send_cached if (commands, command) in CACHEABLE_COMMANDS else self._send_command
+        return PacketReader(send(commands, command, data))
 
     def _send_command(self, commands: int, command: int, data: bytes) -> bytes:
-        number = next(self._packet_ids)
-        answer = self._replies[number] = queue.SimpleQueue()
+        """Send a command and block until its reply body arrives. Raises `DebuggerError` on an error or timeout."""
+        packet_id = next(self._packet_ids)
+        reply = self._replies[packet_id] = queue.SimpleQueue()
         if self.has_ended:
-            answer.put(None)
+            reply.put(None)
         with suppress(OSError):
             self._socket.sendall(
-                COMMAND_HEADER.pack(COMMAND_HEADER.size + len(data), number, 0, commands, command) + data
+                COMMAND_HEADER.pack(COMMAND_HEADER.size + len(data), packet_id, 0, commands, command) + data
             )
         try:
-            said = answer.get(timeout=JDWP_TIMEOUT)
+            outcome = reply.get(timeout=JDWP_TIMEOUT)
         except queue.Empty:
             raise DebuggerError(f"command {commands}.{command} has no answer") from None
-        del self._replies[number]
-        if said is None:
+        del self._replies[packet_id]
+        if outcome is None:
             raise JvmExitedError("the process has ended")
-        error, body = said
+        error, body = outcome
         if error:
             raise DebuggerError(f"command {commands}.{command} ended with error {error}")
         return body
 
     def _read_packets(self) -> None:
-        """Hand answers to who waits for them, and events to the thread that handles them."""
+        """Route replies to their waiting callers and events to the event thread, until the connection closes."""
         with suppress(OSError, ValueError, struct.error):
-            while head := self._file.read(PACKET_HEADER.size):
-                length, number, flags, error = PACKET_HEADER.unpack(head)
+            while header := self._file.read(PACKET_HEADER.size):
+                length, packet_id, flags, error = PACKET_HEADER.unpack(header)
                 body = self._file.read(length - PACKET_HEADER.size)
                 if flags & REPLY_FLAG:
-                    self._replies[number].put((error, body))
+                    self._replies[packet_id].put((error, body))
                 else:
                     self._events.put(body)
         self._events.put(None)
         with self.changed:
             self.has_ended = True
-            for answer in list(self._replies.values()):
-                answer.put(None)
+            for reply in list(self._replies.values()):
+                reply.put(None)
             self.changed.notify_all()
 
     def _dispatch_events(self) -> None:
+        """Handle queued event packets until the connection closes, keeping the first error in ``failure``."""
         with suppress(JvmExitedError):
             while (body := self._events.get()) is not None:
                 try:
@@ -415,13 +425,13 @@ class JdwpClient:
                     self.failure = self.failure or str(error)
 
     def _on_composite_event(self, event: PacketReader) -> None:
-        """Handle what happened at one moment to one thread, which then goes on, or stands at a place.
+        """Handle the events in one composite packet, which all concern the same thread.
 
-        A class with several places is told of once for each; its thread may go on when all of them are set, and once:
-        it could stand somewhere else by the second time.
+        A class with several deferred breakpoints yields one class-prepare event for each. The loading thread is resumed
+        only after all are installed, and only once, since a second resume could release it from a breakpoint.
         """
         event.read("B")
-        loading = 0
+        loading_thread = 0
         for _ in range(event.read("i")):
             kind, request = event.read("B"), event.read("i")
             if kind == BREAKPOINT:
@@ -429,39 +439,39 @@ class JdwpClient:
                 event.read_location()
                 self._on_breakpoint(thread, self._breakpoints[request])
             elif kind == CLASS_PREPARED:
-                loading, _, owner = event.read("Q"), event.read("B"), event.read("Q")
+                loading_thread, _, class_id = event.read("Q"), event.read("B"), event.read("Q")
                 event.read_string()
                 event.read("i")
-                self._install_breakpoint(self._deferred_breakpoints[request], owner)
+                self._install_breakpoint(self._deferred_breakpoints[request], class_id)
             else:
                 if kind == VM_STARTED:
                     self._has_started.set()
                 return
-        if loading:
-            self._resume_thread(loading)
+        if loading_thread:
+            self._resume_thread(loading_thread)
 
-    def _on_breakpoint(self, thread: int, place: Breakpoint) -> None:
-        """A thread has come to a place: it stands if it is wanted there, and goes on at once if not."""
+    def _on_breakpoint(self, thread: int, point: Breakpoint) -> None:
+        """Record a hit if the thread matches the breakpoint's pattern and condition; otherwise resume the thread."""
         name = self._request(11, 1, struct.pack(">Q", thread)).read_string()
-        stop = BreakpointHit(self, thread, name, place)
-        if re.search(place.thread_pattern, name) and place.condition(stop):
+        hit = BreakpointHit(self, thread, name, point)
+        if re.search(point.thread_pattern, name) and point.condition(hit):
             with self.changed:
-                place.hits.append(stop)
+                point.hits.append(hit)
                 self.changed.notify_all()
         else:
             self._resume_thread(thread)
 
 
 def _connect(host: str, port: int, is_running: Callable[[], bool]) -> socket.socket:
-    """The connection, once the process listens."""
-    end = time.monotonic() + JDWP_TIMEOUT
-    while is_running() and time.monotonic() < end:
+    """Connect and complete the JDWP handshake, retrying until the JVM listens, exits or times out."""
+    deadline = time.monotonic() + JDWP_TIMEOUT
+    while is_running() and time.monotonic() < deadline:
         with suppress(OSError):
-            made = socket.create_connection((host, port), timeout=JDWP_TIMEOUT)
-            made.sendall(HANDSHAKE)
-            if made.recv(len(HANDSHAKE), socket.MSG_WAITALL) == HANDSHAKE:
-                made.settimeout(None)
-                return made
-            made.close()
+            connection = socket.create_connection((host, port), timeout=JDWP_TIMEOUT)
+            connection.sendall(HANDSHAKE)
+            if connection.recv(len(HANDSHAKE), socket.MSG_WAITALL) == HANDSHAKE:
+                connection.settimeout(None)
+                return connection
+            connection.close()
         time.sleep(0.05)
     raise DebuggerError("its debugger does not answer")

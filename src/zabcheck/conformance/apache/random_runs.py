@@ -1,4 +1,4 @@
-"""Random runs of the model that real servers can be asked for, and the same runs without some of their steps."""
+"""Generates random model runs that Apache ZooKeeper can replay, and removes steps from them for shrinking."""
 
 from __future__ import annotations
 
@@ -16,30 +16,30 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
 
+# Probability that a step prefers a fault transition.
 FAULT_PROBABILITY = 0.15
-"""The share of steps that are faults, where one is possible."""
+# Probability that a run has no fault before its first log write. Early faults would use up the scope's budget.
 DELAYED_FAULTS_PROBABILITY = 0.75
-"""The share of runs without a fault until a write is on some disk: faults that come at once leave none for later."""
+# Each transition instance draws one rate for the whole run. Reaching TRUNC needs a persistently slow thread or link.
 TRANSITION_RATES = (1, 10, 10)
-"""The paces of which each thread and link has one for a whole run; TRUNC takes one that is slow."""
 
 
 @dataclass(frozen=True)
 class ModelRun:
-    """Steps of the model, with the states before and after them."""
+    """A sequence of model steps, where ``path[i]`` leads from ``states[i]`` to ``states[i + 1]``."""
 
     evaluator: Evaluator
     path: tuple[PathStep, ...]
     states: tuple[State, ...]
 
-    def truncate(self, number: int) -> ModelRun:
-        """The first steps alone."""
-        return ModelRun(self.evaluator, self.path[:number], self.states[: number + 1])
+    def truncate(self, length: int) -> ModelRun:
+        """Return the prefix with the first ``length`` steps."""
+        return ModelRun(self.evaluator, self.path[:length], self.states[: length + 1])
 
-    def remove_steps(self, first: int, last: int) -> ModelRun:
-        """The run without some steps, and without those that are not possible then."""
-        path, states = list(self.path[:first]), list(self.states[: first + 1])
-        for step in self.path[last:]:
+    def remove_steps(self, start: int, end: int) -> ModelRun:
+        """Return the run without ``path[start:end]`` and without the later steps that are then disabled."""
+        path, states = list(self.path[:start]), list(self.states[: start + 1])
+        for step in self.path[end:]:
             if _is_reliably_replayable(self.evaluator.load_proxy(states[-1]), step.instance):
                 after = self.evaluator.take_step(states[-1], step)
                 if after is not None:
@@ -49,30 +49,34 @@ class ModelRun:
 
 
 def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
-    """A run of at most so many steps, of those that real servers can be asked for."""
+    """Generate a random run of at most ``length`` replayable steps.
+
+    At each step the transition instances race with exponentially distributed delays, and the first enabled one wins.
+    """
     states, path = [random.choice(evaluator.initial)], list[PathStep]()
-    other = random.choice((0, 1))  # servers send their log on disk always or never
-    is_calm = random.random() < DELAYED_FAULTS_PROBABILITY
-    paces = [(each, random.choice(TRANSITION_RATES)) for each in evaluator.selection.transitions]
+    # Real leaders sync from the on-disk log either always or never, so a run uses only one of the two choices.
+    excluded_choice = random.choice((0, 1))
+    delays_faults = random.random() < DELAYED_FAULTS_PROBABILITY
+    rates = [(instance, random.choice(TRANSITION_RATES)) for instance in evaluator.selection.transitions]
     declared = evaluator.model.transitions
     while len(path) < length:
-        wants_fault = not is_calm and random.random() < FAULT_PROBABILITY
+        wants_fault = not delays_faults and random.random() < FAULT_PROBABILITY
         race = sorted(
-            paces, key=lambda p: (declared[p[0].name].fault != wants_fault, random.expovariate(p[1]))
+            rates, key=lambda entry: (declared[entry[0].name].fault != wants_fault, random.expovariate(entry[1]))
         )
-        ways = _list_replayable_steps(evaluator, states[-1], (instance for instance, _ in race))
-        if (way := next((way for way in ways if other not in way[0].choices), None)) is None:
+        candidates = _list_replayable_steps(evaluator, states[-1], (instance for instance, _ in race))
+        if (chosen := next((chosen for chosen in candidates if excluded_choice not in chosen[0].choices), None)) is None:
             break
-        path.append(way[0])
-        states.append(way[1])
-        is_calm &= way[0].instance.name != "log_thread_write"
+        path.append(chosen[0])
+        states.append(chosen[1])
+        delays_faults &= chosen[0].instance.name != "log_thread_write"
     return ModelRun(evaluator, tuple(path), tuple(states))
 
 
 def _list_replayable_steps(
     evaluator: Evaluator, state: State, instances: Iterable[Instance]
 ) -> Iterator[tuple[PathStep, State]]:
-    """The steps of these instances that servers can be asked for."""
+    """Yield (step, successor state) for each enabled step of ``instances`` that real servers can replay."""
     for instance in instances:
         if hasattr(StepExecutor, instance.name) and _is_reliably_replayable(
             evaluator.load_proxy(state), instance
@@ -82,11 +86,11 @@ def _list_replayable_steps(
 
 
 def _is_reliably_replayable(state: Any, instance: Instance) -> bool:
-    """False for steps that servers would take, and that they cannot be brought to soon.
+    """Return False for steps that real servers allow but that the harness cannot force reliably.
 
-    A log thread that writes when the connection with the leader has ended may fail by a null pointer
-    (``SendAckRequestProcessor.flush`` of 3.8), and then its server shuts down in another way. The connection for votes
-    is broken with a vote that has just come, and so only while one of the two sends some.
+    A log write after the leader connection has closed may throw a ``NullPointerException``
+    (``SendAckRequestProcessor.flush`` in 3.8), which shuts the server down differently. An election connection is reset
+    while a vote is held, so one of its two servers must still be sending votes.
     """
     match instance.name:
         case "election_connection_reset":

@@ -1,4 +1,4 @@
-"""A process that ends servers when the one that started them is gone, even if that was killed and could do nothing."""
+"""A watchdog process that kills a replay's JVMs when zabcheck exits, even through SIGKILL."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pathlib import Path
 
+# Blocks until its standard input closes, which happens when the parent process exits.
 REAPER_SCRIPT = """
 import os, sys, time
 sys.stdin.read()
 home = os.fsencode(sys.argv[1]) + b"/"
-for pause in (0, 1):  # one may just have been started
+for pause in (0, 1):  # scan twice, in case a JVM was just starting
     time.sleep(pause)
     for process in filter(str.isdecimal, os.listdir("/proc")):
         try:
@@ -24,20 +25,19 @@ for pause in (0, 1):  # one may just have been started
         except OSError:
             pass
 """
-"""Waits for the end of its input, which comes when nobody has the other end of it any more."""
 
 
 class OrphanReaper:
-    """The end of all servers whose files are in a folder."""
+    """A watchdog that, if this process dies, kills every JVM with a path below ``folder`` on its command line."""
 
     def __init__(self, folder: Path) -> None:
-        self._process = subprocess.Popen(  # noqa: S603 - ourselves
+        self._process = subprocess.Popen(  # noqa: S603 - runs a fixed script
             [sys.executable, "-S", "-c", REAPER_SCRIPT, folder.resolve()],
             stdin=subprocess.PIPE,
             start_new_session=True,
         )
 
     def close(self) -> None:
-        """Be needed no longer: all have ended."""
+        """Stop the watchdog without triggering it. Call this after all servers have exited."""
         self._process.kill()
         self._process.communicate()

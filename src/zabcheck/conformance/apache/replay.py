@@ -1,4 +1,4 @@
-"""A run of the model, taken by unmodified servers of Apache ZooKeeper, and compared with the model after each step."""
+"""Replays a model run on unmodified Apache ZooKeeper servers, comparing them with the model after every step."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.scope import Scope
 
 HINT = "; a run found with {} is nearer to what real servers do"
+# Seconds for the servers to reach the model's state after a step.
 CONVERGENCE_TIMEOUT = 10.0
-"""Seconds that servers have to do what a step let them do."""
 
 
 def replay_counterexample(
     evaluator: Evaluator, path: Sequence[PathStep], states: Sequence[State], folder: Path, jars: Path
 ) -> ServerReplayResult:
-    """Let servers take a run, see to it that clients are answered, and ask what became of each write."""
+    """Replay a counterexample with client replies inserted, then release the servers and verify each write."""
     return replay_on_apache(
         evaluator, *insert_reply_steps(evaluator, path, states), folder, jars, looks_after=True
     )
@@ -54,9 +54,13 @@ def replay_on_apache(
     *,
     looks_after: bool = False,
 ) -> ServerReplayResult:
-    """Let servers from ``jars`` take ``path``, each with its files in ``folder``; ``states`` are those of the model.
+    """Execute ``path`` on servers started from ``jars``, and stop at the first divergence from ``states``.
 
-    A `ServerError` is about this machine, and says nothing of what the servers would do.
+    Server data goes to ``folder``. With ``verify_writes``, a conforming run is followed by a check of which writes
+    survive once the servers run freely.
+
+    Raises:
+        ServerError: The host failed. This says nothing about conformance.
     """
     scope = evaluator.scope
     if scope.reconfigurations and (scope.election, scope.discovery, scope.grain) != (
@@ -70,40 +74,40 @@ def replay_on_apache(
     run = prepend_startup(evaluator, path, states)
     path, states = run.path, run.states
     _write_initial_disks(scope, folder, run.disks)
-    company = DebuggedEnsemble(scope, folder, jars, sends_log=syncs_from_disk_log(path))
+    ensemble = DebuggedEnsemble(scope, folder, jars, sends_log=syncs_from_disk_log(path))
     steps, wrong, clients = 0, "", list[str]()
     try:
         try:
-            company.start(*(sid for sid in scope.sids if evaluator.is_running(states[0], sid)))
-        except StepFailedError as refusal:
-            raise ServerError(str(refusal)) from refusal
-        acts = StepExecutor(company, [taken.instance for taken in path])
+            ensemble.start(*(sid for sid in scope.sids if evaluator.is_running(states[0], sid)))
+        except StepFailedError as error:
+            raise ServerError(str(error)) from error
+        executor = StepExecutor(ensemble, [step.instance for step in path])
         try:
-            acts.apply_role_changes(evaluator.load_proxy(states[0]))
-            wrong = _await_agreement(evaluator, company, states[0])
-        except StepFailedError as refusal:
-            wrong = str(refusal)
-        for number in range(len(path)):
+            executor.apply_role_changes(evaluator.load_proxy(states[0]))
+            wrong = _await_agreement(evaluator, ensemble, states[0])
+        except StepFailedError as error:
+            wrong = str(error)
+        for index in range(len(path)):
             if wrong:
                 break
             try:
-                acts.execute_step(number, evaluator.load_proxy(states[number]))
-                acts.apply_role_changes(evaluator.load_proxy(states[number + 1]))
-                wrong = _await_agreement(evaluator, company, states[number + 1], acts.lagging_learners)
-            except (StepFailedError, JvmExitedError, *CLIENT_ERRORS) as refusal:
-                wrong = str(refusal)
+                executor.execute_step(index, evaluator.load_proxy(states[index]))
+                executor.apply_role_changes(evaluator.load_proxy(states[index + 1]))
+                wrong = _await_agreement(evaluator, ensemble, states[index + 1], executor.lagging_learners)
+            except (StepFailedError, JvmExitedError, *CLIENT_ERRORS) as error:
+                wrong = str(error)
             if wrong:
-                company.require_healthy_host()
-                wrong = f"{run.name_step(number)}: {wrong}{_suggest_finer_scope(scope)}"
+                ensemble.require_healthy_host()
+                wrong = f"{run.name_step(index)}: {wrong}{_suggest_finer_scope(scope)}"
             else:
                 steps += 1
             evaluator.poll()
         if looks_after and not wrong:
-            clients = company.release_and_verify(
+            clients = ensemble.release_and_verify(
                 list(_list_pending_leaders(evaluator.load_proxy(states[-1])))
             )
     finally:
-        company.close()
+        ensemble.close()
     return ServerReplayResult(
         run.count_trace_steps(steps),
         wrong,
@@ -112,16 +116,19 @@ def replay_on_apache(
     )
 
 
-def _list_pending_leaders(end: ModelState) -> Iterator[int]:
-    """The leaders that do not serve yet and are to give up; one that decides on a change with its quorum goes on."""
-    for sid, me in end.servers.items():
-        coming = frozenset(other.sid for other in end.servers.values() if sid in (other.sid, other.leader))
-        if me.is_leading and me.phase is not Phase.BROADCAST and not (me.membership and me.is_quorum(coming)):
+def _list_pending_leaders(state: ModelState) -> Iterator[int]:
+    """Yield the leaders that do not serve yet and should time out, except those with a quorum to decide a reconfig."""
+    for sid, me in state.servers.items():
+        supporters = frozenset(other.sid for other in state.servers.values() if sid in (other.sid, other.leader))
+        if me.is_leading and me.phase is not Phase.BROADCAST and not (me.membership and me.is_quorum(supporters)):
             yield sid
 
 
 def _write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -> None:
-    """Write the initial disks, by servers of ours; their recordings would hide the logs."""
+    """Write the initial data directories with the in-process ensemble.
+
+    Its recordings are deleted, because the validator would read them instead of Apache ZooKeeper's logs.
+    """
     InProcessEnsemble(
         replace(scope, reconfigurations=0, observers=len(scope.sids) - len(scope.voters)), folder, disks
     ).close()
@@ -130,35 +137,35 @@ def _write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) 
 
 
 def _suggest_finer_scope(scope: Scope) -> str:
-    """The options that would have made the run finer; nothing where it has them."""
+    """Return a message suffix that suggests the ``fine`` options which ``scope`` lacks; empty if it has them all."""
     coarse = [f"--{name} fine" for name in ("storage", "grain") if getattr(scope, name) == "coarse"]
     return HINT.format(" ".join(coarse)) if coarse else ""
 
 
 def syncs_from_disk_log(path: Iterable[PathStep]) -> bool:
-    """True if leaders send their log on disk in this run, where the model leaves both open (`synchronization.plan`)."""
-    return not any(1 in taken.choices for taken in path if taken.instance.name == "leader_process_ackepoch")
+    """Return whether leaders in this run sync learners from the on-disk log wherever the model allows a choice."""
+    return not any(1 in step.choices for step in path if step.instance.name == "leader_process_ackepoch")
 
 
 def _await_agreement(
-    evaluator: Evaluator, company: DebuggedEnsemble, state: State, behind: Container[int] = ()
+    evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State, lagging: Container[int] = ()
 ) -> str:
-    """The first difference that does not go away by itself, of servers that are not ``behind``."""
-    end = time.monotonic() + CONVERGENCE_TIMEOUT
+    """Poll until all servers except the ``lagging`` ones match ``state``. On timeout, return the first mismatch."""
+    deadline = time.monotonic() + CONVERGENCE_TIMEOUT
     while True:
-        found = next(_compare_servers(evaluator.load_proxy(state), company, behind), "")
-        if not found or time.monotonic() > end:
+        found = next(_compare_servers(evaluator.load_proxy(state), ensemble, lagging), "")
+        if not found or time.monotonic() > deadline:
             return found
         time.sleep(0.02)
 
 
-def _compare_servers(said: ModelState, company: DebuggedEnsemble, behind: Container[int]) -> Iterator[str]:
-    """The differences now; a file that a server is just removing or writing is one, too."""
-    for sid in said.servers:
-        if sid not in behind:
+def _compare_servers(expected: ModelState, ensemble: DebuggedEnsemble, lagging: Container[int]) -> Iterator[str]:
+    """Yield the current mismatches. A file that is unreadable because a server is changing it counts as one."""
+    for sid in expected.servers:
+        if sid not in lagging:
             try:
                 yield from compare_server(
-                    said, sid, get_data_dir(company.folder, sid), company.servers.get(sid)
+                    expected, sid, get_data_dir(ensemble.folder, sid), ensemble.servers.get(sid)
                 )
             except (OSError, UsageError) as error:
                 yield f"server {sid}: {error}"

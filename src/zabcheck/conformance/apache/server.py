@@ -1,4 +1,4 @@
-"""A server of Apache ZooKeeper whose threads stand wherever a step of the model ends and the next one begins."""
+"""One Apache ZooKeeper JVM, with breakpoints at the boundaries between model steps."""
 
 from __future__ import annotations
 
@@ -15,41 +15,45 @@ from zabcheck.model.zookeeper.state.messages import Role
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+# Seconds after which a thread is assumed never to reach a breakpoint.
 BREAKPOINT_TIMEOUT = 20.0
-"""Seconds after which a thread that has not come to a place is taken for one that will not."""
 
+# ZooKeeper's default for ``zookeeper.maxBatchSize``.
 DEFAULT_BATCH_SIZE = 1000
-"""Records in a batch of the log thread, unless something else is configured (``zookeeper.maxBatchSize``)."""
 HANDSHAKE_PACKETS = {"FOLLOWERINFO", "OBSERVERINFO"}
 LEARNER_PACKETS = HANDSHAKE_PACKETS | {"ACKEPOCH", "ACK"}
+# Packets that the model omits. The untyped one is ``proposalOfDeath``, which stops the sender thread.
 IGNORED_PACKETS = {"PING", "REVALIDATE", "SYNC", ""}
-"""Packets of no concern to the model; one without a type ends the thread that sends (``proposalOfDeath``)."""
 
 
-class StepFailedError(Exception):  # noqa: N818 - an outcome of a step, not a mistake
-    """A server does not take a step of the model: no thread of it is at the place where that would begin."""
+class StepFailedError(Exception):
+    """A real server did not execute a model step, usually because no thread reached the expected breakpoint."""
 
 
 class DebuggedServer:
-    """One process. ``leads`` says whether the election that it takes part in next will make it the leader."""
+    """An Apache ZooKeeper server whose threads are suspended and resumed at named breakpoints.
+
+    The harness sets ``will_lead`` before each election. It disables the learner's breakpoints in methods that a leader
+    also calls.
+    """
 
     def __init__(
         self,
         sid: int,
         port: int,
         is_running: Callable[[], bool],
-        more: Callable[[DebuggedServer], dict[str, Breakpoint]] | None,
+        extra_breakpoints: Callable[[DebuggedServer], dict[str, Breakpoint]] | None,
     ) -> None:
         self.sid, self.will_lead = sid, False
         self.vm = vm = JdwpClient("127.0.0.1", port, is_running)
+        # Learner sid by ``LearnerHandler`` object id; 0 for a handler that has been replaced.
         self.learner_by_handler: dict[int, int] = {}
-        """the learner of each ``LearnerHandler``, by the handler's object"""
+        # Log threads (``SyncThread``) that have outlived their server object (ZOOKEEPER-4712).
         self.orphaned_threads: set[int] = set()
-        """the log threads that have outlived their server (ZOOKEEPER-4712)"""
+        # The one newer configuration version that an incoming vote is allowed to carry.
         self.adoptable_version = ZERO_ZXID
-        """the version of a later configuration that a vote may bring"""
+        # The id of the ``QuorumPeer`` thread.
         self.main_thread = 0
-        """the thread ``QuorumPeer``"""
         self.breakpoints = {
             "election": Breakpoint("quorum.FastLeaderElection", "lookForLeader", "QuorumPeer"),
             "connect": Breakpoint("quorum.Learner", "connectToLeader", "QuorumPeer"),
@@ -79,158 +83,161 @@ class DebuggedServer:
             ),
             "log": Breakpoint("ZKDatabase", "append", "SyncThread|QuorumPeer", self._on_log_append),
             "apply": Breakpoint(
-                "FinalRequestProcessor", "processRequest", "", lambda stop: self._is_write(stop, "request")
+                "FinalRequestProcessor", "processRequest", "", lambda hit: self._is_write(hit, "request")
             ),
-            **(more(self) if more else {}),
+            **(extra_breakpoints(self) if extra_breakpoints else {}),
         }
-        for place in self.breakpoints.values():
-            vm.add_breakpoint(place)
+        for point in self.breakpoints.values():
+            vm.add_breakpoint(point)
         vm.start()
 
-    # -- the threads that stand, and those that are not held --
+    # -- breakpoint conditions: each returns whether the thread stays suspended --
 
-    def _on_packet_received(self, stop: BreakpointHit) -> bool:
-        """A packet that a leader has read, and that has done nothing yet."""
-        stop.captured["kind"] = TYPE_NAMES[stop.read_argument("packetType")]
-        return stop.captured["kind"] in LEARNER_PACKETS and self._capture_handler(stop)
+    def _on_packet_received(self, hit: BreakpointHit) -> bool:
+        """Suspend a ``LearnerHandler`` that has read a modelled packet and not yet processed it."""
+        hit.captured["kind"] = TYPE_NAMES[hit.read_argument("packetType")]
+        return hit.captured["kind"] in LEARNER_PACKETS and self._capture_handler(hit)
 
-    def _capture_handler(self, stop: BreakpointHit) -> bool:
-        stop.captured["handler"] = stop.caller
+    def _capture_handler(self, hit: BreakpointHit) -> bool:
+        """Record the calling ``LearnerHandler`` in the hit. Always returns True."""
+        hit.captured["handler"] = hit.caller
         return True
 
-    def _on_packet_send(self, stop: BreakpointHit) -> bool:
-        """A packet that is about to be sent; all before it leave first, since they would wait for it in a buffer."""
-        self._capture_handler(stop)
-        vm, handler = stop.vm, stop.captured["handler"]
-        vm.invoke(stop.thread, vm.read_field(handler, "bufferedOutput"), "flush")
-        stop.captured["kind"] = TYPE_NAMES.get(
-            vm.read_field(stop.read_argument("p"), "type"), ""
+    def _on_packet_send(self, hit: BreakpointHit) -> bool:
+        """Suspend a sender thread before a modelled packet, after flushing the earlier packets from its buffer."""
+        self._capture_handler(hit)
+        vm, handler = hit.vm, hit.captured["handler"]
+        vm.invoke(hit.thread, vm.read_field(handler, "bufferedOutput"), "flush")
+        hit.captured["kind"] = TYPE_NAMES.get(
+            vm.read_field(hit.read_argument("p"), "type"), ""
         ).removesuffix("ANDACTIVATE")
-        return stop.captured["kind"] not in IGNORED_PACKETS
+        return hit.captured["kind"] not in IGNORED_PACKETS
 
-    def _on_packet_written(self, stop: BreakpointHit) -> bool:
-        """A packet that the handler writes itself, and that has not left its buffer."""
-        stop.captured["kind"] = TYPE_NAMES[stop.read_argument("packetType")]
-        return stop.captured["kind"] == "LEADERINFO" and self._capture_handler(stop)
+    def _on_packet_written(self, hit: BreakpointHit) -> bool:
+        """Suspend a ``LearnerHandler`` that has written LEADERINFO and not yet flushed it."""
+        hit.captured["kind"] = TYPE_NAMES[hit.read_argument("packetType")]
+        return hit.captured["kind"] == "LEADERINFO" and self._capture_handler(hit)
 
-    def _is_acknowledgement(self, stop: BreakpointHit) -> bool:
-        return TYPE_NAMES[stop.vm.read_field(stop.read_argument("pp"), "type")] == "ACK"
+    def _is_acknowledgement(self, hit: BreakpointHit) -> bool:
+        """Return whether the packet that a learner is about to write is an ACK."""
+        return TYPE_NAMES[hit.vm.read_field(hit.read_argument("pp"), "type")] == "ACK"
 
-    def _on_log_append(self, stop: BreakpointHit) -> bool:
-        """A record for the log: from the queue of the log thread, or one that a learner was synchronized with."""
-        stop.captured["kind"] = "synced" if "QuorumPeer" in stop.thread_name else "queued"
-        return self._is_write(stop, "si")
+    def _on_log_append(self, hit: BreakpointHit) -> bool:
+        """Suspend a thread before it logs a write, tagged ``synced`` (during synchronization) or ``queued``."""
+        hit.captured["kind"] = "synced" if "QuorumPeer" in hit.thread_name else "queued"
+        return self._is_write(hit, "si")
 
-    def _is_write(self, stop: BreakpointHit, name: str) -> bool:
-        """A request with a header changes the tree; all others are of no concern to the model."""
-        return bool(stop.vm.read_field(stop.read_argument(name), "hdr"))
+    def _is_write(self, hit: BreakpointHit, name: str) -> bool:
+        """Return whether the request in the argument ``name`` has a transaction header, and so changes the tree."""
+        return bool(hit.vm.read_field(hit.read_argument(name), "hdr"))
 
     @cached_property
     def peer(self) -> int:
-        """The object ``QuorumPeer``."""
+        """The object id of the ``QuorumPeer``."""
         return self.vm.find_instance("quorum.QuorumPeer")
 
     @property
     def role(self) -> Role:
-        """The role that it takes itself to have (``QuorumPeer.state``)."""
+        """The server's current role (``QuorumPeer.state``)."""
         return Role(self.vm.read_string(self.vm.read_field(self.peer, "state.name")).lower())
 
     @property
     def round(self) -> int:
-        """The election that it takes part in (``FastLeaderElection.logicalclock``)."""
+        """The server's election round (``FastLeaderElection.logicalclock``)."""
         return int(self.vm.read_field(self.peer, "electionAlg.logicalclock.value"))
 
     @property
     def config_version(self) -> Zxid:
-        """The version of the configuration that it goes by."""
+        """The version of the server's active configuration."""
         return unpack_zxid(self.vm.read_field(self.peer, "quorumVerifier.version"))
 
     @property
     def proposed_leader(self) -> int:
-        """The server that it wants to lead (``FastLeaderElection.proposedLeader``)."""
+        """The sid that the server currently votes for (``FastLeaderElection.proposedLeader``)."""
         return int(self.vm.read_field(self.peer, "electionAlg.proposedLeader"))
 
     @property
     def elected_leader(self) -> int:
-        """The server that its last election named (``QuorumPeer.currentVote``)."""
+        """The sid that won the server's last election (``QuorumPeer.currentVote``)."""
         return int(self.vm.read_field(self.peer, "currentVote.id"))
 
     def clear_votes(self) -> None:
-        """Drop the votes that came before it began to look for a leader (``recvqueue``), and its own old ones."""
-        stop = self.await_hit("election")
+        """Before an election, discard the votes already received (``recvqueue``) and those kept for resending."""
+        hit = self.await_hit("election")
         for votes in ("manager.lastMessageSent", "recvqueue"):
-            self.vm.invoke(stop.thread, self.vm.read_field(self.peer, f"electionAlg.{votes}"), "clear")
+            self.vm.invoke(hit.thread, self.vm.read_field(self.peer, f"electionAlg.{votes}"), "clear")
 
     def write_orphaned_record(self, *, is_last: bool) -> None:
-        """Let a log thread that has outlived its server write a record, in one batch with the next if there is one."""
-        stop = self.await_hit("orphan")
-        server = self.vm.read_field(stop.caller, "zks")
+        """Make an orphaned log thread write one record.
+
+        The thread exits after its first batch, so unless ``is_last`` the batch is kept open and committed explicitly.
+        """
+        hit = self.await_hit("orphan")
+        server = self.vm.read_field(hit.caller, "zks")
         self.vm.write_field(server, "maxBatchSize", 1 if is_last else DEFAULT_BATCH_SIZE)
-        self.vm.resume(stop)
+        self.vm.resume(hit)
         if not is_last:
-            stop = self.await_hit("orphan")
-            self.vm.invoke(stop.thread, stop.this, "commit")
+            hit = self.await_hit("orphan")
+            self.vm.invoke(hit.thread, hit.this, "commit")
             self.vm.write_field(server, "maxBatchSize", 1)
 
     def count_queued_packets(self, learner: int) -> int:
-        """The number of packets that a learner will be sent, with the one that the thread for that stands with."""
+        """Return the number of packets queued for ``learner``, including one that its sender thread is holding."""
         handler = next((handler for handler, sid in self.learner_by_handler.items() if sid == learner), 0)
         waiting: int = self.vm.read_field(handler, "queuedPackets.count.value")
         return waiting + bool(self.find_hit("send", learner))
 
     def register_handler(self, learner: int) -> bool:
-        """Note which handler is that of a learner who has just connected; false if there is no new one yet.
+        """Associate a new ``LearnerHandler`` with ``learner``. Returns False if no new handler has appeared yet.
 
-        The threads of an earlier one, if they still stand somewhere, fail: their connection is gone.
+        Suspended threads of the learner's previous handler get an ``IOException``, since their connection is closed.
         """
         with self.vm.changed:
-            standing = [stop for place in self.breakpoints.values() for stop in place.hits]
-        come = {
-            stop.captured["handler"] for stop in standing if stop.captured.get("kind") in HANDSHAKE_PACKETS
+            hits = [hit for point in self.breakpoints.values() for hit in point.hits]
+        new_handlers = {
+            hit.captured["handler"] for hit in hits if hit.captured.get("kind") in HANDSHAKE_PACKETS
         } - self.learner_by_handler.keys()
-        if not come:
+        if not new_handlers:
             return False
-        for stop in standing:
-            if self.learner_by_handler.get(stop.captured.get("handler", 0)) == learner:
-                self.vm.throw_io_exception(stop)
+        for hit in hits:
+            if self.learner_by_handler.get(hit.captured.get("handler", 0)) == learner:
+                self.vm.throw_io_exception(hit)
         self.learner_by_handler = {
             handler: 0 if sid == learner else sid for handler, sid in self.learner_by_handler.items()
         }
-        self.learner_by_handler[come.pop()] = learner
+        self.learner_by_handler[new_handlers.pop()] = learner
         return True
 
-    # -- steps --
+    # -- waiting for and resuming threads --
 
-    def find_hit(
-        self, place: str, learner: int | None = None, kind: str | None = None
-    ) -> BreakpointHit | None:
-        """The first thread that stands at a place, for this learner, with a packet of this kind.
+    def find_hit(self, name: str, learner: int | None = None, kind: str | None = None) -> BreakpointHit | None:
+        """Return the oldest hit of the breakpoint ``name``, optionally filtered by learner and packet kind, or None.
 
-        ``orphan`` is the place of a log thread that has outlived its server, where it stands as before.
+        The name ``orphan`` selects the orphaned threads at the ``log`` breakpoint, which ``log`` itself excludes.
         """
-        is_orphan, place = place == "orphan", place.replace("orphan", "log")
+        is_orphan, name = name == "orphan", name.replace("orphan", "log")
         with self.vm.changed:
             return next(
                 (
-                    stop
-                    for stop in self.breakpoints[place].hits
-                    if (stop.thread in self.orphaned_threads) == is_orphan
-                    and learner in (None, self.learner_by_handler.get(stop.captured.get("handler", 0)))
-                    and kind in (None, stop.captured.get("kind"))
+                    hit
+                    for hit in self.breakpoints[name].hits
+                    if (hit.thread in self.orphaned_threads) == is_orphan
+                    and learner in (None, self.learner_by_handler.get(hit.captured.get("handler", 0)))
+                    and kind in (None, hit.captured.get("kind"))
                 ),
                 None,
             )
 
-    def await_hit(self, place: str, learner: int | None = None, kind: str | None = None) -> BreakpointHit:
-        """The same, once it has come."""
-        stop: BreakpointHit = self.wait_until(
-            lambda: self.find_hit(place, learner, kind),
-            lambda: self._describe_missing_hit(place, learner, kind),
+    def await_hit(self, name: str, learner: int | None = None, kind: str | None = None) -> BreakpointHit:
+        """Wait until `find_hit` finds a matching hit and return it. Raises `StepFailedError` on timeout."""
+        hit: BreakpointHit = self.wait_until(
+            lambda: self.find_hit(name, learner, kind),
+            lambda: self._describe_missing_hit(name, learner, kind),
         )
-        return stop
+        return hit
 
     def await_startup(self) -> None:
-        """Wait until the process looks for a leader for the first time, which takes it seconds of work."""
+        """Wait until the JVM has started and reached its first election, which takes seconds of CPU time."""
         self.wait_until(
             lambda: self.find_hit("election"),
             lambda: self._describe_missing_hit("election", None, None),
@@ -238,45 +245,49 @@ class DebuggedServer:
         )
 
     def wait_until(
-        self, done: Callable[[], Any], missing: Callable[[], str], patience: float = BREAKPOINT_TIMEOUT
+        self, condition: Callable[[], Any], missing: Callable[[], str], timeout: float = BREAKPOINT_TIMEOUT
     ) -> Any:
-        """The answer of ``done``, once it is true."""
-        end = time.monotonic() + patience
-        while not (found := done()):
+        """Poll ``condition`` and return its first truthy result.
+
+        Raises:
+            StepFailedError: The timeout expired, the JVM exited, or the debugger failed.
+        """
+        deadline = time.monotonic() + timeout
+        while not (result := condition()):
             if self.vm.has_ended:
                 raise StepFailedError(f"server {self.sid} has ended")
             if self.vm.failure:
                 raise StepFailedError(f"the debugger of server {self.sid}: {self.vm.failure}")
-            if time.monotonic() > end:
+            if time.monotonic() > deadline:
                 raise StepFailedError(missing())
             time.sleep(0.005)
-        return found
+        return result
 
-    def resume_at(self, place: str, learner: int | None = None, kind: str | None = None) -> None:
-        """Let the first thread go on that stands there, or comes."""
-        stop = self.await_hit(place, learner, kind)
-        if place == "election":
-            self.main_thread = stop.thread
-        self.vm.resume(stop)
+    def resume_at(self, name: str, learner: int | None = None, kind: str | None = None) -> None:
+        """Wait for a matching hit of the breakpoint ``name`` and resume its thread."""
+        hit = self.await_hit(name, learner, kind)
+        if name == "election":
+            self.main_thread = hit.thread
+        self.vm.resume(hit)
 
-    def fail_at(self, place: str, learner: int | None = None, kind: str | None = None) -> None:
-        """Let the first thread fail that stands there, or comes."""
-        self.vm.throw_io_exception(self.await_hit(place, learner, kind))
+    def fail_at(self, name: str, learner: int | None = None, kind: str | None = None) -> None:
+        """Wait for a matching hit of the breakpoint ``name`` and make its method throw an ``IOException``."""
+        self.vm.throw_io_exception(self.await_hit(name, learner, kind))
 
     @property
     def suspended_summary(self) -> str:
-        """The threads that are held, and where, in words."""
+        """A description of every suspended thread and its breakpoint, for error messages."""
         with self.vm.changed:
-            stand = [
-                f"{stop.thread_name} at {stop.breakpoint.method}"
-                + (f" ({kind})" if (kind := stop.captured.get("kind")) else "")
-                for each in self.breakpoints.values()
-                for stop in each.hits
+            descriptions = [
+                f"{hit.thread_name} at {hit.breakpoint.method}"
+                + (f" ({kind})" if (kind := hit.captured.get("kind")) else "")
+                for point in self.breakpoints.values()
+                for hit in point.hits
             ]
-        return f"it stands: {', '.join(stand) or 'nowhere'}"
+        return f"it stands: {', '.join(descriptions) or 'nowhere'}"
 
-    def _describe_missing_hit(self, place: str, learner: int | None, kind: str | None) -> str:
-        wanted = self.breakpoints[place.replace("orphan", "log")]
-        what = f"{wanted.class_name}.{wanted.method}" + (f" with {kind}" if kind else "")
-        whose = f" for server {learner}" if learner is not None else ""
-        return f"server {self.sid} does not come to {what}{whose}; {self.suspended_summary}"
+    def _describe_missing_hit(self, name: str, learner: int | None, kind: str | None) -> str:
+        point = self.breakpoints[name.replace("orphan", "log")]
+        location = f"{point.class_name}.{point.method}" + (f" with {kind}" if kind else "")
+        for_learner = f" for server {learner}" if learner is not None else ""
+        return f"server {self.sid} does not come to {location}{for_learner}; {self.suspended_summary}"

@@ -1,4 +1,4 @@
-"""Memory and disk of a server of Apache ZooKeeper, in the words of the model."""
+"""Compares the memory and disk of an Apache ZooKeeper server with its state in the model."""
 
 from __future__ import annotations
 
@@ -32,43 +32,43 @@ WRITE_BY_PATH = {get_znode_path(write): write for write in range(-99, 100) if wr
 
 
 def compare_server(state: State, sid: int, folder: Path, server: DebuggedServer | None) -> list[str]:
-    """The differences of one server from the model; ``server`` is the process, if there is one.
+    """Return the mismatches between server ``sid`` and the model. ``server`` is None if the process is down.
 
-    A learner whose leader is gone notices that at once, and in the model with a step of its own: until then its memory
-    is not compared.
+    A real learner notices a closed leader connection at once, while the model takes a separate step for that. Its
+    memory is not compared in between.
     """
     me = state.servers[sid]
-    is_alone = me.connected and me.leader is not None and state.links[sid][me.leader].next_is(End)
-    files, said_files = read_files(folder), me.disk.value.files
+    has_lost_leader = me.connected and me.leader is not None and state.links[sid][me.leader].next_is(End)
+    files, model_files = read_files(folder), me.disk.value.files
     accepted, current = read_epoch_files(folder)
     pairs: list[tuple[str, object, object]] = [
         ("acceptedEpoch", me.accepted_epoch, accepted),
         ("currentEpoch", me.current_epoch, current),
         ("the transactions on disk", _normalize_log(me.disk.log), _normalize_log(files.restore().log)),
     ]
-    if said_files:
+    if model_files:
         pairs += [
-            ("the log on disk", said_files.records, files.records),
-            ("the zxid of the newest snapshot", said_files.snapshot_zxid, files.snapshot_zxid),
-            ("the newest snapshot", _normalize_log(said_files.snapshot), files.snapshot),
+            ("the log on disk", model_files.records, files.records),
+            ("the zxid of the newest snapshot", model_files.snapshot_zxid, files.snapshot_zxid),
+            ("the newest snapshot", _normalize_log(model_files.snapshot), files.snapshot),
         ]
     if me.membership:
-        committed, seen = (
-            replace(each, lines=())
-            for each in dynamic_files.read_configurations(folder.parents[1] / "zoo.cfg")
+        committed, last_seen = (
+            replace(configuration, lines=())
+            for configuration in dynamic_files.read_configurations(folder.parents[1] / "zoo.cfg")
         )
         pairs.append(("the configuration", me.membership.committed, committed))
         saved = me.configuration if me.membership.is_unsaved else me.membership.last_seen
         if committed.version != ZERO_ZXID:
-            pairs.append(("the last seen configuration on disk", saved, seen))
+            pairs.append(("the last seen configuration on disk", saved, last_seen))
     if server is None:
         pairs.append(("the role", me.role, Role.DOWN))
-    elif me.role is not Role.DOWN and not is_alone:
+    elif me.role is not Role.DOWN and not has_lost_leader:
         pairs.append(("the role", me.role, server.role))
         if server.vm.read_field(server.peer, "zkDb.initialized"):
             last = server.vm.read_field(server.peer, "zkDb.dataTree.lastProcessedZxid")
             pairs.append(("lastProcessedZxid", me.tree.zxid, unpack_zxid(last)))
-        elif me.role is Role.LOOKING:  # it loads what is on disk for its next vote
+        elif me.role is Role.LOOKING:  # the server reloads its database before it votes
             pairs.append(("lastProcessedZxid", me.tree.zxid, files.restore().zxid))
         if me.is_leading:
             pairs.append(
@@ -83,9 +83,10 @@ def compare_server(state: State, sid: int, folder: Path, server: DebuggedServer 
             )
             for learner, links in state.links.items():
                 sent = count_expected_packets(links[sid].value) if learner != sid else 0
+                # A handler with nothing to send may have exited.
                 if sent and sent > (
                     real := server.count_queued_packets(learner)
-                ):  # a handler without packets may be gone
+                ):
                     pairs.append((f"the number of packets on their way to server {learner}", sent, real))
     return [
         f"server {me.sid}: {what} is {format_value(real)}, in the model {format_value(said)}"
@@ -95,14 +96,14 @@ def compare_server(state: State, sid: int, folder: Path, server: DebuggedServer 
 
 
 def format_value(value: object) -> str:
-    """A value for people."""
+    """Format a compared value for a divergence message."""
     return value.value if isinstance(value, Role) else str(value)
 
 
 def count_expected_packets(packets: tuple[Packet | End, ...]) -> int:
-    """The packets for a learner that stand in a queue of its leader: not those behind a snapshot.
+    """Return how many of a model link's packets must be in the leader's send queue; none while a SNAP is pending.
 
-    A leader may have queued more of them. Less means that one of its threads is still about to do so.
+    This is a lower bound. A shorter real queue means that a leader thread has yet to enqueue a packet.
     """
     if packets and isinstance(packets[0], Snap):
         return 0
@@ -110,13 +111,13 @@ def count_expected_packets(packets: tuple[Packet | End, ...]) -> int:
 
 
 def format_outstanding(proposals: tuple[Outstanding, ...]) -> str:
-    """Proposals of a leader, each with the servers that have acknowledged it."""
-    return ", ".join(f"{each.txn.zxid} ({', '.join(map(str, sorted(each.acks)))})" for each in proposals)
+    """Format the model's outstanding proposals as ``zxid (acknowledging sids)``."""
+    return ", ".join(f"{proposal.txn.zxid} ({', '.join(map(str, sorted(proposal.acks)))})" for proposal in proposals)
 
 
 def read_outstanding(server: DebuggedServer) -> str:
-    """The same, of a process (``Leader.outstandingProposals``)."""
-    vm, found = server.vm, dict[Zxid, list[int]]()
+    """Read ``Leader.outstandingProposals`` from the JVM, formatted like `format_outstanding`."""
+    vm, acks_by_zxid = server.vm, dict[Zxid, list[int]]()
     for _, proposal in vm.read_map(vm.read_field(server.peer, "leader.outstandingProposals")):
         pairs = vm.read_array(vm.read_field(proposal, "qvAcksetPairs.elementData"))
         acks = {
@@ -124,30 +125,30 @@ def read_outstanding(server: DebuggedServer) -> str:
             for pair in pairs
             for sid, _ in vm.read_map(vm.read_field(pair, "ackset.map"))
         }
-        found[unpack_zxid(vm.read_field(proposal, "packet.zxid"))] = sorted(acks)
-    return ", ".join(f"{at} ({', '.join(map(str, acks))})" for at, acks in sorted(found.items()))
+        acks_by_zxid[unpack_zxid(vm.read_field(proposal, "packet.zxid"))] = sorted(acks)
+    return ", ".join(f"{proposed} ({', '.join(map(str, acks))})" for proposed, acks in sorted(acks_by_zxid.items()))
 
 
 def read_files(folder: Path) -> Files:
-    """The writes in the log, and in the newest snapshot."""
+    """Read the transaction log and the newest snapshot of a data directory as model values."""
     database = Database()
     newest = load_newest_snapshot(folder, database) or 0
     records = make_log(*(Txn(txn.zxid, _decode_value(txn.value)) for txn in TransactionLog(folder).read()))
-    made = sorted(
+    created = sorted(
         (node.stat.czxid, WRITE_BY_PATH[path])
         for path, node in database.tree.nodes.items()
         if path in WRITE_BY_PATH
     )
-    return Files(records, make_log(*(Txn(unpack_zxid(at), write) for at, write in made)), unpack_zxid(newest))
+    return Files(records, make_log(*(Txn(unpack_zxid(czxid), write) for czxid, write in created)), unpack_zxid(newest))
 
 
 def _normalize_log(log: Log) -> Log:
-    """A history as a snapshot shows it: no change of the ensemble, and once what was logged twice (ZOOKEEPER-4712)."""
+    """Reduce a log to its effect on a snapshot: drop reconfigs and duplicate records (ZOOKEEPER-4712)."""
     return make_log(*(txn for txn in dict.fromkeys(log) if not get_proposed_configuration(txn)))
 
 
 def _decode_value(entry: TxnEntry) -> Reconfig | int | None:
-    """The value of a record in the model: a configuration, or the number of a write by the node that it makes."""
+    """Return a log entry's model value: a `Reconfig`, the number of the write whose znode it creates, or None."""
     if new := entry.configuration:
         return Reconfig(replace(new, lines=()))
     body = decode_body(entry.type, entry.body)

@@ -1,4 +1,4 @@
-"""Each transition of the model as what real servers are let do: which thread goes on, past which place."""
+"""Maps each transition of the ``zookeeper`` model to debugger and network actions on Apache ZooKeeper servers."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.model.zookeeper.ensemble import State
 
+# The learner's synchronization steps that have a breakpoint. It executes the others between breakpoints.
 SYNC_BREAKPOINTS = {
     Sync.SNAPSHOT: "save",
     Sync.EPOCH: "epoch",
@@ -28,46 +29,42 @@ SYNC_BREAKPOINTS = {
     Sync.ACK_UPTODATE: "acknowledge",
     Sync.START: "serve",
 }
-"""The steps of an answer before which the thread stands; it does the others on the way."""
+# Synchronization steps in which the learner's main thread appends to the log, one record at a time.
 LOGGING_SYNC_STEPS = {Sync.LOG_ALL, Sync.LOG_COMMITTED}
-"""The steps in which it writes to the log itself, a record at a time."""
-BROADCASTING_TRANSITIONS = {
-    "leader_process_request",
-    "leader_process_reconfig",
-    "leader_process_ack",
-    "log_thread_write",
-}
-"""The steps of a leader with which it may propose or commit, and so send something to every learner."""
+# Leader transitions that may propose or commit, and so queue a packet for every learner.
+BROADCASTING_TRANSITIONS = {"leader_process_request", "leader_process_reconfig", "leader_process_ack", "log_thread_write"}
+# A new election connection redelivers a stale vote, which can mislead a joining server, but only once.
 MAX_JOIN_ATTEMPTS = 3
-"""Times that a server looks for a leader that there is: a new connection brings an old vote again, but only once."""
 
 
 class StepExecutor(ElectionSteps):
-    """The steps of one run. A method has the name of the transition, and takes its arguments."""
+    """Executes the steps of one model run on a `DebuggedEnsemble`.
 
-    def __init__(self, company: DebuggedEnsemble, ahead: Sequence[Instance]) -> None:
-        self._ensemble = company
-        self._servers = company.servers
-        self._instances = ahead
-        """all steps of the run"""
+    Transitions are dispatched by name: a method named after a transition takes that transition's arguments, and a
+    transition without such a method cannot be replayed.
+    """
+
+    def __init__(self, ensemble: DebuggedEnsemble, instances: Sequence[Instance]) -> None:
+        self._ensemble = ensemble
+        self._servers = ensemble.servers
+        self._instances = instances
         self._index = 0
+        # The latest election round; no server has been in a higher one.
         self._round = 0
-        """of the latest election; no server was in a later one"""
+        # The servers that were voting, leading, or connected to a leader before the current step.
         self._voting: set[int] = set()
-        """those that took part in an election before the step"""
         self._leaders: set[int] = set()
         self._connected: set[int] = set()
-        """those that led before the step, and those that were connected to a leader"""
+        # (leader, learner) pairs whose NEWLEADER was queued earlier than in the model.
         self._early_newleader: set[tuple[int, int]] = set()
-        """leaders and learners for whom NEWLEADER is queued earlier than in the model"""
+        # By (leader, learner), packets that the model has delivered but that wait until NEWLEADER is queued.
         self._deferred_packets: dict[tuple[int, int], list[str]] = {}
-        """the packets that a learner gets only once NEWLEADER is queued, by leader and learner"""
 
-    def execute_step(self, number: int, before: State) -> None:
-        """Let the servers take a step; `Refused` if they do not."""
-        self._index, instance = number, self._instances[number]
-        act: Callable[..., None] | None = getattr(self, instance.name, None)
-        if act is None:
+    def execute_step(self, index: int, before: State) -> None:
+        """Execute step ``index`` from the model state ``before``. Raises `StepFailedError` if the servers do not."""
+        self._index, instance = index, self._instances[index]
+        action: Callable[..., None] | None = getattr(self, instance.name, None)
+        if action is None:
             raise StepFailedError(f"{instance.name} cannot be asked of real servers yet")
         self._before = before
         self._voting = {sid for sid, me in before.servers.items() if me.proposal}
@@ -76,17 +73,18 @@ class StepExecutor(ElectionSteps):
         self._ensemble.writer.connect_to_leaders(
             [sid for sid, me in before.servers.items() if me.is_leading and me.phase is Phase.BROADCAST]
         )
-        act(*instance.arguments)
+        action(*instance.arguments)
 
     @property
     def lagging_learners(self) -> set[int]:
-        """The learners that get later what they have in the model."""
+        """The learners with deferred packets, whose state cannot be compared with the model yet."""
         return {learner for _, learner in self._deferred_packets}
 
     def apply_role_changes(self, after: State) -> None:
-        """Let servers leave their leader that have to after this step, as after a packet that they cannot handle.
+        """Drive the role changes that the last step implies, given the model state ``after`` it.
 
-        Candidates go on until they have the votes of the model.
+        Servers leave roles that ended as a side effect, such as an unexpected packet. Candidates advance until their
+        votes match the model.
         """
         for sid, me in after.servers.items():
             if me.role is Role.DOWN:
@@ -100,7 +98,7 @@ class StepExecutor(ElectionSteps):
             elif me.role is not Role.LOOKING and sid in self._connected and not me.connected:
                 self._servers[
                     sid
-                ].will_lead = me.is_leading  # by a change of the ensemble, without an election
+                ].will_lead = me.is_leading  # a reconfig can name a leader without an election
                 self._leave_role(self._servers[sid])
             if me.proposal or sid in self._voting:
                 self._advance_election(me)
@@ -108,9 +106,10 @@ class StepExecutor(ElectionSteps):
     # -- election and discovery --
 
     def elect(self, leader: int, supporters: tuple[int, ...]) -> None:
-        """The best vote is let go first. Nobody else is heard, nor is what was said before.
+        """Run a real election that ``leader`` wins, among isolated ``supporters`` whose stale votes are cleared.
 
-        Until all have taken it over they hear the leader alone, or two of them could agree on a lesser one.
+        The leader votes first. The others receive only its votes until all have adopted them, since two of them could
+        otherwise agree on a weaker candidate.
         """
         learners = [sid for sid in supporters if sid != leader]
         self._ensemble.isolate(supporters)
@@ -123,11 +122,11 @@ class StepExecutor(ElectionSteps):
             server.will_lead = sid == leader
             self._ensemble.set_election_round(sid, round_ - 1)
             self._start_election(server)
-        chosen = self._servers[leader]
-        chosen.wait_until(
-            lambda: chosen.role is Role.LEADING, lambda: f"the votes do not elect server {leader}"
+        leader_server = self._servers[leader]
+        leader_server.wait_until(
+            lambda: leader_server.role is Role.LEADING, lambda: f"the votes do not elect server {leader}"
         )
-        chosen.wait_until(
+        leader_server.wait_until(
             lambda: all(self._servers[sid].proposed_leader == leader for sid in learners),
             lambda: f"not all vote for server {leader}",
         )
@@ -138,17 +137,17 @@ class StepExecutor(ElectionSteps):
         self._run_coarse_discovery(leader, learners)
 
     def join(self, learner: int, leader: int) -> None:
-        """A server asks those that have a leader.
+        """Make ``learner`` discover an established ``leader`` through a real election.
 
-        Until a quorum serves, their votes may differ in the epoch (``QuorumPeer.updateElectionVote``). Then only who is
-        in their round joins at once, and all are made to be: coarse elections of the model have no rounds.
+        Until a quorum serves, the members' votes may differ in epoch (``QuorumPeer.updateElectionVote``), and then only
+        a server in their round joins at once. Coarse model elections have no rounds, so all are moved to the same one.
         """
         server = self._servers[learner]
         server.will_lead = False
-        asked = [self._servers[sid] for sid, me in self._before.servers.items() if leader in (sid, me.leader)]
-        is_divided = len({other.vm.read_field(other.peer, "currentVote.peerEpoch") for other in asked}) > 1
+        members = [self._servers[sid] for sid, me in self._before.servers.items() if leader in (sid, me.leader)]
+        epochs_differ = len({other.vm.read_field(other.peer, "currentVote.peerEpoch") for other in members}) > 1
         round_ = self._allocate_round()
-        for other in asked if is_divided else ():
+        for other in members if epochs_differ else ():
             other.vm.write_field(other.vm.read_field(other.peer, "currentVote"), "electionEpoch", round_)
             self._ensemble.set_election_round(other.sid, round_)
         for _ in range(MAX_JOIN_ATTEMPTS):
@@ -158,17 +157,18 @@ class StepExecutor(ElectionSteps):
             if server.elected_leader == leader:
                 self._run_coarse_discovery(leader, [learner])
                 return
-            named = server.elected_leader
-            server.resume_at("connect")  # to somebody whom old votes named
-            self._leave_role(server, named)
+            wrong_leader = server.elected_leader
+            server.resume_at("connect")  # to the wrong leader, named by stale votes
+            self._leave_role(server, wrong_leader)
         raise StepFailedError(f"server {learner} does not find that server {leader} leads")
 
     def _allocate_round(self) -> int:
-        """A round that no server was in: new connections bring old votes again (``lastMessageSent``)."""
+        """Return a round above every server's, so that stale votes (``lastMessageSent``) are ignored."""
         self._round = 1 + max(self._round, *(server.round for server in self._servers.values()))
         return self._round
 
     def _run_coarse_discovery(self, leader: int, learners: Sequence[int]) -> None:
+        """Run the discovery phase for ``learners``, unless the scope has separate steps for it."""
         if self._ensemble.scope.discovery == "fine":
             return
         for learner in learners:
@@ -181,12 +181,12 @@ class StepExecutor(ElectionSteps):
             self.leader_process_ackepoch(leader, learner)
 
     def connect(self, learner: int, leader: int) -> None:
-        """One at a time, so that a leader's new handler can only be that of this learner."""
+        """Connect one learner and wait for its handler. Connecting one at a time identifies the new handler."""
         self._early_newleader.discard((leader, learner))
         self._servers[learner].resume_at("connect")
-        chosen = self._servers[leader]
-        chosen.wait_until(
-            lambda: chosen.register_handler(learner),
+        leader_server = self._servers[leader]
+        leader_server.wait_until(
+            lambda: leader_server.register_handler(learner),
             lambda: f"server {learner} does not connect to server {leader}",
         )
 
@@ -208,10 +208,11 @@ class StepExecutor(ElectionSteps):
         self._deliver_packet(leader, learner, "TRUNC")
 
     def learner_process_snap(self, learner: int, _leader: int) -> None:
-        """The leader has written the snapshot; the learner stands before what it reads."""
+        """Resume the learner at ``deserializeSnapshot``. The leader has already sent the snapshot."""
         self._servers[learner].resume_at("restore")
 
     def leader_send_newleader(self, leader: int, learner: int) -> None:
+        """Queue NEWLEADER, unless that was done early, and deliver the packets deferred until then."""
         pair, server = (leader, learner), self._servers[leader]
         if pair in self._early_newleader:
             self._early_newleader.remove(pair)
@@ -221,27 +222,28 @@ class StepExecutor(ElectionSteps):
             server.resume_at("send", learner, kind)
 
     def _deliver_packet(self, leader: int, learner: int, kind: str) -> None:
-        """Let a packet leave; the first ones leave only once NEWLEADER is queued behind the initial history.
+        """Resume the leader's sender thread so that it sends the next packet, of type ``kind``, to ``learner``.
 
-        If the leader may send something else in between, they have to leave later than in the model.
+        That thread starts only once NEWLEADER is queued behind the initial history. NEWLEADER is queued early if that
+        is safe; otherwise the packet is deferred, and the learner lags behind the model.
         """
         pair = leader, learner
-        is_open = self._before.servers[leader].handlers[learner].stage is Stage.SYNCED
+        awaits_newleader = self._before.servers[leader].handlers[learner].stage is Stage.SYNCED
         if pair in self._deferred_packets or (
-            is_open and pair not in self._early_newleader and not self._try_queue_newleader(pair)
+            awaits_newleader and pair not in self._early_newleader and not self._try_queue_newleader(pair)
         ):
             self._deferred_packets.setdefault(pair, []).append(kind)
         else:
             self._servers[leader].resume_at("send", learner, kind)
 
     def _drop_deferred_packets(self, sid: int) -> None:
-        """Forget what a server was still to send or to get, as its connections do when they end."""
+        """Forget the deferred packets from or to a server whose connections have closed."""
         self._deferred_packets = {
             pair: kinds for pair, kinds in self._deferred_packets.items() if sid not in pair
         }
 
     def _try_queue_newleader(self, pair: tuple[int, int]) -> bool:
-        """Queue NEWLEADER, if the leader does nothing before it does so in the model that would be queued behind it."""
+        """Queue NEWLEADER early and return True, unless the leader broadcasts before the model sends NEWLEADER."""
         leader, learner = pair
         for step in self._instances[self._index + 1 :]:
             if step.name in BROADCASTING_TRANSITIONS and step.arguments[0] == leader:
@@ -259,30 +261,33 @@ class StepExecutor(ElectionSteps):
         self._servers[leader].resume_at("send", learner, "UPTODATE")
 
     def learner_continue_sync(self, learner: int) -> None:
-        """A snapshot in which nothing would be new is no step of the model; a server writes it all the same."""
+        """Execute the learner's next synchronization step.
+
+        A real server also writes a snapshot with no new content, for which the model has no step.
+        """
         me, server = self._before.servers[learner], self._servers[learner]
-        place = SYNC_BREAKPOINTS.get(me.steps[0])
+        target = SYNC_BREAKPOINTS.get(me.steps[0])
         if me.steps[0] in LOGGING_SYNC_STEPS:
             self._advance_sync(server, "epoch")
-        elif place and not (place == "save" and me.sync_mode is SyncMode.DIFF):
-            self._advance_sync(server, place)
-            server.resume_at(place)
+        elif target and not (target == "save" and me.sync_mode is SyncMode.DIFF):
+            self._advance_sync(server, target)
+            server.resume_at(target)
 
-    def _advance_sync(self, server: DebuggedServer, place: str) -> None:
-        """Let a learner write snapshot and log, up to a place."""
+    def _advance_sync(self, server: DebuggedServer, target: str) -> None:
+        """Resume a learner through its snapshot and log writes until it reaches the breakpoint ``target``."""
 
-        def is_there() -> object:
+        def try_advance() -> object:
             for passed, kind in {"save": None, "log": "synced"}.items():
-                if passed != place and (stop := server.find_hit(passed, None, kind)):
-                    server.vm.resume(stop)
-            return server.find_hit(place)
+                if passed != target and (hit := server.find_hit(passed, None, kind)):
+                    server.vm.resume(hit)
+            return server.find_hit(target)
 
-        server.wait_until(is_there, lambda: f"server {server.sid} does not come to {place}")
+        server.wait_until(try_advance, lambda: f"server {server.sid} does not come to {target}")
 
     # -- broadcast --
 
     def leader_process_request(self, leader: int) -> None:
-        """The write is proposed once it waits for the leader's own log thread."""
+        """Send a client write, and wait until its proposal reaches the leader's own log thread."""
         self._ensemble.writer.write(leader)
         self._servers[leader].await_hit("log", None, "queued")
 
@@ -302,57 +307,59 @@ class StepExecutor(ElectionSteps):
         self._servers[server].resume_at("log", None, "queued")
 
     def orphaned_log_thread_write(self, server: int) -> None:
-        """It ends with its first batch, since nobody can be told; so that has all records that it still has."""
+        """Write one orphaned record. The thread exits after one batch, so all its records must share that batch."""
         self._servers[server].write_orphaned_record(is_last=len(self._before.servers[server].orphans) == 1)
 
     def commit_thread_apply(self, server: int) -> None:
-        """A leader answers the client that asked it, who must hear that before a crash."""
+        """Apply one committed transaction. On a leader, wait for the client's reply, which must precede any crash."""
         self._servers[server].resume_at("apply")
         me = self._before.servers[server]
         if me.is_leading and not get_proposed_configuration(me.to_apply.value[0]):
             self._ensemble.writer.await_reply(server)
 
-    # -- changes of the ensemble --
+    # -- reconfiguration --
 
     def leader_process_reconfig(self, leader: int, change: Change) -> None:
-        old, with_lines = (
+        """Send a reconfig request, and wait until its proposal reaches the leader's own log thread."""
+        old, add_addresses = (
             self._before.servers[leader].configuration,
             self._ensemble.aliased_layout.add_addresses,
         )
-        self._ensemble.writer.reconfigure(leader, with_lines(old), with_lines(change.apply_to(old) or old))
+        self._ensemble.writer.reconfigure(leader, add_addresses(old), add_addresses(change.apply_to(old) or old))
         self._servers[leader].await_hit("log", None, "queued")
 
     def adopt_configuration(self, receiver: int, sender: int) -> None:
-        """Each of the two that looks for a leader sends its vote again, as it would after a while."""
+        """Make ``receiver`` adopt the sender's newer configuration from a vote, forcing both to resend their votes."""
         server, new = self._servers[receiver], self._before.servers[sender].configuration
         server.adoptable_version = new.version
 
-        def has_it() -> bool:
-            for each in (server, self._servers[sender]):
-                if stop := each.find_hit("election"):
-                    each.vm.invoke(stop.thread, stop.this, "sendNotifications")
+        def has_adopted() -> bool:
+            for peer in (server, self._servers[sender]):
+                if hit := peer.find_hit("election"):
+                    peer.vm.invoke(hit.thread, hit.this, "sendNotifications")
             time.sleep(0.05)
             return server.config_version == new.version
 
-        server.wait_until(has_it, lambda: f"server {receiver} does not take {new} from a vote")
+        server.wait_until(has_adopted, lambda: f"server {receiver} does not take {new} from a vote")
         if new.differs_from(self._before.servers[receiver].configuration):
-            ended = "electionAlg.messenger.wr.stop"
+            stop_flag = "electionAlg.messenger.wr.stop"
             server.wait_until(
-                lambda: server.vm.read_field(server.peer, ended),
+                lambda: server.vm.read_field(server.peer, stop_flag),
                 lambda: f"server {receiver} keeps its election",
             )
             server.resume_at("election")
             server.await_hit("election")
 
     def edit_server_list(self, change: Change) -> None:
-        """No server knows of it yet."""
+        """Do nothing: the edited list takes effect only when a server restarts with it."""
 
     def restart_with_list(self, server: int) -> None:
+        """Kill the server if it is running and write the edited server list for its next start."""
         if server in self._servers:
             self.crash(server)
         self._ensemble.aliased_layout.write_configuration(server, self._before.changed.latest)
 
-    # -- ends --
+    # -- faults and disconnections --
 
     def crash(self, server: int) -> None:
         self._await_votes_in_flight(server)
@@ -364,13 +371,13 @@ class StepExecutor(ElectionSteps):
         self._ensemble.start(server)
 
     def leader_notice_end(self, leader: int, learner: int) -> None:
-        """It has noticed at once."""
+        """Do nothing: a real leader notices a closed connection immediately."""
 
     def learner_notice_end(self, learner: int, _leader: int) -> None:
         self._leave_role(self._servers[learner])
 
     def learner_find_no_leader(self, learner: int, leader: int) -> None:
-        """Nobody answers it while the link is cut, so that no half of a connection is left at the leader."""
+        """Fail the learner's connection attempt with the link cut, so that the leader sees no half-open connection."""
         server, is_cut = self._servers[learner], self._before.are_apart(learner, leader)
         if not is_cut:
             self._ensemble.cut(learner, leader)
@@ -381,7 +388,7 @@ class StepExecutor(ElectionSteps):
             self._ensemble.heal(learner, leader)
 
     def leader_lose_quorum(self, leader: int) -> None:
-        """The thread that waits for a quorum is interrupted, as its time-out would do it."""
+        """Make the leader step down by interrupting its wait for a quorum, which simulates the timeout."""
         server = self._servers[leader]
         server.will_lead = False
         server.vm.interrupt(server.main_thread)
@@ -391,11 +398,11 @@ class StepExecutor(ElectionSteps):
         self.learner_find_no_leader(learner, leader)
 
     def leader_time_out(self, leader: int, learner: int) -> None:
-        """Both notice; the learner then waits until it has in the model."""
+        """Reset the connection. The learner notices too, but stays suspended until its own step in the model."""
         self._ensemble.reset(leader, learner)
 
     def epoch_write_fail(self, learner: int, leader: int) -> None:
-        """The folder is where the new file would be written (``AtomicFileWritingIdiom``)."""
+        """Fail the write of ``acceptedEpoch`` with a directory at its temporary path (``AtomicFileWritingIdiom``)."""
         obstacle = get_data_dir(self._ensemble.folder, learner) / "acceptedEpoch.tmp"
         obstacle.mkdir()
         self.learner_process_leaderinfo(learner, leader)
@@ -403,7 +410,7 @@ class StepExecutor(ElectionSteps):
         obstacle.rmdir()
 
     def log_write_fail(self, server: int) -> None:
-        """The log thread ends. A learner notices with the next packet, or with the end of the connection as here."""
+        """Make the log thread throw. A learner notices with its next packet or, as here, when its connection closes."""
         self._servers[server].fail_at("log", None, "queued")
         leader = self._before.servers[server].leader
         if leader is None:
@@ -418,32 +425,33 @@ class StepExecutor(ElectionSteps):
         self._ensemble.heal(one, other)
 
     def _leave_role(self, server: DebuggedServer, leader: int = 0) -> None:
-        """A server looks for a leader again; its log thread first writes what is queued, or goes on alone.
+        """Resume a server through the shutdown of its role, until it starts an election or takes its next role.
 
-        If it has no reason to leave, its connection with the ``leader`` breaks.
+        Its log thread first drains its queue or, under ZOOKEEPER-4712, is orphaned. If ``leader`` is given, the
+        connection to it is reset until the server begins to shut down.
         """
         survives = (
             self._ensemble.scope.switches.log_thread is LogThread.SURVIVES and server.sid not in self._leaders
         )
-        if survives and (stop := server.find_hit("log", None, "queued")):
-            server.orphaned_threads.add(stop.thread)
+        if survives and (hit := server.find_hit("log", None, "queued")):
+            server.orphaned_threads.add(hit.thread)
         self._drop_deferred_packets(server.sid)
 
-        def looks() -> object:
+        def try_leave() -> object:
             if leader and not server.find_hit("leave"):
                 self._ensemble.reset(server.sid, leader)
-            if stop := server.find_hit("restore"):
-                server.vm.skip_method(stop)  # what it was to read was lost with the connection
-            for place in ("leave",) if survives else ("leave", "log"):
-                if stop := server.find_hit(place):
-                    server.vm.resume(stop)
+            if hit := server.find_hit("restore"):
+                server.vm.skip_method(stop)  # the snapshot was lost with the connection
+            for name in ("leave",) if survives else ("leave", "log"):
+                if hit := server.find_hit(name):
+                    server.vm.resume(hit)
             has_taken_over = (
                 server.sid in self._connected and server.will_lead and server.role is Role.LEADING
             )
             return has_taken_over or server.find_hit("election") or server.find_hit("connect")
 
         server.wait_until(
-            looks, lambda: f"server {server.sid} does not look for a leader; {server.suspended_summary}"
+            try_leave, lambda: f"server {server.sid} does not look for a leader; {server.suspended_summary}"
         )
-        while stop := server.find_hit("apply"):
-            server.vm.skip_method(stop)  # the commit thread of the role that has ended
+        while hit := server.find_hit("apply"):
+            server.vm.skip_method(stop)  # the previous role's commit thread must apply nothing more

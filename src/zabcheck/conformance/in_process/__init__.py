@@ -1,4 +1,8 @@
-"""Runs of the model, taken by servers without sockets or clocks, and compared with the model after each step.
+"""Deterministic replay of model runs on the reference server's code, in one process and without sockets or clocks.
 
-`reenactment` takes a run that the checker found and lets `staged_ensemble` go the same way with files and bytes.
+The model's transition functions run unchanged, but on servers with real data directories, databases and wire encoding.
+`replay` executes a run on the `ensemble` and compares it with the model after every step.
+
+May import ``conformance.result``, ``conformance.startup``, ``checker``, ``model``, ``formats``, ``traces`` and
+``implementation``.
 """

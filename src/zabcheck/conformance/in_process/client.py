@@ -1,7 +1,7 @@
-"""The one client of an ensemble on a stage: it asks leaders for writes, and keeps what it was told.
+"""The simulated client of an in-process ensemble, which writes a client history for the validator.
 
-It is connected to the leader that proposes its write, and is answered when that one has applied it
-(``FinalRequestProcessor``); a leader that falls answers nothing. Its history is a file that the validator reads.
+The client is connected to the leader that proposes its write, and gets a reply when that leader applies the write
+(``FinalRequestProcessor``). A leader that steps down first never replies.
 """
 
 from __future__ import annotations
@@ -21,26 +21,26 @@ HISTORY_FILE = "client.jsonl"
 
 
 class InProcessClient:
-    """The writes that wait for an answer, and the history of those that got one."""
+    """A simulated client that tracks pending writes and appends each acknowledged one to its history file."""
 
     def __init__(self, folder: Path) -> None:
         self._path = folder / HISTORY_FILE
+        # Logical start time by (leader, zxid).
         self._pending: dict[tuple[int, int], int] = {}
-        """the moment, by leader and zxid"""
         self._clock = 0
 
     def on_proposed(self, leader: int, txn: Txn) -> None:
-        """A leader has proposed a write."""
+        """Record the start of a write that ``leader`` has proposed."""
         self._clock += 1
         self._pending[leader, pack_zxid(txn.zxid)] = self._clock
 
     def on_applied(self, server: int, txn: Txn) -> None:
-        """Answer the write that a server has applied, if it is the one that proposed it."""
+        """Record a successful reply if the server that applied ``txn`` is the leader that proposed it."""
         start = self._pending.pop((server, pack_zxid(txn.zxid)), None)
         if start is None:
             return
         self._clock += 1
-        line = {
+        entry = {
             "client": "client",
             "op": "create",
             "server": server,
@@ -52,11 +52,10 @@ class InProcessClient:
             "zxid": hex(pack_zxid(txn.zxid)),
             "session": hex(SESSION_ID),
         }
-        with self._path.open(
-            "ab"
-        ) as file:  # created here, because `validate` does not recognise an empty file
-            file.write(format_line(line).encode())
+        # Created on first use, because `validate` does not recognize an empty file.
+        with self._path.open("ab") as file:
+            file.write(format_line(entry).encode())
 
     def drop_pending(self, server: int) -> None:
-        """A server leads no more: what it was asked for is not answered."""
-        self._pending = {key: moment for key, moment in self._pending.items() if key[0] != server}
+        """Forget the pending writes at a server that no longer leads; they get no reply."""
+        self._pending = {key: started_at for key, started_at in self._pending.items() if key[0] != server}

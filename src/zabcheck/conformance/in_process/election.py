@@ -1,7 +1,7 @@
-"""An election that a run takes in one step, held with the votes that the step leaves out.
+"""Expands a coarse election step into the FastLeaderElection votes that the step omits.
 
-In the coarse grain of elections the model names the leader and has no votes. Here the servers that take part exchange
-notifications until they agree, each as a candidate beside its record, which stays as the model has it.
+With ``--election coarse`` the model picks the leader in one step. Here the participants exchange notifications until
+they agree. Each votes through a temporary copy of its state, so the state compared with the model stays unchanged.
 """
 
 from __future__ import annotations
@@ -27,63 +27,64 @@ if TYPE_CHECKING:
 
 
 class _VoteOutbox:
-    """The outbox of a candidate, from which only votes leave."""
+    """An outbox that forwards election notifications and discards everything else."""
 
-    def __init__(self, sid: int, cast: Callable[[int, int, Notification], None]) -> None:
+    def __init__(self, sid: int, send_vote: Callable[[int, int, Notification], None]) -> None:
         self._sid = sid
-        self._send_vote = cast
+        self._send_vote = send_vote
 
     def send(self, to: int, packet: Packet) -> None:
-        """A candidate has no connection yet."""
+        """Do nothing: a candidate has no quorum connection."""
 
     def open(self, leader: int) -> None:
-        """A candidate opens no connection."""
+        """Do nothing: a candidate opens no quorum connection."""
 
     def close(self, peer: int) -> None:
-        """A candidate closes no connection."""
+        """Do nothing: a candidate has no quorum connection."""
 
     def notify(self, to: int, notification: Notification) -> None:
-        """Send a vote."""
+        """Queue a vote for delivery to server ``to``."""
         self._send_vote(self._sid, to, notification)
 
     def observe(self, event: Event) -> None:
-        """Drop an event: the record tells of it, when it takes the role."""
+        """Discard the event: the server itself records its role when it takes it."""
 
 
 class ExpandedElection:
-    """The candidates, and the votes that are on their way."""
+    """One vote-by-vote election among in-process servers, with votes delivered in FIFO order."""
 
     def __init__(
-        self, processes: Iterable[InProcessServer], transmitted: Callable[[int, Notification], Notification]
+        self, processes: Iterable[InProcessServer], transmit: Callable[[int, Notification], Notification]
     ) -> None:
         self._processes = {process.me.sid: process for process in processes}
-        self._transmit = transmitted
+        self._transmit = transmit
         self._candidates = {sid: _make_candidate(process) for sid, process in self._processes.items()}
         self._votes: deque[tuple[int, int, Notification]] = deque()
 
     def run(self) -> None:
-        """Begin a round at the servers that look for a leader, and let all answer until no vote is left."""
+        """Start a new round on every LOOKING server and deliver votes until none is in flight."""
         for sid, me in self._candidates.items():
             if me.role is Role.LOOKING:
                 election.start_round(me, self._make_outbox(sid))
                 self._processes[sid].tracer.trace_state_changes(me)
         while self._votes:
             sender, to, notification = self._votes.popleft()
-            me, diary = self._candidates[to], self._processes[to].tracer
-            diary.on_notification(me, sender, notification)
+            me, tracer = self._candidates[to], self._processes[to].tracer
+            tracer.on_notification(me, sender, notification)
             election.on_notification(me, sender, notification, self._make_outbox(to))
             if me.role is Role.LOOKING:
-                diary.trace_state_changes(me)
+                tracer.trace_state_changes(me)
 
     def _make_outbox(self, sid: int) -> _VoteOutbox:
         return _VoteOutbox(sid, self._send_vote)
 
     def _send_vote(self, sender: int, to: int, notification: Notification) -> None:
+        """Queue a vote, passed through the wire encoding, if its receiver takes part in this election."""
         if to in self._candidates:
             self._votes.append((sender, to, self._transmit(sender, notification)))
 
     def try_finalize(self, leader: int, *sids: int) -> bool:
-        """True if these servers found this leader; then they answer with it from now on."""
+        """Finalize the election on ``sids`` and return whether all chose ``leader``. If so, store their results."""
         for sid in sids:
             me = self._candidates[sid]
             if me.role is Role.LOOKING and me.finalizing:
@@ -99,18 +100,18 @@ class ExpandedElection:
 
 
 def _make_candidate(process: InProcessServer) -> Server:
-    """A server in its part as a candidate, or as one that answers candidates."""
-    record = process.me
-    me = new_server(replace(record.scope, election="fine", rounds=UNBOUNDED, reduced=False), record.sid)
-    me.tree.value = Stored(zxid=record.tree.zxid)
+    """Return a temporary copy of a server's election state, in a scope with fine-grained elections."""
+    original = process.me
+    me = new_server(replace(original.scope, election="fine", rounds=UNBOUNDED, reduced=False), original.sid)
+    me.tree.value = Stored(zxid=original.tree.zxid)
     me.accepted_epoch, me.current_epoch, me.round = (
-        record.accepted_epoch,
-        record.current_epoch,
+        original.accepted_epoch,
+        original.current_epoch,
         process.round,
     )
-    me.role, me.leader = record.role, record.leader
-    if record.role is not Role.LOOKING:
+    me.role, me.leader = original.role, original.leader
+    if original.role is not Role.LOOKING:
         me.elected = process.elected
-        if record.phase is Phase.BROADCAST:
-            me.update_election_vote(record.epoch if record.is_leading else record.promised_epoch)
+        if original.phase is Phase.BROADCAST:
+            me.update_election_vote(original.epoch if original.is_leading else original.promised_epoch)
     return me

@@ -1,8 +1,7 @@
-"""An ensemble in one process in which nothing happens without an order: for runs that must go one way.
+"""A deterministic ensemble in one process, driven by the model's own transition functions.
 
-It is the state of the model itself, taken by the very transitions that the checker explores. But what its servers
-have on disk is in files, what is applied is in a database, what is sent goes through the bytes of the wire, and a
-server that crashes is an object that is gone: another one reads what it left behind.
+The ensemble is a model state whose servers use real components: disks are files, applied transactions go to a database,
+and messages pass through the wire encoding. A crashed server is replaced by a new object that recovers from its files.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.events import Event, TxnProposed
 from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.messages import Link, Mailbox, Notification, Role
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as events
 from zabcheck.traces.membership.members import build_recorded_ensemble
 
 if TYPE_CHECKING:
@@ -43,25 +42,25 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.messages import End, Packet
     from zabcheck.model.zookeeper.state.server import Server
 
+# Base of the ports in the advertised configuration. Nothing listens on them.
 FIRST_PORT = 2000
-"""The first of the ports that servers tell each other of; nobody listens there."""
 
 
 class InProcessEnsemble(State):
-    """The state of the model, with real servers in it."""
+    """A ``zookeeper`` model state whose servers have real data directories and record trace events."""
 
     def __init__(self, scope: Scope, folder: Path, disks: Mapping[int, Disk] | None = None) -> None:
         disks = disks or make_cold_disks(scope)
-        blank = boot(scope, disks)
-        super().__init__(**{f.name: getattr(blank, f.name) for f in fields(State)})
+        initial = boot(scope, disks)
+        super().__init__(**{field.name: getattr(initial, field.name) for field in fields(State)})
         observers = frozenset(scope.sids) - frozenset(scope.voters)
         ensemble = replace(
             build_recorded_ensemble(frozenset(scope.voters), observers, scope.quorum_system, scope.release),
             changed=scope.changed,
         )
         endpoints = {
-            sid: PeerAddress("127.0.0.1", FIRST_PORT + 2 * place, FIRST_PORT + 2 * place + 1)
-            for place, sid in enumerate(scope.sids)
+            sid: PeerAddress("127.0.0.1", FIRST_PORT + 2 * index, FIRST_PORT + 2 * index + 1)
+            for index, sid in enumerate(scope.sids)
         }
         self._configurations = {
             sid: PeerConfiguration(
@@ -87,13 +86,13 @@ class InProcessEnsemble(State):
         self.finish_step()
 
     def _install_traced_channels(self, receiver: int) -> None:
-        """Let what arrives at a server be recorded."""
+        """Replace a server's incoming links and mailboxes with ones that trace received messages."""
         for sender in self.links[receiver]:
             self.links[receiver][sender] = TracedLink(self, receiver, sender)
             self.mail[receiver][sender] = TracedMailbox(self, receiver, sender)
 
     def _create_process(self, sid: int) -> None:
-        """Make the object that is a process, which has not started yet."""
+        """Create a stopped server from its data directory, replacing any earlier process of ``sid``."""
         configuration = self._configurations[sid]
         configuration.snap_dir.mkdir(parents=True, exist_ok=True)
         (configuration.snap_dir.parent / "myid").write_text(f"{sid}\n", encoding="ascii")
@@ -101,59 +100,59 @@ class InProcessEnsemble(State):
         self.processes[sid], self.servers[sid] = process, process.me
 
     def requested(self, number: int) -> TxnEntry:
-        """The transaction that the client's write of this number asks for."""
+        """Return the real transaction for write ``number``; the model calls this hook for each client request."""
         return make_entry(number)
 
     def let(self, me: Server, action: Callable[[Server, EnsembleOutbox], None]) -> None:
-        """Let a server do one thing, and record it."""
-        process, step, due = self.processes[me.sid], me.steps[:1], me.to_apply.head
+        """Run one protocol handler on a server with a serializing outbox, and trace its effects."""
+        process, step, next_to_apply = self.processes[me.sid], me.steps[:1], me.to_apply.head
         was_down = me.role is Role.DOWN
         if action is threads.write_next and (txn := me.to_log.head) and me.is_leading:
-            process.tracer.emit(kinds.Counted, zxid=kinds.Hex(pack_zxid(txn.zxid)), sender=me.sid)
+            process.tracer.emit(events.Counted, zxid=events.Hex(pack_zxid(txn.zxid)), sender=me.sid)
         action(me, SerializingOutbox(self, me.sid))
         if was_down and me.role is not Role.DOWN:
             process.on_started()
         if action is learner.continue_sync and step == (Sync.ACK_NEWLEADER,):
-            process.tracer.emit(kinds.NewleaderAcked, epoch=kinds.Hex(me.accepted_epoch))
-        if action is threads.apply_next and due:
-            process.tracer.on_txn_applied(me, due)
-            self.client.on_applied(me.sid, due)
+            process.tracer.emit(events.NewleaderAcked, epoch=events.Hex(me.accepted_epoch))
+        if action is threads.apply_next and next_to_apply:
+            process.tracer.on_txn_applied(me, next_to_apply)
+            self.client.on_applied(me.sid, next_to_apply)
         process.tracer.trace_state_changes(me)
 
     def elect(self, leader: int, *supporters: int) -> bool:
-        """Hold an election among servers that look for a leader; true if this one wins it."""
-        held = ExpandedElection((self.processes[sid] for sid in supporters), self.round_trip_vote)
-        held.run()
-        return held.try_finalize(leader, *supporters)
+        """Run an election among ``supporters`` and return whether all of them choose ``leader``."""
+        election = ExpandedElection((self.processes[sid] for sid in supporters), self.round_trip_vote)
+        election.run()
+        return election.try_finalize(leader, *supporters)
 
     def join(self, learner: int, leader: int) -> None:
-        """Let a server ask those that have a leader whom it can reach.
+        """Run the election in which ``learner`` asks the reachable members of an existing quorum for their leader.
 
-        While an epoch is being established their answers may differ, and a server would ask again later; where the
-        run has it join all the same, its recording says that something is missing.
+        While an epoch is being established, their votes may differ and a real server would retry. If the model joins
+        anyway, the learner's recording marks the votes as missing.
         """
-        asked = [
+        participants = [
             process
             for sid, process in self.processes.items()
             if sid == learner or (leader in (sid, process.me.leader) and not self.are_apart(learner, sid))
         ]
-        held = ExpandedElection(asked, self.round_trip_vote)
-        held.run()
-        if not held.try_finalize(leader, learner):
+        election = ExpandedElection(participants, self.round_trip_vote)
+        election.run()
+        if not election.try_finalize(leader, learner):
             process = self.processes[learner]
             process.elected = self.processes[leader].elected
-            process.tracer.emit(kinds.Missing, what="the votes by which it learned of its leader")
+            process.tracer.emit(events.Missing, what="the votes by which it learned of its leader")
 
     def round_trip_vote(self, sender: int, notification: Notification) -> Notification:
-        """A vote as it comes out of the bytes in which it is sent."""
+        """Encode a vote in the election wire format and decode it again."""
         data = notifications.encode_notification(notification, self._configurations[sender].config_text)
         (vote,) = ElectionDecoder(from_initiator=False).feed(data)
-        back = notifications.decode_notification(vote)  # type: ignore[arg-type]
-        assert back is not None  # noqa: S101 - no server of ours lacks a database
-        return back
+        decoded = notifications.decode_notification(vote)  # type: ignore[arg-type]
+        assert back is not None  # noqa: S101 - only a server without a database sends an empty vote
+        return decoded
 
     def finish_step(self) -> None:
-        """Put on disk what the step that is over promised, and replace the servers that died in it."""
+        """Persist every server's pending writes, and replace the servers that crashed in this step."""
         for sid, process in tuple(self.processes.items()):
             process.persist()
             if not process.me.is_leading:
@@ -163,16 +162,16 @@ class InProcessEnsemble(State):
                 self._create_process(sid)
 
     def find_disk_mismatch(self) -> str:
-        """The first difference of a disk from what its server takes it for; empty if there is none."""
+        """Describe the first mismatch between any server's files and its in-memory state; empty if there is none."""
         return next(filter(None, (process.find_disk_mismatch() for process in self.processes.values())), "")
 
     def close(self) -> None:
-        """Let go of all files."""
+        """Close the files of all servers."""
         for process in self.processes.values():
             process.close()
 
     def get_config_string(self, sid: int) -> str:
-        """The ensemble as a server tells it."""
+        """Return the configuration string that server ``sid`` sends in its messages."""
         return self._configurations[sid].config_text
 
 
@@ -182,12 +181,12 @@ def _encode_log(txns: Iterable[Txn]) -> Log:
 
 
 def get_data_dir(folder: Path, sid: int) -> Path:
-    """The folder of a server's files."""
+    """Return the ``version-2`` directory that holds a server's logs, snapshots and epoch files."""
     return folder / f"s{sid}" / "data" / "version-2"
 
 
 class SerializingOutbox(EnsembleOutbox):
-    """The outbox of a server: what it sends goes through the bytes of ZooKeeper's protocols."""
+    """An outbox that traces each message and passes it through ZooKeeper's wire encoding before delivery."""
 
     def __init__(self, ensemble: InProcessEnsemble, sid: int) -> None:
         super().__init__(ensemble, sid)
@@ -195,7 +194,7 @@ class SerializingOutbox(EnsembleOutbox):
         self._process = ensemble.processes[sid]
 
     def send(self, to: int, packet: Packet) -> None:
-        """Put a packet on the connection with a leader or learner."""
+        """Trace, encode and decode a quorum packet, then put it on the link. Drops it if the link is closed."""
         me = self._process.me
         if not self._ensemble.links[to][me.sid].is_open:
             return
@@ -209,67 +208,67 @@ class SerializingOutbox(EnsembleOutbox):
         if isinstance(packet, messages.Snap):
             data += b"".join(append_signature(self._process.database.serialize()))
         (raw,) = QuorumDecoder(keep_payloads=True).feed(data)
-        back = (quorum_messages.decode_from_leader if me.is_leading else quorum_messages.decode_from_learner)(
+        decoded = (quorum_messages.decode_from_leader if me.is_leading else quorum_messages.decode_from_learner)(
             raw
         )
-        super().send(to, _to_model_packet(back))
+        super().send(to, _to_model_packet(decoded))
 
     def open(self, leader: int) -> None:
-        """Connect to a leader."""
-        self._process.tracer.emit(kinds.Connected, leader=leader)
+        """Trace and open the connection to ``leader``."""
+        self._process.tracer.emit(events.Connected, leader=leader)
         super().open(leader)
 
     def notify(self, to: int, notification: Notification) -> None:
-        """Send a vote."""
+        """Send a vote after encoding and decoding it."""
         super().notify(to, self._ensemble.round_trip_vote(self._process.me.sid, notification))
 
     def observe(self, event: Event) -> None:
-        """Record what happened."""
+        """Trace a protocol event, and notify the client if its write was proposed."""
         self._process.tracer.on_model_event(self._process.me, event)
         if isinstance(event, TxnProposed):
             self._ensemble.client.on_proposed(event.sid, event.txn)
         super().observe(event)
 
 
-def _to_model_packet(what: Any) -> Packet:
-    """The packet of the model that came out of the bytes."""
-    match what:
+def _to_model_packet(message: Any) -> Packet:
+    """Convert a decoded quorum message to the model's packet type."""
+    match message:
         case LearnerInfo():
-            return what.info
+            return message.info
         case messages.Snap(tree):
             return messages.Snap(decode_snapshot(tree))
-    assert isinstance(what, quorum_messages.ModelPacket)  # noqa: S101 - nothing else was sent
-    return what
+    assert isinstance(message, quorum_messages.ModelPacket)  # noqa: S101 - nothing else was sent
+    return message
 
 
 class TracedLink(Link):
-    """One direction of a connection, at the end of which is a recorded server."""
+    """One direction of a quorum connection that records received packets in the receiver's trace."""
 
     def __init__(self, ensemble: InProcessEnsemble, receiver: int, sender: int) -> None:
         super().__init__(ensemble.links[receiver][sender].value)
         self._ensemble, self._receiver, self._sender = ensemble, receiver, sender
 
     def receive(self) -> Packet | End:
-        """The next packet."""
+        """Dequeue the next packet and trace it."""
         packet = super().receive()
         process = self._ensemble.processes[self._receiver]
         if isinstance(packet, messages.FollowerInfo):
             observer = self._sender not in self._ensemble.scope.voters
-            process.tracer.emit(kinds.LearnerCame, learner=self._sender, observer=observer)
+            process.tracer.emit(events.LearnerCame, learner=self._sender, observer=observer)
         elif not isinstance(packet, messages.End):
             process.tracer.on_packet_received(process.me, self._sender, packet)
         return packet
 
 
 class TracedMailbox(Mailbox):
-    """The votes of one server for another that is recorded."""
+    """An election mailbox that records received votes in the receiver's trace."""
 
     def __init__(self, ensemble: InProcessEnsemble, receiver: int, sender: int) -> None:
         super().__init__()
         self._ensemble, self._receiver, self._sender = ensemble, receiver, sender
 
     def take(self) -> Notification:
-        """The vote that is there."""
+        """Remove the pending vote and trace it."""
         notification = super().take()
         process = self._ensemble.processes[self._receiver]
         process.tracer.on_notification(process.me, self._sender, notification)

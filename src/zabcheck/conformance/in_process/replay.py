@@ -1,4 +1,4 @@
-"""A run of the model, taken by an ensemble of real servers step by step, and compared with the model after each."""
+"""Replays a model run on the in-process ensemble, comparing it with the model after every step."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from zabcheck.conformance.in_process.writes import to_model_value
 from zabcheck.conformance.result import DiskComparison, ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
 from zabcheck.implementation.disk.storage import read_epoch_files
-from zabcheck.model.zookeeper.transitions import replication as steps_of
+from zabcheck.model.zookeeper.transitions import replication as replication
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -26,24 +26,24 @@ if TYPE_CHECKING:
 
 
 class _ScriptedContext:
-    """The context of the model's functions: the options that the run took, and the assertions that fail."""
+    """An execution context for transitions that replays recorded choices and collects failed assertions."""
 
     def __init__(self) -> None:
         self.choices: list[int] = []
         self.failed: set[str] = set()
 
     def choose(self, count: int) -> int:
-        """The option that was taken."""
+        """Return the next recorded choice among ``count`` options, or 0 if none is left."""
         choice = self.choices.pop(0) if self.choices else 0
         return min(choice, count - 1)
 
     def fail(self, name: str) -> None:
-        """Note what failed; the step goes on, as in the model."""
+        """Record a failed assertion. The step continues, as it does in the model."""
         self.failed.add(name)
 
 
 def explain_unsupported(scope: Scope) -> str:
-    """The reason that servers cannot follow the model in this scope; empty if they can."""
+    """Return why the in-process ensemble cannot replay runs of ``scope``; empty if it can."""
     if scope.reconfigurations:
         return "the ensemble in this process does not change; --on apache takes it"
     if not scope.switches.logs_what_was_proposed:
@@ -54,64 +54,64 @@ def explain_unsupported(scope: Scope) -> str:
 def replay_in_process(
     evaluator: Evaluator, path: Sequence[PathStep], states: Sequence[Values], folder: Path
 ) -> ServerReplayResult:
-    """Let real servers, each with its files in ``folder``, take ``path``; ``states`` are those of the model."""
+    """Execute ``path`` on in-process servers with data in ``folder``, up to the first divergence from ``states``."""
     run = prepend_startup(evaluator, path, states)
     path, states = run.path, run.states
-    script = _ScriptedContext()
-    before = set_step_context(script)
+    context = _ScriptedContext()
+    previous_context = set_step_context(context)
     ensemble: InProcessEnsemble | None = None
     try:
         ensemble = InProcessEnsemble(evaluator.scope, folder, run.disks)
-        steps, wrong = 0, _find_mismatch(evaluator, ensemble, states[0])
-        for taken, state in zip(path, states[1:], strict=True):
-            if wrong:
+        steps, mismatch = 0, _find_mismatch(evaluator, ensemble, states[0])
+        for step, state in zip(path, states[1:], strict=True):
+            if mismatch:
                 break
-            script.choices = list(taken.choices)
+            context.choices = list(step.choices)
             try:
-                wrong = _expand_election(ensemble, taken.instance)
-                taken.instance.function(ensemble, *taken.instance.arguments)
+                mismatch = _expand_election(ensemble, step.instance)
+                step.instance.function(ensemble, *step.instance.arguments)
             except NotEnabled:
-                wrong = "the servers cannot take this step"
+                mismatch = "the servers cannot take this step"
             else:
                 ensemble.finish_step()
-                wrong = wrong or _find_mismatch(evaluator, ensemble, state)
-            if wrong:
-                wrong = f"{run.name_step(steps)}: {wrong}"
+                mismatch = mismatch or _find_mismatch(evaluator, ensemble, state)
+            if mismatch:
+                mismatch = f"{run.name_step(steps)}: {mismatch}"
             else:
                 steps += 1
     finally:
-        set_step_context(before)
+        set_step_context(previous_context)
         if ensemble is not None:
             ensemble.close()
     rows = _compare_disks(evaluator, states[steps], folder)
-    return ServerReplayResult(run.count_trace_steps(steps), wrong, frozenset(script.failed), rows)
+    return ServerReplayResult(run.count_trace_steps(steps), mismatch, frozenset(context.failed), rows)
 
 
 def _expand_election(ensemble: InProcessEnsemble, instance: Instance) -> str:
-    """Hold the election that a step stands for; the fault of its outcome, empty if there is none."""
-    if instance.function is steps_of.elect:
+    """Run the real election behind an ``elect`` or ``join`` step. Returns a message if another server wins."""
+    if instance.function is replication.elect:
         leader, supporters = instance.arguments
         return "" if ensemble.elect(leader, *supporters) else f"the votes do not elect server {leader}"
-    if instance.function is steps_of.join:
+    if instance.function is replication.join:
         ensemble.join(*instance.arguments)
     return ""
 
 
 def _find_mismatch(evaluator: Evaluator, ensemble: InProcessEnsemble, state: Values) -> str:
-    """The first field in which the servers differ from the model, or the disks from the servers."""
-    real = evaluator.schema.flatten(ensemble)
-    for field, theirs, said in zip(evaluator.schema.fields[:-1], real, state, strict=False):
-        found = to_model_value(theirs)
-        if found != said:
-            return f"{field.label} is {render(found)}, in the model {render(said)}"
+    """Describe the first state field that differs from the model, or else a disk mismatch; empty if there is none."""
+    actual_state = evaluator.schema.flatten(ensemble)
+    for field, value, expected in zip(evaluator.schema.fields[:-1], actual_state, state, strict=False):
+        actual = to_model_value(value)
+        if actual != expected:
+            return f"{field.label} is {render(actual)}, in the model {render(expected)}"
     return ensemble.find_disk_mismatch()
 
 
 def _compare_disks(evaluator: Evaluator, state: Values, folder: Path) -> tuple[DiskComparison, ...]:
-    """The disks as the model has them, beside the files, read anew."""
-    said: State = evaluator.load_proxy(state)
+    """Re-read each server's epochs and transactions from its files and pair them with the model's values."""
+    expected: State = evaluator.load_proxy(state)
     rows = []
-    for sid, me in said.servers.items():
+    for sid, me in expected.servers.items():
         accepted, current = read_epoch_files(get_data_dir(folder, sid))
         stored = read_stored_state(get_data_dir(folder, sid), told_apart=evaluator.scope.tells_files_apart)
         pairs: list[tuple[str, Any, Any]] = [
@@ -120,5 +120,5 @@ def _compare_disks(evaluator: Evaluator, state: Values, folder: Path) -> tuple[D
             ("last zxid", me.disk.zxid, stored.zxid),
             ("transactions", me.disk.log, to_model_value(stored.log)),
         ]
-        rows += [DiskComparison(sid, what, render(model), render(files)) for what, model, files in pairs]
+        rows += [DiskComparison(sid, label, render(model), render(files)) for label, model, files in pairs]
     return tuple(rows)

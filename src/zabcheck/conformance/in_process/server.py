@@ -1,4 +1,4 @@
-"""One server on a stage: its record, and all that it has on disk, but no sockets, no clocks and no will of its own."""
+"""One in-process server: model state backed by real files and a database, without sockets, clocks or threads."""
 
 from __future__ import annotations
 
@@ -25,12 +25,15 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.log import Log
     from zabcheck.model.zookeeper.state.messages import Notification
 
+# Large enough to keep every transaction in memory for comparison with the model.
 COMMITTED_LOG_SIZE = 1 << 20
-"""Transactions in memory, more than there are: all are compared with those of the model."""
 
 
 def read_stored_state(folder: Path, *, told_apart: bool) -> Stored:
-    """Snapshot and log in a folder as the model has them (``FileTxnSnapLog.restore``)."""
+    """Read a data directory as a model value, like ``FileTxnSnapLog.restore``.
+
+    The result keeps the snapshot and the log separate only if ``separate_files`` is set.
+    """
     database = Database()
     base = load_newest_snapshot(folder, database) or 0
     records = make_log(*TransactionLog(folder).read())
@@ -39,48 +42,48 @@ def read_stored_state(folder: Path, *, told_apart: bool) -> Stored:
 
 
 class FineStorageHistory(DiskHistory):
-    """The disk of a scope that tells snapshots and log apart: the model's record of the log is whole, and goes by."""
+    """On-disk history for scopes that model snapshots and logs separately. Log queries use the model's state."""
 
     records_for = History.records_for
     has_logged_all = History.has_logged_all
 
 
 class CoarseStorageHistory(FineStorageHistory):
-    """The disk of a scope that does not tell them apart: a cut is through both."""
+    """On-disk history for scopes that model snapshots and logs as one sequence, so truncation affects both."""
 
-    def truncate(self, zxid: Zxid, *, snapshots: bool = True) -> None:  # noqa: ARG002 - whatever the release does
-        """Drop everything later than ``zxid``."""
+    def truncate(self, zxid: Zxid, *, snapshots: bool = True) -> None:  # noqa: ARG002 - for every release
+        """Remove all log records and snapshots after ``zxid``."""
         super().truncate(zxid, snapshots=True)
 
 
 class InProcessServer:
-    """A process: it knows nothing but what its files say, and ends without a word. Its clock stands still."""
+    """One incarnation of an in-process server. It recovers only from its files, and its clock is fixed at 0."""
 
     def __init__(self, configuration: PeerConfiguration, scope: Scope) -> None:
         self.folder = configuration.snap_dir
         self.database = Database()
-        kind = FineStorageHistory if scope.tells_files_apart else CoarseStorageHistory
+        history_class = FineStorageHistory if scope.tells_files_apart else CoarseStorageHistory
         self._stored = PersistentServer(
-            configuration, self.database, scope, COMMITTED_LOG_SIZE, kind, lambda: 0.0
+            configuration, self.database, scope, COMMITTED_LOG_SIZE, history_class, lambda: 0.0
         )
         self.tracer = self._stored.tracer
         self.me = me = self._stored.me
         me.role = Role.DOWN
         me.committed_log.value = ()
         self.has_started = False
-        """true once a process has run"""
+        # Round and result of the last election, which the model state omits in coarse scopes.
         self.round = 0
         self.elected: Notification | None = None
-        """round and outcome of its last election, where the record does not have them (`held_election`)"""
         self._load_disk()
 
     def _load_disk(self) -> None:
+        """Load the snapshot, log and epochs from the files into the server's state."""
         self._stored.disk.value = read_stored_state(self.folder, told_apart=self.me.scope.tells_files_apart)
         self._stored.read_epochs()
 
     @property
     def is_running(self) -> bool:
-        """True while there is a process."""
+        """Whether the server's role is anything but DOWN."""
         return self.me.role is not Role.DOWN
 
     def write_initial_disk(self, log: Log, epoch: int) -> None:
@@ -91,12 +94,12 @@ class InProcessServer:
         self._load_disk()
 
     def on_started(self) -> None:
-        """The model's function has started the process: from now on it is recorded."""
+        """Begin tracing, after the model's transition has started the server."""
         self.has_started = True
         self._stored.start_tracing()
 
     def persist(self, reason: str | None = None) -> None:
-        """Put on disk what the record says is there."""
+        """Wait until the pending log and epoch writes are on disk, and flush the trace."""
         self.tracer.trace_state_changes(self.me, reason)
         self._stored.disk.wait()
         if (future := self._stored.write_epochs()) is not None:
@@ -104,24 +107,24 @@ class InProcessServer:
         self.tracer.flush()
 
     def close(self) -> None:
-        """End without a word, as when killed."""
+        """Close the files without a shutdown event, as if the process had been killed."""
         self._stored.close()
 
     def find_disk_mismatch(self) -> str:
-        """The first difference of files and database from the record; empty if there is none.
+        """Describe the first mismatch between the files or database and the server's state; empty if there is none.
 
-        What is in the files is read anew, by what reads them after a crash.
+        The files are re-read with the crash recovery code.
         """
         me = self.me
-        found = read_stored_state(self.folder, told_apart=me.scope.tells_files_apart)
-        told = me.disk.value
-        for what, real, said in (
+        on_disk = read_stored_state(self.folder, told_apart=me.scope.tells_files_apart)
+        in_memory = me.disk.value
+        for label, actual, expected in (
             ("acceptedEpoch", read_epoch_files(self.folder)[0], me.accepted_epoch),
             ("currentEpoch", read_epoch_files(self.folder)[1], me.current_epoch),
-            ("the log", found.log, told.log),
-            ("the last zxid", found.zxid, told.zxid),
+            ("the log", on_disk.log, in_memory.log),
+            ("the last zxid", on_disk.zxid, in_memory.zxid),
             ("the database", reconstruct_log(self.database), me.tree.log if self.is_running else None),
         ):
-            if said is not None and real != said:
-                return f"{what} of server {me.sid} is {real}, the server takes it for {said}"
+            if expected is not None and actual != expected:
+                return f"{label} of server {me.sid} is {actual}, the server takes it for {expected}"
         return ""

@@ -1,6 +1,6 @@
-"""The writes of a model as transactions that ZooKeeper's tools can read: write ``n`` creates the node ``/write-n``.
+"""Converts between model writes and real ZooKeeper transactions: write ``n`` creates the znode ``/write-n``.
 
-In the model a write is a number and nothing more. A number below zero is one of those that every server begins with.
+In the model, a write is only a number. Negative numbers denote the initial history.
 """
 
 from __future__ import annotations
@@ -21,30 +21,29 @@ from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zookeeper.state.log import Log, Stored, make_log
 
 SESSION_ID = 0x100000000000000
-"""The session of the one client."""
+# Fixed, so that replays are reproducible.
 TIMESTAMP_MS = 1_600_000_000_000
-"""The time of every write: a replay is the same whenever it is made."""
 
 
 def get_znode_path(write: int) -> str:
-    """The node that a write creates."""
+    """Return the path of the znode that model write number ``write`` creates."""
     return f"/write-{write}" if write > 0 else f"/first-{-write}"
 
 
 def make_entry(write: int) -> TxnEntry:
-    """The transaction that a write becomes."""
+    """Return the create transaction for model write number ``write``."""
     body = CreateTxn(get_znode_path(write), str(write).encode(), OPEN_ACL_UNSAFE)
     return TxnEntry(SESSION_ID, write, TIMESTAMP_MS, OpCode.CREATE, encode_body(OpCode.CREATE, body))
 
 
 def reconstruct_log(database: Database) -> Log:
-    """The transactions that made a database, by the nodes that are in it."""
-    made = sorted((node.stat.czxid, node.data) for path, node in database.tree.nodes.items() if node.data)
-    return make_log(*(Txn(unpack_zxid(at), make_entry(int(data or b""))) for at, data in made))
+    """Reconstruct the transactions that built ``database`` from its znodes, in zxid order."""
+    created = sorted((node.stat.czxid, node.data) for path, node in database.tree.nodes.items() if node.data)
+    return make_log(*(Txn(unpack_zxid(czxid), make_entry(int(data or b""))) for czxid, data in created))
 
 
 def decode_snapshot(tree: Stored) -> Stored:
-    """A tree that SNAP brought, with the transactions in it, which are known here by its bytes."""
+    """Return a tree received by SNAP with its log rebuilt from the snapshot bytes. Other trees pass unchanged."""
     if not isinstance(tree, ReceivedSnapshot):
         return tree
     database = Database()
@@ -53,7 +52,7 @@ def decode_snapshot(tree: Stored) -> Stored:
 
 
 def to_model_value(value: Any) -> Any:
-    """A value of a server as the model has it: with the number of a write in the place of its transaction."""
+    """Recursively replace real transactions in ``value`` with write numbers, for comparison with the model."""
     match value:
         case Zxid():
             return value

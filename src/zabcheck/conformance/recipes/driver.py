@@ -1,4 +1,4 @@
-"""One client that runs recipes on real servers, through kazoo, and notes what it is told and what it believes."""
+"""A free-running kazoo client that executes a recipe and records its operations and claims in a history."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from kazoo.protocol.states import Callback
 
 from zabcheck.checker import UsageError
 from zabcheck.conformance.recipes.kazoo_adapter import RECIPE_ERRORS, KazooAdapter
-from zabcheck.model.recipes import requests as ask
+from zabcheck.model.recipes import requests as requests
 from zabcheck.model.recipes.service import clients
 
 if TYPE_CHECKING:
@@ -28,49 +28,48 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import Id
 
+# After these errors, a write may or may not have been applied.
 INDETERMINATE_ERRORS = tuple(
-    error for error, told in RECIPE_ERRORS.items() if told in (ask.ConnectionLoss, ask.SessionExpired)
+    error for error, recipe_error in RECIPE_ERRORS.items() if recipe_error in (requests.ConnectionLoss, requests.SessionExpired)
 )
-"""Errors that leave open whether a write has happened."""
 
+# Retry connections and commands forever, at a constant interval.
 RETRY_POLICY = {"max_tries": -1, "delay": 0.05, "backoff": 1}
-"""The retries of a client that looks for a server, or must get something done."""
 
 SILENT_LOGGER = logging.getLogger("zabcheck.kazoo")
+# kazoo would log every lost connection.
 SILENT_LOGGER.disabled = True
-"""A log that nobody reads: kazoo tells of every lost connection."""
 
+# All durations are in seconds.
 SESSION_TIMEOUT = 4.0
-"""Seconds after which a session ends of which nothing is heard."""
 
 CONNECT_TIMEOUT = 20.0
-"""Seconds in which a client has to find a server."""
 
+# Time for a cancelled recipe to get its pending response before its client is stopped.
 STOP_TIMEOUT = 2.0
-"""Seconds in which a recipe that is to end gets an answer; then its client is stopped."""
 
+# Makes the client abandon its session, which stays alive on the servers until it times out.
 SESSION_LOST = _SESSION_EXPIRED
-"""A client gives up its session by its own clock; for the servers it goes on until its time is over."""
 
+# Long enough for a request to be sent, and too short for its response to arrive.
 DROP_DELAY = 0.001
-"""Seconds after which a request has left, and its answer is not there yet."""
 
+# Interval at which blocking waits check for cancellation and session loss.
 POLL_INTERVAL = 0.2
-"""Seconds between two looks at the session, while a recipe waits for an event."""
 
+# Duration of a ``Rest`` request, with which a polling recipe sleeps.
 REST_SECONDS = 0.5
-"""Seconds that a recipe which looks again and again lets pass."""
 
 
 class _RecipeCancelled(Exception):  # noqa: N818 - not an error
-    """Nobody waits for the end of the recipe any more."""
+    """Raised in a recipe's thread to stop the recipe at its next request."""
 
 
 def create_client(hosts: str, timeout: float = SESSION_TIMEOUT, **options: Any) -> KazooClient:
-    """A client that looks for a server until it is stopped.
+    """Create an unstarted kazoo client that retries forever.
 
     Raises:
-        UsageError: ``hosts`` is no list of addresses.
+        UsageError: ``hosts`` is not a valid connect string.
     """
     retries = {"connection_retry": RETRY_POLICY, "command_retry": RETRY_POLICY}
     try:
@@ -79,132 +78,132 @@ def create_client(hosts: str, timeout: float = SESSION_TIMEOUT, **options: Any) 
         raise UsageError(f"expected servers such as a:2181,b:2181, not {hosts}") from error
 
 
-def start_client(client: KazooClient, over: threading.Event) -> None:
-    """Find a server, unless it is over before.
+def start_client(client: KazooClient, cancelled: threading.Event) -> None:
+    """Connect ``client``, waiting at most `CONNECT_TIMEOUT`.
 
     Raises:
-        KazooTimeoutError: none answers.
+        KazooTimeoutError: No server responded in time, or ``cancelled`` was set.
     """
-    found, end = client.start_async(), time.monotonic() + CONNECT_TIMEOUT
-    while not found.wait(POLL_INTERVAL):
-        if over.is_set() or time.monotonic() > end:
+    connected, deadline = client.start_async(), time.monotonic() + CONNECT_TIMEOUT
+    while not connected.wait(POLL_INTERVAL):
+        if cancelled.is_set() or time.monotonic() > deadline:
             stop_client(client)
             raise KazooTimeoutError("no server answers")
 
 
 def stop_client(client: KazooClient) -> None:
-    """End the session of a client, or leave it to the servers if none answers."""
+    """Close a client's session. If no server is reachable, the session is left to expire."""
     with suppress(exceptions.WriterNotClosedException):
         client.stop()
         client.close()
 
 
-def _inject_loss(client: KazooClient, what: object) -> None:
-    """Let a client lose something, as kazoo's own tests do."""
-    with suppress(AttributeError):  # it has no connection now
-        client._call(what, None)  # noqa: SLF001
+def _inject_loss(client: KazooClient, loss: object) -> None:
+    """Make kazoo drop its connection or session, using the sentinels of kazoo's own tests."""
+    with suppress(AttributeError):  # not connected
+        client._call(loss, None)  # noqa: SLF001
 
 
 class RecipeDriver:
-    """A client of real servers.
+    """One client that runs a recipe against real servers in its own thread.
 
-    Each of its sessions has a client of kazoo's, which would go on in the next session without a word.
+    Each session gets a new kazoo client, because kazoo would silently continue in a new session.
 
     Args:
-        name: the client, as the recipe knows it.
-        hosts: the servers, as kazoo takes them.
-        note: called with each line of the client's history.
+        name: the client's id in the recipe.
+        hosts: the ZooKeeper connect string.
+        on_history_entry: called with each entry of the client's history.
     """
 
-    def __init__(self, name: Id, hosts: str, note: Callable[[dict[str, Any]], None]) -> None:
+    def __init__(self, name: Id, hosts: str, on_history_entry: Callable[[dict[str, Any]], None]) -> None:
         self.name = name
+        # The request that the recipe is blocked on.
         self.request: Any = None
-        """the condition that the recipe waits for"""
+        # The name of the unhandled ZooKeeper error that ended the recipe.
         self.fatal_error = ""
-        """the error of ZooKeeper that has ended the recipe"""
+        # A bug in the recipe's code that ended it.
         self.recipe_error: UsageError | None = None
-        """a defect of the recipe that has ended it"""
         self._hosts = hosts
-        self._on_history_entry = note
+        self._on_history_entry = on_history_entry
         self._client: KazooClient | None = None
         self._session = 0
+        # The highest zxid seen in a response header.
         self._last_zxid = 0
-        """zxid of the latest state that it was shown"""
+        # The fencing token of the latest claim.
         self._token = -1
-        """that of its last belief"""
         self._thread = threading.Thread()
         self._cancelled, self._session_lost = threading.Event(), threading.Event()
+        # The request type before which to pause; ``()`` matches none.
         self._pause_before: type | tuple[()] = ()
-        """the requests before which it is to stand still"""
+        # The kazoo sentinel to inject after the next write.
         self._pending_loss: object = None
-        """the loss that its next write is to suffer, as kazoo calls it"""
-        self._events: queue.Queue[ask.Event | type[_RecipeCancelled] | None] = queue.Queue()
-        """events of watches; ``None``: the connection was lost, and they with it"""
+        # Watch events. None means that the connection, and with it every watch, was lost.
+        self._events: queue.Queue[requests.Event | type[_RecipeCancelled] | None] = queue.Queue()
         self._adapter = KazooAdapter("", {})
 
     def connect(self) -> None:
-        """Find a server, and begin a session.
+        """Close any current session and open a new one.
 
         Raises:
-            KazooTimeoutError: no server answers.
+            KazooTimeoutError: No server responded.
         """
         self.close()
         self._session_lost.clear()
         self._client = client = create_client(self._hosts)
         start_client(client, self._cancelled)
-        while not (known := client.client_id) and not self._cancelled.wait(POLL_INTERVAL):
-            pass  # the connection is lost again
-        self._session = known[0] if known else 0
+        while not (client_id := client.client_id) and not self._cancelled.wait(POLL_INTERVAL):
+            pass  # disconnected again before the session id could be read
+        self._session = client_id[0] if client_id else 0
         client.add_listener(self._on_state_change)
 
     def close(self) -> None:
-        """End the session."""
+        """Close the session, if there is one."""
         if client := self._client:
             self._client = None
             client.remove_listener(self._on_state_change)
             stop_client(client)
 
     def schedule_pause(self, before: type = object) -> None:
-        """Let the client stand still before its next request, or that of a kind, for longer than its session lasts."""
+        """Schedule a pause that outlasts the session, before the next request of type ``before``."""
         self._pause_before = before
 
-    def schedule_loss(self, what: object = _CONNECTION_DROP) -> None:
-        """Let the client lose its connection right after its next write was sent, or `SESSION_LOST` besides."""
-        self._pending_loss = what
+    def schedule_loss(self, loss: object = _CONNECTION_DROP) -> None:
+        """Schedule a connection loss, or `SESSION_LOST`, for just after the next write is sent."""
+        self._pending_loss = loss
 
     def start_recipe(
         self,
         recipe: Callable[..., Generator[Any, Any, Any]],
         scope: Any,
-        below: str,
+        root: str,
         use: Callable[[int, int], bool],
     ) -> None:
-        """Begin to run a recipe.
+        """Start running a recipe in a background thread.
 
         Args:
-            recipe: a generator function of the client's name and the scope.
-            scope: the bounds, which say how many clients there are.
-            below: the node below which all nodes of the recipe are.
-            use: what the recipe protects, called with the token that it is shown and that of the client's last belief;
-                false if it refuses.
+            recipe: a generator function that takes the client's id and the scope.
+            scope: the model's scope, which determines the set of clients.
+            root: the znode below which the recipe's paths are placed.
+            use: accesses the protected resource, given the token presented and the token of the latest claim.
+                Returns False if the resource rejects the access.
         """
         self._cancelled.clear()
-        self._adapter = KazooAdapter(below, {str(c): c for c in clients(scope)})
+        self._adapter = KazooAdapter(root, {str(c): c for c in clients(scope)})
         self._events, self._token, self.fatal_error = queue.Queue(), -1, ""
-        process = recipe(self.name, scope)
-        self._thread = threading.Thread(target=self._run_recipe, args=(process, use), daemon=True)
+        generator = recipe(self.name, scope)
+        self._thread = threading.Thread(target=self._run_recipe, args=(generator, use), daemon=True)
         self._thread.start()
 
     def has_ended(self, seconds: float = 0) -> bool:
-        """True if the recipe ends within these seconds."""
+        """Wait up to ``seconds`` and return whether the recipe's thread has finished."""
         if self._thread.is_alive():
             self._thread.join(seconds)
         return not self._thread.is_alive()
 
     def drain_and_stop(self, seconds: float) -> None:
-        """Let a recipe that goes on for ever learn of what has happened, and end it.
+        """Let a non-terminating recipe process all outstanding watch events, then stop it.
 
-        A server answers ``sync`` after all events that it has for the client, and kazoo keeps them in order.
+        A server replies to ``sync`` after every event that it has for the client, and kazoo preserves that order.
         """
         if client := self._client:
             with suppress(exceptions.KazooException, KazooTimeoutError):
@@ -215,104 +214,109 @@ class RecipeDriver:
         self.stop_recipe()
 
     def stop_recipe(self) -> None:
-        """End the recipe at its next request."""
+        """Cancel the recipe at its next request, and stop the kazoo client if the recipe stays blocked."""
         self._cancelled.set()
         if not self.has_ended(STOP_TIMEOUT) and (client := self._client):
             with suppress(exceptions.WriterNotClosedException):
                 client.stop()
             self.has_ended(STOP_TIMEOUT)
 
-    def _run_recipe(self, process: Generator[Any, Any, Any], use: Callable[[int, int], bool]) -> None:
-        """Run a recipe until it ends, and keep the error that ends it."""
-        answer, error = None, None
+    def _run_recipe(self, generator: Generator[Any, Any, Any], use: Callable[[int, int], bool]) -> None:
+        """Drive the recipe's generator to its end, storing any error in ``fatal_error`` or ``recipe_error``."""
+        response, error = None, None
         try:
             while True:
-                self.request = request = process.throw(error) if error else process.send(answer)
-                answer, error = None, None
+                self.request = request = generator.throw(error) if error else generator.send(response)
+                response, error = None, None
                 try:
-                    answer = self._handle_request(request, use)
-                except tuple(RECIPE_ERRORS) as told:
-                    error = self._recover_from(told)
-                except (exceptions.KazooException, TypeError) as refusal:
+                    response = self._handle_request(request, use)
+                except tuple(RECIPE_ERRORS) as raised:
+                    error = self._recover_from(raised)
+                except (exceptions.KazooException, TypeError) as rejection:
                     raise UsageError(
-                        f"{_locate_yield(process)}: {request}: {refusal or type(refusal).__name__}"
+                        f"{_locate_yield(generator)}: {request}: {rejection or type(rejection).__name__}"
                     ) from None
         except (StopIteration, _RecipeCancelled):
             pass
-        except ask.ERRORS as told:
-            self.fatal_error = type(told).__name__
-        except UsageError as mistake:
-            self.recipe_error = mistake
-        except Exception as mistake:  # noqa: BLE001 - the recipe may be anybody's
-            place = traceback.extract_tb(mistake.__traceback__)[-1]
+        except requests.ERRORS as raised:
+            self.fatal_error = type(raised).__name__
+        except UsageError as bug:
+            self.recipe_error = bug
+        except Exception as mistake:  # noqa: BLE001 - the recipe is user code
+            frame = traceback.extract_tb(bug.__traceback__)[-1]
             self.recipe_error = UsageError(
-                f"{place.filename}:{place.lineno}: {type(mistake).__name__}: {mistake}"
+                f"{frame.filename}:{frame.lineno}: {type(bug).__name__}: {bug}"
             )
-        with suppress(RuntimeError):  # it may ask for more on its way out
-            process.close()
+        with suppress(RuntimeError):  # the generator may yield again in a finally block
+            generator.close()
 
     def _handle_request(self, request: Any, use: Callable[[int, int], bool]) -> Any:
+        """Execute one request of the recipe, locally or on the server, and return the response."""
         match request:
-            case ask.MySession():
+            case requests.MySession():
                 return f"{self._session:x}"
-            case ask.Say(belief, token):
+            case requests.Say(claim, token):
                 self._token = token
-                return self._record({"op": "say", "token": token, **self._describe_claim(belief)})
-            case ask.Unsay(belief):
-                return self._record({"op": "unsay", **self._describe_claim(belief)})
+                return self._record({"op": "say", "token": token, **self._describe_claim(claim)})
+            case requests.Unsay(claim):
+                return self._record({"op": "unsay", **self._describe_claim(claim)})
         if self._cancelled.is_set():
             raise _RecipeCancelled
         if isinstance(request, self._pause_before):
             self._simulate_long_pause()
         match request:
-            case ask.Use(token):
+            case requests.Use(token):
                 return use(token, self._token)
-            case ask.Rest():
+            case requests.Rest():
                 return time.sleep(REST_SECONDS)
-            case ask.NextEvent():
+            case requests.NextEvent():
                 return self._await_event()
         return self._send_request(request)
 
     def _send_request(self, request: Any) -> Any:
-        line = {"op": OPERATION_NAMES.get(type(request), "?"), "start": time.time(), "ok": None}
+        """Send a request through kazoo, inject any scheduled loss, and record the outcome in the history."""
+        entry = {"op": OPERATION_NAMES.get(type(request), "?"), "start": time.time(), "ok": None}
         try:
             self._require_session()
-            if self._pending_loss and isinstance(request, ask.WRITES):
+            if self._pending_loss and isinstance(request, requests.WRITES):
                 threading.Timer(DROP_DELAY, _inject_loss, (self._client, self._pending_loss)).start()
                 self._pending_loss = None
-            answer = self._adapter.execute(self._client, request, self._make_watcher(), line)
-            self._require_session()  # else the answer may be one to the next session
+            response = self._adapter.execute(self._client, request, self._make_watcher(), entry)
+            self._require_session()  # otherwise the response may belong to the next session
         except exceptions.KazooException as error:
-            line |= {"error": type(error).__name__} | (
+            entry |= {"error": type(error).__name__} | (
                 {} if isinstance(error, INDETERMINATE_ERRORS) else {"ok": False}
             )
-            self._record(line)
+            self._record(entry)
             raise
-        self._record(line | {"ok": True})
-        return answer
+        self._record(entry | {"ok": True})
+        return response
 
-    def _describe_claim(self, belief: ask.Belief) -> dict[str, Any]:
-        of = self._adapter.encode_path(belief.of)
-        return {"belief": belief.text, "of": of, "promise": belief.promise, "shared": belief.shared}
+    def _describe_claim(self, claim: requests.Belief) -> dict[str, Any]:
+        """Return the history fields that describe a claim."""
+        path = self._adapter.encode_path(claim.of)
+        return {"belief": claim.text, "of": path, "promise": claim.promise, "shared": claim.shared}
 
     def _make_watcher(self) -> Callable[[WatchedEvent], None]:
-        """A callback that puts events into the present queue; after a lost connection there is another one."""
-        events, words = self._events, self._adapter
+        """Return a watch callback bound to the current event queue, which is replaced after a connection loss."""
+        events, adapter = self._events, self._adapter
 
-        def heard(event: WatchedEvent) -> None:
+        def on_event(event: WatchedEvent) -> None:
             if event.type != "NONE":
-                events.put(words.convert_event(event))
+                events.put(adapter.convert_event(event))
 
-        return heard
+        return on_event
 
     def _on_state_change(self, state: str) -> None:
+        """Record a change of kazoo's connection state, and wake the recipe if the connection is gone."""
         self._record({"op": "state", "state": state})
         if state == KazooState.LOST:
             self._session_lost.set()
         if state != KazooState.CONNECTED:
             self._events.put(None)
 
-    def _await_event(self) -> ask.Event:
+    def _await_event(self) -> requests.Event:
+        """Block until the next watch event. Raises on connection loss, session expiry or cancellation."""
         while not self._cancelled.is_set():
             self._require_session()
             try:
@@ -321,60 +325,61 @@ class RecipeDriver:
                 continue
             if event is None:
                 raise exceptions.ConnectionLoss
-            if isinstance(event, ask.Event):
+            if isinstance(event, requests.Event):
                 return event
             break
         raise _RecipeCancelled
 
     def _recover_from(self, error: Exception) -> Exception:
-        """The error as a recipe knows it. Watches are gone with a connection; after a session there is a new one."""
+        """Return the recipe's error for a kazoo error, after dropping lost watches and replacing an expired session."""
         kind = RECIPE_ERRORS[type(error)]
-        if kind in (ask.ConnectionLoss, ask.SessionExpired):
+        if kind in (requests.ConnectionLoss, requests.SessionExpired):
             self._events = queue.Queue()
-        while kind is ask.SessionExpired and not self._cancelled.is_set():
+        while kind is requests.SessionExpired and not self._cancelled.is_set():
             with suppress(KazooTimeoutError):
                 self.connect()
                 break
         return kind()
 
     def _require_session(self) -> None:
-        """Raise the error that a recipe is told before it asks for anything in a new session."""
+        """Raise ``SessionExpiredError`` if the session was lost, so that the recipe learns of it before continuing."""
         if self._session_lost.is_set():
             raise exceptions.SessionExpiredError
 
     def _simulate_long_pause(self) -> None:
-        """Let the session end as if nothing had been heard of the client, and the others go on."""
+        """Simulate a pause longer than the session timeout: close the session from a second client, then sleep."""
         self._pause_before = ()
-        if known := self._client and self._client.client_id:
-            other = create_client(self._hosts, client_id=known)
+        if client_id := self._client and self._client.client_id:
+            other = create_client(self._hosts, client_id=client_id)
             with suppress(exceptions.KazooException, KazooTimeoutError):
                 start_client(other, self._cancelled)
                 stop_client(other)
             self._session_lost.wait(SESSION_TIMEOUT)
         time.sleep(REST_SECONDS)
 
-    def _record(self, line: dict[str, Any]) -> None:
+    def _record(self, entry: dict[str, Any]) -> None:
+        """Add the client, session, last seen zxid and end time to a history entry, and emit it."""
         if client := self._client:
             self._last_zxid = client.last_zxid or self._last_zxid
-        seen = {"client": str(self.name), "session": f"{self._session:#x}", "hdr_zxid": self._last_zxid}
-        self._on_history_entry({**seen, **line, "end": time.time()})
+        context = {"client": str(self.name), "session": f"{self._session:#x}", "hdr_zxid": self._last_zxid}
+        self._on_history_entry({**context, **entry, "end": time.time()})
 
 
-def _locate_yield(process: Any) -> str:
-    """``file:line`` of the innermost ``yield`` at which a recipe waits."""
-    while getattr(process.gi_yieldfrom, "gi_frame", None):
-        process = process.gi_yieldfrom
-    return f"{process.gi_code.co_filename}:{process.gi_frame.f_lineno}"
+def _locate_yield(generator: Any) -> str:
+    """Return ``file:line`` of the innermost ``yield`` at which a recipe's generator is suspended."""
+    while getattr(generator.gi_yieldfrom, "gi_frame", None):
+        generator = generator.gi_yieldfrom
+    return f"{generator.gi_code.co_filename}:{generator.gi_frame.f_lineno}"
 
 
+# The ``op`` of each request type in a client history.
 OPERATION_NAMES = {
-    ask.Create: "create",
-    ask.Delete: "delete",
-    ask.SetData: "set",
-    ask.Multi: "multi",
-    ask.Sync: "sync",
-    ask.GetData: "get",
-    ask.Exists: "exists",
-    ask.GetChildren: "children",
+    requests.Create: "create",
+    requests.Delete: "delete",
+    requests.SetData: "set",
+    requests.Multi: "multi",
+    requests.Sync: "sync",
+    requests.GetData: "get",
+    requests.Exists: "exists",
+    requests.GetChildren: "children",
 }
-"""The names of requests in a history."""

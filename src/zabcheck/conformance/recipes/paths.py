@@ -1,4 +1,4 @@
-"""The paths of a recipe's nodes as servers have them: ``/lock/read-c1-0000000003`` for a label and a number."""
+"""Converts between a recipe's structured paths and znode paths such as ``/lock/read-c1-0000000003``."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ if TYPE_CHECKING:
 
     from zabcheck.model.recipes.requests import Path
 
+# ``PrepRequestProcessor`` appends the sequence number as ``%010d``; it is negative after an overflow.
 SEQUENTIAL_NAME = re.compile(r"(.*)-(-?\d{10})")
-"""A name to which a server has appended a number (``PrepRequestProcessor``: ``%010d``, which may be negative)."""
 
 
 def format_path(path: Path) -> str:
-    """A path as servers have it; of a node that is to be numbered, up to its number."""
+    """Return the znode path for a recipe's path, joining label parts and any sequence number with dashes."""
     return f"{path.folder}/{_format_name(path)}" if isinstance(path, Child) else path
 
 
@@ -28,9 +28,9 @@ def _format_name(path: Child) -> str:
 
 
 def parse_path(path: str, values: Mapping[str, Any]) -> Path:
-    """The path that servers call so; ``values`` stand for parts of a label, such as the names of clients."""
+    """Parse a znode path into a recipe's path. ``values`` maps label parts to model values, such as client ids."""
     folder, _, name = path.rpartition("/")
-    found = SEQUENTIAL_NAME.fullmatch(name)
-    parts = tuple(values.get(part, part) for part in (found[1] if found else name).split("-"))
+    match = SEQUENTIAL_NAME.fullmatch(name)
+    parts = tuple(values.get(part, part) for part in (match[1] if match else name).split("-"))
     label = parts[0] if len(parts) == 1 else parts
-    return Numbered(folder, label, int(found[2])) if found else Child(folder, label)
+    return Numbered(folder, label, int(match[2])) if match else Child(folder, label)

@@ -1,7 +1,7 @@
-"""A counterexample of a recipe, taken by kazoo's clients on real servers.
+"""Replays a recipe's counterexample with kazoo clients on a real ensemble.
 
-Each request waits until its step comes. A server that is behind in the model is behind here: what the leader sends to
-it is held up. A connection that is lost is broken when the request is in the leader's log, or before it was sent.
+Each request is sent only at its step. A server that lags in the model lags here too, because the leader's traffic to it
+is blocked. A connection is broken either before the request is sent or once the request is in the leader's log.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from zabcheck.conformance.recipes.stepped_client import (
 )
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.implementation.errors import ServerError
-from zabcheck.model.recipes import requests as ask
+from zabcheck.model.recipes import requests as requests
 from zabcheck.model.recipes import service
 from zabcheck.model.recipes.narration import describe_response, describe_wait
 
@@ -37,21 +37,21 @@ if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble
     from zabcheck.model.recipes.service import Coordination
 
+# A client that makes no progress for this long on a healthy ensemble counts as stuck.
 STUCK_SECONDS = 10.0
-"""Seconds after which a client is taken for stuck, once nothing is held up any more."""
 
+# Seconds to wait for a watch event triggered by the last step.
 EVENT_TIMEOUT = 0.5
-"""Seconds in which an event of the last step gets to a client."""
 
+# Steps in which a client receives a response or an event from its server.
 SERVER_REPLY_STEPS = (service.read, service.answer, service.wake, service.rest)
-"""Steps in which a client is told something by its server."""
 
+# Steps that no client observes yet.
 SILENT_STEPS = (service.decide, service.arrive, service.expire, service.reap)
-"""Steps of which no client hears as yet."""
 
 
 def explain_unsupported(model: Coordination, run: ReplayedRun) -> str:
-    """The reason that clients of real servers cannot take a run; empty if they can."""
+    """Return why this counterexample cannot be replayed on real servers; empty if it can."""
     if model.properties[run.result.property].kind in LIVENESS_KINDS:
         return "what is repeated for ever has no end at which clients could be looked at"
     if run.evaluator.scope.earlier:
@@ -60,94 +60,94 @@ def explain_unsupported(model: Coordination, run: ReplayedRun) -> str:
 
 
 def count_required_servers(run: ReplayedRun) -> int:
-    """The number of servers that a run needs: a leader, one for each client, and as many without a client."""
+    """Return the ensemble size for a replay: a leader, one follower per client, and as many spares."""
     return 2 * max(len(service.clients(run.evaluator.scope)), 2) + 1
 
 
 def replay_recipe(model: Coordination, run: ReplayedRun, ensemble: LocalEnsemble) -> ServerReplayResult:
-    """Let clients of an ensemble that was started take a run.
+    """Replay a recipe's counterexample on a started ensemble, up to the first divergence from the model.
 
-    If it ends where nothing can happen any more, nothing is held up any more either, and the clients that wait there
-    must still wait some time later.
+    If the violated property is about final states, replication is then unblocked, and the waiting clients must still be
+    waiting after `STUCK_SECONDS`.
     """
     run = hoist_connection_losses(run)
-    play = _RecipeReplay(model, run, ensemble)
+    replay = _RecipeReplay(model, run, ensemble)
     steps = 0
     try:
         for steps in range(len(run.path)):
-            if wrong := play.execute_step(steps + 1):
-                return ServerReplayResult(steps, wrong)
+            if mismatch := replay.execute_step(steps + 1):
+                return ServerReplayResult(steps, mismatch)
         steps = len(run.path)
         stays = model.properties[run.result.property].kind is PropertyKind.FINAL
-        late = play.check_still_stuck() if stays else ""
-        return ServerReplayResult(steps, late, clients=tuple(play.describe_clients(stays=stays)))
+        progress = replay.check_still_stuck() if stays else ""
+        return ServerReplayResult(steps, progress, clients=tuple(replay.describe_clients(stays=stays)))
     except ServerError as error:
         return ServerReplayResult(steps, str(error))
     finally:
-        play.close()
+        replay.close()
 
 
 class _RecipeReplay:
-    """The clients and servers of a run."""
+    """The clients and servers of one recipe replay, advanced one model step at a time."""
 
     def __init__(self, model: Coordination, run: ReplayedRun, ensemble: LocalEnsemble) -> None:
         scope = run.evaluator.scope
         names = service.clients(scope)
-        self._steps = [(taken.instance.function, taken.instance.arguments[0]) for taken in run.path]
+        self._steps = [(step.instance.function, step.instance.arguments[0]) for step in run.path]
         self._expected = list_expected_progress(run)
         self._servers = LaggingServers(ensemble, names)
         self._newest_token = -1
         self._admin = connect_client(self._servers.leader_address)
         for node in model.nodes(scope):
             self._admin.create(format_path(node.path), str(node.data).encode())
-        self._names: dict[str, Any] = {str(c): c for c in names}
+        self._names: dict[str, Any] = {str(client_id): client_id for client_id in names}
         self._clients = {
-            c: SteppedClient(
-                c, self._servers.get_client_address(c), model.recipe, scope, self._use_resource, self._names
+            client_id: SteppedClient(
+                client_id, self._servers.get_client_address(client_id), model.recipe, scope, self._use_resource, self._names
             )
-            for c in names
+            for client_id in names
         }
         with self._servers.replicate_to(*names):
             pass
         self._servers.block_replication()
+        # Number of transactions in the leader's log, and number that the spares have.
         self._logged = self._committed = 0
-        """transactions in the leader's log, and those that servers without a client have"""
+        # Number of transactions that each client's server has.
         self._applied = dict.fromkeys(names, 0)
-        """by client, the transactions that its server has"""
 
     def _use_resource(self, token: int) -> bool:
-        """The thing that the recipe protects: it refuses a token that is older than one it has seen."""
+        """Simulate the fenced resource: accept ``token`` unless it is older than a token seen before."""
         accepted = token < 0 or token >= self._newest_token
         tokens = (token for client in self._clients.values() for token in client.claims.values())
         self._newest_token = max([self._newest_token, *tokens])
         return accepted
 
     def execute_step(self, number: int) -> str:
-        """Take a step, counted from 1. Returns what is different from the model; empty if nothing is."""
-        step, c = self._steps[number - 1]
-        client, before, after = self._clients[c], self._expected[number - 1], self._expected[number]
+        """Execute step ``number``, counted from 1. Returns a description of the divergence; empty if there is none."""
+        step, client_id = self._steps[number - 1]
+        client, before, after = self._clients[client_id], self._expected[number - 1], self._expected[number]
         self._logged = before.logged
         if after.logged > before.logged:
             self._catch_up_before_write(number)
         if step in SERVER_REPLY_STEPS and (
-            self._applied[c] < after.applied[c] or (step is service.answer and client.has_pending_request)
+            self._applied[client_id] < after.applied[client_id] or (step is service.answer and client.has_pending_request)
         ):
-            self._catch_up(c)
-        request, hears_later = client.request, c in after.disconnected
-        answer = self._perform(number, step, client, hears_later=hears_later)
+            self._catch_up(client_id)
+        request, hears_later = client.request, client_id in after.disconnected
+        response = self._perform(number, step, client, hears_later=hears_later)
         if step in SILENT_STEPS or (step is service.lose and hears_later):
             return ""
-        client.resume_recipe(answer)
-        if client.task == after.tasks[c]:
+        client.resume_recipe(response)
+        if client.task == after.tasks[client_id]:
             return ""
-        ahead = ", as its server is not as far behind as in the model" * (self._applied[c] > after.applied[c])
-        return f"{c} asks to {request}, and is told {_format_response(answer, request)}{ahead}"
+        lag_note = ", as its server is not as far behind as in the model" * (self._applied[client_id] > after.applied[client_id])
+        return f"{client_id} asks to {request}, and is told {_format_response(response, request)}{lag_note}"
 
     def _perform(
         self, number: int, step: Callable[..., None], client: SteppedClient, *, hears_later: bool
     ) -> Answer:
-        """Do what a step stands for. Returns the answer to the recipe, if there is one."""
-        c, spare = client.name, self._servers.spare_address
+        """Perform the client or network action of a model step, and return the response for the recipe, if any."""
+        client_id, spare = client.name, self._servers.spare_address
         if step is service.read:
             client.send_request()
             return client.await_response()
@@ -158,14 +158,14 @@ class _RecipeReplay:
         if step is service.use:
             return client.use_resource()
         if step is service.decide:
-            self._send_and_await_log(client.send_request, logged=not isinstance(client.request, ask.Sync))
+            self._send_and_await_log(client.send_request, logged=not isinstance(client.request, requests.Sync))
         elif step is service.lose:
-            was_asked = client.has_pending_request
-            if self._arrives_late(number, c):
+            was_pending = client.has_pending_request
+            if self._arrives_late(number, client_id):
                 client.late_request = client.request
             else:
                 self._move_client(client, tells=hears_later)
-            return client.await_response() if was_asked else CONNECTION_LOSS
+            return client.await_response() if was_pending else CONNECTION_LOSS
         elif step is service.arrive:
             self._send_and_await_log(lambda: client.send_request(client.late_request))
             self._move_client(client, tells=False)
@@ -179,61 +179,65 @@ class _RecipeReplay:
                     )
                 )
         elif step in (service.notice, service.reset):
-            with self._servers.replicate_to(c):
+            with self._servers.replicate_to(client_id):
                 client.abandon_session() if step is service.reset else client.await_new_session()
-            self._applied[c] = self._committed = self._logged
+            self._applied[client_id] = self._committed = self._logged
             return SESSION_EXPIRY
         return Answer()
 
     def _send_and_await_log(self, send: Callable[[], None], *, logged: bool = True) -> None:
-        """Send something, and wait until it is in the leader's log."""
+        """Call ``send`` and, if the request is ``logged``, wait until the leader's log has grown."""
         newest = self._servers.leader_zxid
         send()
         if logged:
             wait_until(lambda: self._servers.leader_zxid > newest, "no write gets to the leader")
 
     def _move_client(self, client: SteppedClient, *, tells: bool) -> None:
+        """Reconnect a client to a spare. With ``reports_loss``, its next wait for an event raises ConnectionLoss."""
         address = self._servers.move_client(client.name)
         with self._servers.unblock_server(address):
             client.reconnect(address, tells=tells)
         self._applied[client.name] = self._committed
 
-    def _arrives_late(self, number: int, c: Id) -> bool:
-        """True if the request of a client whose connection breaks gets to the leader later."""
-        later = (step for step, who in self._steps[number:] if who == c)
+    def _arrives_late(self, number: int, client_id: Id) -> bool:
+        """Return whether the request in flight when the connection breaks at step ``number`` reaches the leader."""
+        later = (step for step, actor in self._steps[number:] if actor == client_id)
         return (
             next((s for s in later if s in (service.arrive, service.read, service.decide)), None)
             is service.arrive
         )
 
     def _catch_up(self, *clients: Id) -> None:
-        """Let these clients see all that was decided."""
+        """Commit every logged write, and replicate it to the spares and to the servers of ``clients``."""
         with self._servers.replicate_to(*clients):
             pass
         self._committed = self._logged
         self._applied |= dict.fromkeys(clients, self._logged)
 
     def _catch_up_before_write(self, number: int) -> None:
-        """Before one more write is decided, inform those who will have been told of all others, and not of this one."""
-        for c, client in self._clients.items():
+        """Before step ``number`` logs a write, catch up the servers whose clients must see all writes but that one.
+
+        A follower cannot catch up partially, so this is the last chance to give it exactly that prefix.
+        """
+        for client_id, client in self._clients.items():
             later = [
-                (place, step)
-                for place, (step, who) in enumerate(self._steps, 1)
-                if who == c and place >= number
+                (position, step)
+                for position, (step, actor) in enumerate(self._steps, 1)
+                if actor == client_id and position >= number
             ]
-            sees = next((place for place, step in later if step in SERVER_REPLY_STEPS), None)
-            if sees is None or self._expected[sees].applied[c] != self._logged:
+            next_reply = next((position for position, step in later if step in SERVER_REPLY_STEPS), None)
+            if next_reply is None or self._expected[next_reply].applied[client_id] != self._logged:
                 continue
             moves = any(
-                step in (service.lose, service.notice, service.reset) for place, step in later if place < sees
+                step in (service.lose, service.notice, service.reset) for position, step in later if position < next_reply
             )
             if moves and self._committed < self._logged:
                 self._catch_up()
-            elif not moves and (client.has_pending_request or self._applied[c] < self._logged):
-                self._catch_up(c)
+            elif not moves and (client.has_pending_request or self._applied[client_id] < self._logged):
+                self._catch_up(client_id)
 
     def check_still_stuck(self) -> str:
-        """Hold up nothing any more. Returns what is different from the model: a client to which something happens."""
+        """Unblock replication and let the clients run freely. Returns a divergence message if any makes progress."""
         self._servers.unblock_replication()
         threads = [
             Thread(target=client.run_freely, args=(STUCK_SECONDS,)) for client in self._clients.values()
@@ -243,56 +247,56 @@ class _RecipeReplay:
         for thread in threads:
             thread.join()
         tasks = self._expected[-1].tasks
-        freed = [str(c) for c, client in self._clients.items() if client.task != tasks[c]]
+        freed = [str(client_id) for client_id, client in self._clients.items() if client.task != tasks[client_id]]
         return f"{' and '.join(freed)} went on once nothing was held up" if freed else ""
 
     def describe_clients(self, *, stays: bool) -> Iterator[str]:
-        """A sentence for each client, with its nodes; with ``stays``, those who wait have done so for `STAYS`."""
+        """Yield one sentence per client on its claims or pending request, and its ephemeral znodes."""
         self._servers.unblock_replication()
         nodes = dict(self._walk_znodes("/"))
-        waiting = [c for c, client in self._clients.items() if not client.task.ended]
-        for c, client in self._clients.items():
+        waiting = [client_id for client_id, client in self._clients.items() if not client.task.ended]
+        for client_id, client in self._clients.items():
             if client.claims:
-                said = " and ".join(f"{c} {belief}" for belief in client.claims)
-            elif c not in waiting:
-                said = f"{c} has come to its end"
+                description = " and ".join(f"{client_id} {claim}" for claim in client.claims)
+            elif client_id not in waiting:
+                description = f"{client_id} has come to its end"
             elif stays:
-                said = f"{c} still waits after {STUCK_SECONDS:g} seconds{', alone' * (waiting == [c])}"
+                description = f"{client_id} still waits after {STUCK_SECONDS:g} seconds{', alone' * (waiting == [client_id])}"
             else:
-                said = describe_wait(c, client.request)
+                description = describe_wait(client_id, client.request)
             if not stays and not (event := client.await_event(EVENT_TIMEOUT)).error:
-                said += f" and is told {event.value}"
-            own = sorted(path for path, owner in nodes.items() if self._find_session_owner(owner) == c)
-            yield said + (f"; its nodes: {', '.join(own)}" if own else "")
+                description += f" and is told {event.value}"
+            ephemerals = sorted(path for path, owner in nodes.items() if self._find_session_owner(owner) == client_id)
+            yield description + (f"; its nodes: {', '.join(ephemerals)}" if ephemerals else "")
 
     def _find_session_owner(self, session: int) -> Id | None:
-        found = self._names.get(f"{session:x}")
-        return found and found.client
+        known = self._names.get(f"{session:x}")
+        return known and known.client
 
     def _walk_znodes(self, path: str) -> Iterator[tuple[str, int]]:
-        """All nodes, each with the session that it ends with, or 0."""
+        """Yield (path, ephemeral owner or 0) for every znode below ``path``, except ``/zookeeper``."""
         try:
             for name in self._admin.get_children(path):
                 child = f"{path.rstrip('/')}/{name}"
                 if child != "/zookeeper":
                     yield child, self._admin.exists(child).ephemeralOwner
                     yield from self._walk_znodes(child)
-        except (NoNodeError, AttributeError):  # it is gone by now
+        except (NoNodeError, AttributeError):  # deleted concurrently
             return
 
     def close(self) -> None:
-        """End all sessions."""
+        """Restore all links and close all sessions."""
         self._servers.unblock_replication()
         for client in self._clients.values():
             client.close()
         stop_client(self._admin)
 
 
-def _format_response(answer: Answer, request: Any) -> str:
-    """An answer as people read it, without what only the model or only kazoo has."""
-    value = answer.value
-    if isinstance(request, ask.Exists):
-        return describe_response(Answer(value and ask.Node(value.path), answer.error), request)
+def _format_response(response: Answer, request: Any) -> str:
+    """Format a response for a divergence message, omitting details that only the model or only kazoo provides."""
+    value = response.value
+    if isinstance(request, requests.Exists):
+        return describe_response(Answer(value and requests.Node(value.path), response.error), request)
     return (
-        describe_response(answer, request) if answer.error or isinstance(request, ask.READS) else str(value)
+        describe_response(response, request) if response.error or isinstance(request, requests.READS) else str(value)
     )

@@ -1,4 +1,4 @@
-"""The moments of a recipe's run, as its states tell them: how many transactions each has, and how far clients are."""
+"""Prepares a recipe's counterexample for replay: reorders connection losses and extracts the expected progress."""
 
 from __future__ import annotations
 
@@ -13,42 +13,42 @@ if TYPE_CHECKING:
     from zabcheck.checker import Id, Task
     from zabcheck.checker.counterexample.replay import ReplayedRun
 
+# Closing a session is a transaction even if the session owns no znode.
 SESSION_CLOSING_STEPS = (service.expire, service.reap)
-"""Steps by which a session ends, which is a transaction even if it had no nodes."""
 
 
 @dataclass(frozen=True)
 class ExpectedProgress:
-    """A state of the model, as far as servers and clients are held to it."""
+    """The part of one model state that the real servers and clients must match during a recipe replay."""
 
+    # Number of transactions in the leader's log.
     logged: int
-    """transactions that the leader has put in order"""
+    # Number of those transactions that each client's server has applied.
     applied: Mapping[Id, int]
-    """of these, how many the server of each client has"""
+    # Each client's position in its recipe.
     tasks: Mapping[Id, Task]
-    """by client, the place in its recipe"""
+    # Clients that have disconnected their connection and will notice when they next wait for an event.
     disconnected: frozenset[Id]
-    """the clients that have lost their connection, and will hear of it when they wait for an event"""
 
 
 def hoist_connection_losses(run: ReplayedRun) -> ReplayedRun:
-    """The same run, in which each connection breaks as soon as its client has done its last step before.
+    """Move each connection loss to just after its client's previous step. Keeps the run if its outcome would change.
 
-    A server that a client comes back to asks the leader about the session, and has all that was committed when it is
-    told. So the server can only lack a write if the client was back before that. Nobody else notices when it is back.
+    A server that accepts a reconnecting client revalidates the session with the leader, and by then has every committed
+    write. It can lag only if the client reconnected before the write. Other clients cannot observe the earlier loss.
     """
     path = list(run.path)
-    for place, taken in enumerate(run.path):
-        if taken.instance.function is service.lose:
-            own = [
-                n
-                for n, other in enumerate(path[:place])
-                if other.instance.arguments == taken.instance.arguments
+    for index, step in enumerate(run.path):
+        if step.instance.function is service.lose:
+            earlier_steps = [
+                position
+                for position, other in enumerate(path[:index])
+                if other.instance.arguments == step.instance.arguments
             ]
-            path.insert(own[-1] + 1 if own else 0, path.pop(place))
+            path.insert(earlier_steps[-1] + 1 if earlier_steps else 0, path.pop(index))
     states = [run.states[0]]
-    for taken in path:
-        after = run.evaluator.take_step(states[-1], taken)
+    for step in path:
+        after = run.evaluator.take_step(states[-1], step)
         if after is None:
             return run
         states.append(after)
@@ -56,24 +56,24 @@ def hoist_connection_losses(run: ReplayedRun) -> ReplayedRun:
 
 
 def list_expected_progress(run: ReplayedRun) -> list[ExpectedProgress]:
-    """The initial state of a run, and the one after each step."""
-    found: list[ExpectedProgress] = []
-    nodes, decided = None, -1
-    for taken, values in zip((None, *run.path), run.states, strict=True):
+    """Return the expected progress in the initial state and after each step of ``run``."""
+    progress: list[ExpectedProgress] = []
+    nodes, logged = None, -1
+    for step, values in zip((None, *run.path), run.states, strict=True):
         state: service.State = run.evaluator.load_proxy(values)
-        ends = taken is not None and taken.instance.function in SESSION_CLOSING_STEPS
-        decided += ends or state.leader.nodes != nodes
+        closes_session = step is not None and step.instance.function in SESSION_CLOSING_STEPS
+        logged += closes_session or state.leader.nodes != nodes
         nodes = state.leader.nodes
         behind = {
-            c: sum(change.matters for change in client.server.value.unapplied)
-            for c, client in state.clients.items()
+            client_id: sum(change.matters for change in client.server.value.unapplied)
+            for client_id, client in state.clients.items()
         }
-        found.append(
+        progress.append(
             ExpectedProgress(
-                decided,
-                {c: decided - missing for c, missing in behind.items()},
-                {c: client.task for c, client in state.clients.items()},
-                frozenset(c for c, client in state.clients.items() if service.LOST in client.events.value),
+                logged,
+                {client_id: logged - missing for client_id, missing in behind.items()},
+                {client_id: client.task for client_id, client in state.clients.items()},
+                frozenset(client_id for client_id, client in state.clients.items() if service.LOST in client.events.value),
             )
         )
-    return found
+    return progress

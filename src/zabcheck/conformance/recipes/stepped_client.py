@@ -1,4 +1,4 @@
-"""A client of real servers that runs a recipe, and asks for nothing before it is let."""
+"""A kazoo client that executes a recipe one request at a time, under the control of a replay."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from zabcheck.checker import Answer, Process, Task
 from zabcheck.conformance.recipes.driver import REST_SECONDS, create_client, stop_client
 from zabcheck.conformance.recipes.kazoo_adapter import RECIPE_ERRORS, KazooAdapter
 from zabcheck.conformance.recipes.lagging_servers import WAIT_TIMEOUT, wait_until
-from zabcheck.model.recipes import requests as ask
+from zabcheck.model.recipes import requests as requests
 from zabcheck.model.recipes.service import Session
 
 if TYPE_CHECKING:
@@ -25,31 +25,31 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import Id
 
+# Seconds. Long, because the leader receives no heartbeats for a session whose server is blocked.
 SESSION_TIMEOUT = 40.0
-"""Seconds that a session lasts of which the leader hears nothing, because its server is held up."""
 
 CONNECTION_LOSS, SESSION_EXPIRY = (
-    Answer(error=error.__name__) for error in (ask.ConnectionLoss, ask.SessionExpired)
+    Answer(error=error.__name__) for error in (requests.ConnectionLoss, requests.SessionExpired)
 )
 
 
 def connect_client(address: str, **options: Any) -> KazooClient:
-    """A client of one server."""
+    """Return a started kazoo client that is connected to the single server at ``address``."""
     client = create_client(address, SESSION_TIMEOUT, **options)
     client.start(WAIT_TIMEOUT)
     return client
 
 
 class SteppedClient:
-    """A client and its recipe.
+    """A client whose recipe sends a request or receives a response only when the replay calls for it.
 
     Args:
-        name: the client, as the recipe knows it.
-        address: its server, as kazoo takes it.
-        recipe: a generator function of the client's name and the scope.
-        scope: the bounds of the model.
-        use: what the recipe protects, called with a token; false if it refuses.
-        names: the values for which words on the servers stand, the same for all clients; sessions are added.
+        name: the client's id in the recipe.
+        address: the ``host:port`` of its server.
+        recipe: a generator function that takes the client's id and the scope.
+        scope: the model's scope.
+        use: accesses the protected resource with a token, and returns False if the access is rejected.
+        names: maps strings on the servers to model values. Shared by all clients, which add their session ids.
     """
 
     def __init__(
@@ -62,11 +62,12 @@ class SteppedClient:
         names: dict[str, Any],
     ) -> None:
         self.name = name
-        self.claims: dict[ask.Belief, int] = {}
+        # The fencing token of each current claim.
+        self.claims: dict[requests.Belief, int] = {}
+        # A write that was in flight when the connection broke and that still reaches the leader.
         self.late_request: Any = None
-        """a write that was under way when the connection broke, and gets to the leader after all"""
+        # The kazoo client of a session that was abandoned but is still alive on the servers.
         self.abandoned_client: KazooClient | None = None
-        """one that was given up, and whose session goes on"""
         self._session = Session(name, 0)
         self._names = names
         self._adapter = KazooAdapter("", names)
@@ -76,144 +77,146 @@ class SteppedClient:
         self._use = use
         self._address = address
         self._begin_session(connect_client(address))
-        self._process = Process(partial(recipe, scope=scope), ask.ERRORS)
+        self._process = Process(partial(recipe, scope=scope), requests.ERRORS)
+        # The position in the recipe, comparable with the model's.
         self.task = self._run_local_requests(self._process.begin(name))
-        """the place in the recipe, comparable with that in the model"""
 
     @property
     def request(self) -> Any:
-        """The request that the recipe waits for."""
+        """The request that the recipe is blocked on."""
         return self.task.request
 
     def _begin_session(self, client: KazooClient) -> None:
+        """Switch to the session of ``client`` and map its real id to the model's next session."""
         self._client = client
         self._session = Session(self.name, self._session.number + 1)
         self._names |= dict.fromkeys((str(self._session), f"{client.client_id[0]:x}"), self._session)
         self._events, self._pending = queue.SimpleQueue(), None
 
     def send_request(self, request: Any = None) -> None:
-        """Send what the recipe asks for, or another request."""
+        """Send ``request``, or by default the recipe's current request, without waiting for the response."""
         events = self._events
 
-        def heard(event: WatchedEvent) -> None:
+        def on_event(event: WatchedEvent) -> None:
             if event.type != "NONE":
                 events.put(Answer(self._adapter.convert_event(event)))
 
         self._pending = self._executor.submit(
-            self._adapter.execute, self._client, request or self.request, heard, {}
+            self._adapter.execute, self._client, request or self.request, on_event, {}
         )
 
     @property
     def has_pending_request(self) -> bool:
-        """True if a request is under way that no server has answered."""
+        """Whether a request has been sent and no server has responded yet."""
         return self._pending is not None and not self._pending.done()
 
     def await_response(self) -> Answer:
-        """The answer to the request that was sent."""
-        asked, self._pending = self._pending, None
-        if asked is None:
+        """Wait for the response to the pending request. Timeouts and ZooKeeper errors become error responses."""
+        pending, self._pending = self._pending, None
+        if pending is None:
             raise AssertionError(self.request)
         try:
-            value = asked.result(WAIT_TIMEOUT)
+            value = pending.result(WAIT_TIMEOUT)
         except TimeoutError:
             return Answer(error=f"no answer in {WAIT_TIMEOUT:g} seconds")
         except tuple(RECIPE_ERRORS) as error:
             return Answer(error=RECIPE_ERRORS[type(error)].__name__)
-        if isinstance(value, ask.Node):
+        if isinstance(value, requests.Node):
             value = replace(value, owner=self._names.get(str(value.owner)))
         return Answer(value)
 
     def await_event(self, seconds: float = WAIT_TIMEOUT) -> Answer:
-        """The next event of a watch."""
+        """Wait for the next watch event. A timeout becomes an error response."""
         try:
             return self._events.get(timeout=seconds)
         except queue.Empty:
             return Answer(error=f"no event in {seconds:g} seconds")
 
-    def resume_recipe(self, answer: Answer) -> None:
-        """Let the recipe go on with an answer, up to its next request to somebody else."""
-        self.task = self._run_local_requests(self._process.resume(self.task, answer, self.name))
+    def resume_recipe(self, response: Answer) -> None:
+        """Resume the recipe with ``response`` and run it up to its next non-local request."""
+        self.task = self._run_local_requests(self._process.resume(self.task, response, self.name))
 
     def _run_local_requests(self, task: Task) -> Task:
-        while not task.ended and isinstance(task.request, ask.LOCAL):
+        """Execute the requests that need no server (claims and session lookups), and return the resulting task."""
+        while not task.ended and isinstance(task.request, requests.LOCAL):
             match task.request:
-                case ask.Say(belief, token):
-                    self.claims[belief] = token
-                case ask.Unsay(belief):
-                    self.claims.pop(belief, None)
-            value = self._session if isinstance(task.request, ask.MySession) else None
+                case requests.Say(claim, token):
+                    self.claims[claim] = token
+                case requests.Unsay(claim):
+                    self.claims.pop(claim, None)
+            value = self._session if isinstance(task.request, requests.MySession) else None
             task = self._process.resume(task, Answer(value), self.name)
         return task
 
     def use_resource(self) -> Answer:
-        """Use what the recipe protects."""
+        """Access the protected resource with the token of the current ``Use`` request."""
         return Answer(self._use(self.request.token))
 
     def reconnect(self, address: str, *, tells: bool) -> None:
-        """Break the connection, and be back at another server, with the same session and no watches.
+        """Break the connection and reconnect to ``address``, keeping the session but no watches.
 
-        With ``tells``, the recipe is told as soon as it waits for an event.
+        With ``reports_loss``, the recipe's next wait for an event raises ConnectionLoss.
 
-        kazoo numbers its requests anew on each connection. Apache's servers tell writes of a session apart by these
-        numbers alone, and may answer one with the outcome of an earlier one that was still under way. Here they go on,
-        as in ZooKeeper's own client (``ClientCnxn.getXid``).
+        kazoo restarts its xids on each connection. Apache ZooKeeper distinguishes a session's writes only by xid, and
+        could answer a new write with the result of an earlier one still in flight. The xids therefore continue here,
+        as in the Java client (``ClientCnxn.getXid``).
         """
         self._client.set_hosts(address)
         self._address = address
-        connection = self._client._connection  # noqa: SLF001 - kazoo has no other way to lose a connection
-        before, number = connection._socket, connection._xid  # noqa: SLF001
-        before.shutdown(socket.SHUT_RDWR)
+        connection = self._client._connection  # noqa: SLF001 - kazoo has no API for dropping a connection
+        old_socket, xid = connection._socket, connection._xid  # noqa: SLF001
+        old_socket.shutdown(socket.SHUT_RDWR)
         wait_until(
-            lambda: self._client.connected and connection._socket is not before,  # noqa: SLF001
+            lambda: self._client.connected and connection._socket is not old_socket,  # noqa: SLF001
             f"{self.name} finds no server",
         )
-        connection._xid = number  # noqa: SLF001
+        connection._xid = xid  # noqa: SLF001
         self._events = queue.SimpleQueue()
         if tells:
             self._events.put(CONNECTION_LOSS)
 
     def await_new_session(self) -> None:
-        """Wait until the client has heard that its session is over, and has a new one."""
-        before = self._client.client_id[0]
+        """Wait until kazoo has noticed the session's expiry and opened a new session."""
+        old_session_id = self._client.client_id[0]
         wait_until(
-            lambda: self._client.connected and self._client.client_id[0] not in (0, before),
+            lambda: self._client.connected and self._client.client_id[0] not in (0, old_session_id),
             f"{self.name} gets no new session",
         )
         self._begin_session(self._client)
 
     def abandon_session(self) -> None:
-        """Give up the session, which goes on, and begin a new one."""
+        """Open a new session, leaving the current one alive on the servers."""
         self.abandoned_client = self._client
         self._begin_session(connect_client(self._address))
 
     def expire_session(self, address: str) -> None:
-        """Let the leader end the session: somebody else, at another server, closes it."""
+        """Simulate expiry by closing the session from a second client connected to ``address``."""
         self._executor.submit(stop_client, connect_client(address, client_id=self._client.client_id))
 
     def close_abandoned_session(self) -> None:
-        """Let the leader end the session that was given up."""
+        """Close the session left by `abandon_session`, without waiting."""
         if self.abandoned_client is not None:
             self._executor.submit(stop_client, self.abandoned_client)
 
     def run_freely(self, seconds: float) -> None:
-        """Run the recipe to its end, or for so long."""
-        end = time.monotonic() + seconds
-        while not self.task.ended and (left := end - time.monotonic()) > 0:
+        """Run the recipe without step control until it ends or ``seconds`` have passed."""
+        deadline = time.monotonic() + seconds
+        while not self.task.ended and (remaining := deadline - time.monotonic()) > 0:
             match self.request:
-                case ask.NextEvent():
-                    answer = self.await_event(left)
-                    if answer.error and answer != CONNECTION_LOSS:
+                case requests.NextEvent():
+                    response = self.await_event(remaining)
+                    if response.error and response != CONNECTION_LOSS:
                         return
-                case ask.Use():
-                    answer = self.use_resource()
-                case ask.Rest():
+                case requests.Use():
+                    response = self.use_resource()
+                case requests.Rest():
                     time.sleep(REST_SECONDS)
-                    answer = Answer()
+                    response = Answer()
                 case _:
                     if self._pending is None:
                         self.send_request()
-                    answer = self.await_response()
-            self.resume_recipe(answer)
+                    response = self.await_response()
+            self.resume_recipe(response)
 
     def close(self) -> None:
         """End all sessions."""

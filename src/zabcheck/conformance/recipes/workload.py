@@ -1,4 +1,4 @@
-"""Several clients that run a recipe on real servers, again and again, and leave a history of it."""
+"""A workload of free-running clients that repeat a recipe on real servers and record a client history."""
 
 from __future__ import annotations
 
@@ -32,71 +32,70 @@ if TYPE_CHECKING:
 
     from zabcheck.model.recipes.service import Coordination
 
+# Seconds for the clients to finish once the faults have stopped.
 FINISH_TIMEOUT = 20.0
-"""Seconds that clients have to get what they wait for, once servers serve and nothing more goes wrong."""
 
+# A disconnect breaks the connection, a pause outlasts the session, and a reset abandons a session that stays alive.
 CLIENT_FAULT_WEIGHTS = {"disconnect client": 8, "pause client": 1, "reset client": 1}
-"""The weights of a client's faults: its connection breaks, it stands still until its session has ended, or it gives up
-its session, which goes on for the servers."""
 
+# Duration of one round of a recipe that never terminates.
 ENDLESS_ROUND_SECONDS = 3.0
-"""Seconds that a recipe has which goes on for ever; then it begins anew."""
 
 
 @dataclass
 class WorkloadResult:
-    """The outcome, as far as it went."""
+    """The client-side statistics of a recipe workload."""
 
+    # Number of times that all clients ran the recipe to its end.
     rounds: int = 0
-    """times that all clients ran the recipe to its end"""
+    # Number of times that each claim, such as holding the lock, was made.
     claims: Counter[str] = field(default_factory=Counter)
-    """by what clients believed, such as that one holds the lock, how often"""
+    # Accesses by a superseded client that the protected resource rejected.
     fenced: int = 0
-    """uses of what is protected that came too late, and were refused"""
+    # Accesses by a superseded client that the protected resource accepted.
     unfenced: int = 0
-    """those that came too late, and were accepted"""
+    # ZooKeeper errors that ended a recipe, by name.
     fatal_errors: Counter[str] = field(default_factory=Counter)
-    """errors of ZooKeeper that ended a recipe"""
+    # A description of each client that was still waiting at the end.
     stuck: tuple[str, ...] = ()
-    """the clients that still waited in the end, each with what for"""
+    # No server accepted writes at the end, so stuck clients cannot be identified.
     is_unavailable: bool = False
-    """in the end no server let clients write, so that nobody can tell who is stuck"""
 
 
 class RecipeWorkload:
-    """The clients of a recipe, which run it while this is entered.
+    """A context manager that runs a recipe with several clients, in repeated rounds, while it is active.
 
     Args:
         model: the recipe's model.
-        scope: says how many clients there are, and which bugs they have.
-        hosts: the servers, as kazoo takes them.
-        history: the file for the history, a JSON object to a line.
-        over: ends it: no further round begins.
+        scope: determines the number of clients and the recipe's variants.
+        hosts: the ZooKeeper connect string.
+        history: the JSON Lines file to which the client history is appended.
+        stopping: once set, no further round starts.
     """
 
     def __init__(
-        self, model: Coordination, scope: Any, hosts: str, history: Path, over: threading.Event
+        self, model: Coordination, scope: Any, hosts: str, history: Path, stopping: threading.Event
     ) -> None:
+        # All znodes of the workload are below this one.
         self.root = f"/zabcheck-{model.name}-{uuid4().hex[:8]}"
-        """the node below which everything happens"""
-        self.stopping = over
+        self.stopping = stopping
         self.result = WorkloadResult()
         self._model = model
         self._scope = replace(scope, losses=0, expiries=0, resets=0)
         self._terminates = "EverybodyDone" in model.properties
         self._lock = threading.Lock()
+        # The highest fencing token that the protected resource has seen.
         self._newest_token = -1
-        """the newest token that what is protected has seen"""
         self._history = history.open("a", encoding="utf-8")
         self._admin = create_client(hosts)
-        self._drivers = [RecipeDriver(c, hosts, self._record) for c in clients(scope)]
+        self._drivers = [RecipeDriver(client_id, hosts, self._record) for client_id in clients(scope)]
         self._thread = threading.Thread(target=self._run_rounds, daemon=True)
 
     def __enter__(self) -> Self:
-        """Begin.
+        """Connect the clients and start the first round.
 
         Raises:
-            UsageError: no server answers.
+            UsageError: No server accepts writes.
         """
         try:
             start_client(self._admin, self.stopping)
@@ -110,21 +109,21 @@ class RecipeWorkload:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Delete all nodes, and end the sessions."""
+        """Stop the clients, delete the workload's znodes, and close the sessions."""
         self.stopping.set()
         for driver in self._drivers:
             driver.stop_recipe()
             driver.close()
-        cleaning = threading.Thread(target=self._delete_tree, args=(self.root,), daemon=True)
+        cleanup = threading.Thread(target=self._delete_tree, args=(self.root,), daemon=True)
         if self._admin.client_id:
-            cleaning.start()
-            cleaning.join(FINISH_TIMEOUT)
+            cleanup.start()
+            cleanup.join(FINISH_TIMEOUT)
         stop_client(self._admin)
         with self._lock:
             self._history.close()
 
     def inject_client_fault(self, random: Random) -> str:
-        """Let something happen to one of the clients. Returns what."""
+        """Schedule a random fault for a random client and return the fault's name."""
         driver = random.choice(self._drivers)
         (fault,) = random.choices(tuple(CLIENT_FAULT_WEIGHTS), tuple(CLIENT_FAULT_WEIGHTS.values()))
         if fault == "pause client":
@@ -135,40 +134,40 @@ class RecipeWorkload:
             driver.schedule_loss()
         return fault
 
-    def finish(self, patience: float = FINISH_TIMEOUT) -> WorkloadResult:
-        """Let everybody come to the end, and say who does not in so many seconds. Nothing goes wrong any more.
+    def finish(self, timeout: float = FINISH_TIMEOUT) -> WorkloadResult:
+        """Wait up to ``timeout`` seconds for the current round, and return the result with any stuck clients.
 
         Raises:
-            UsageError: a defect of the recipe.
+            UsageError: The recipe's code has a bug.
         """
         self.stopping.set()
-        self._thread.join(patience)
-        if mistake := next((driver.recipe_error for driver in self._drivers if driver.recipe_error), None):
-            raise mistake
+        self._thread.join(timeout)
+        if error := next((driver.recipe_error for driver in self._drivers if driver.recipe_error), None):
+            raise error
         if self._thread.is_alive() and self._terminates:
             self.result.is_unavailable = not self._admin.client_id
             waiting = () if self.result.is_unavailable else self._drivers
-            self.result.stuck = tuple(describe_wait(d.name, d.request) for d in waiting if not d.has_ended())
+            self.result.stuck = tuple(describe_wait(driver.name, driver.request) for driver in waiting if not driver.has_ended())
         return self.result
 
     def _run_rounds(self) -> None:
-        with suppress(KazooException):  # the manager was stopped
+        with suppress(KazooException):  # the admin client was stopped
             while not self.stopping.is_set():
-                below = f"{self.root}/{self.result.rounds}"
-                self._run_round(below)
-                self._delete_tree(below)
+                root = f"{self.root}/{self.result.rounds}"
+                self._run_round(root)
+                self._delete_tree(root)
 
-    def _run_round(self, below: str) -> None:
-        """All clients run the recipe once."""
+    def _run_round(self, root: str) -> None:
+        """Create the recipe's initial znodes below ``root`` and run the recipe once on every client."""
         for path, data in (
-            (below, ""),
-            *((below + format_path(n.path), n.data) for n in self._model.nodes(self._scope)),
+            (root, ""),
+            *((root + format_path(node.path), node.data) for node in self._model.nodes(self._scope)),
         ):
-            with suppress(NodeExistsError):  # it was made, and the answer was lost
+            with suppress(NodeExistsError):  # a retry after a lost response
                 self._admin.retry(self._admin.create, path, str(data).encode())
         self._newest_token = -1
         for driver in self._drivers:
-            driver.start_recipe(self._model.recipe, self._scope, below, self._use_resource)
+            driver.start_recipe(self._model.recipe, self._scope, root, self._use_resource)
         if not self._terminates:
             self.stopping.wait(ENDLESS_ROUND_SECONDS)
         for driver in self._drivers:
@@ -186,21 +185,25 @@ class RecipeWorkload:
     def _delete_tree(self, path: str) -> None:
         with suppress(KazooException):
             while self._admin.retry(self._admin.exists, path):
-                with suppress(NotEmptyError):  # a write was still under way
+                with suppress(NotEmptyError):  # a create was still in flight
                     self._admin.retry(self._admin.delete, path, recursive=True)
 
-    def _use_resource(self, shown: int, real: int) -> bool:
-        """Use what is protected with a token, or -1 for none; false if a newer token was there before."""
+    def _use_resource(self, presented: int, claimed: int) -> bool:
+        """Simulate the fenced resource, and return whether it accepts the ``presented`` token (-1 for none).
+
+        ``claimed`` is the token of the client's latest claim. Accepting a superseded client is a fencing failure.
+        """
         with self._lock:
-            accepted = shown < 0 or shown >= self._newest_token
+            accepted = presented < 0 or presented >= self._newest_token
             self.result.fenced += not accepted
-            self.result.unfenced += accepted and real < self._newest_token
-            self._newest_token = max(self._newest_token, real)
+            self.result.unfenced += accepted and claimed < self._newest_token
+            self._newest_token = max(self._newest_token, claimed)
             return accepted
 
-    def _record(self, line: dict[str, Any]) -> None:
+    def _record(self, entry: dict[str, Any]) -> None:
+        """Append an entry to the history file, counting the claims."""
         with self._lock:
-            if line["op"] == "say":
-                self.result.claims[line["belief"]] += 1
+            if entry["op"] == "say":
+                self.result.claims[entry["belief"]] += 1
             if not self._history.closed:
-                self._history.write(format_line(line))
+                self._history.write(format_line(entry))
