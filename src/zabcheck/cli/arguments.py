@@ -109,15 +109,15 @@ class CommandParser(argparse.ArgumentParser):
 
         The namespace gains ``query_words``, from which `format_command` builds suggested commands.
         """
-        parsed, unknown = self.parse_known_args(arguments)
+        args, unknown = self.parse_known_args(arguments)
         if unknown:
             kind = "option" if unknown[0].startswith("-") else "argument"
             name = unknown[0].split("=")[0]
             self.error(f"unknown {kind} {name}{suggest_name(name, self._option_string_actions)}")
-        parsed.typed = self._extract_query_words(arguments)
-        if getattr(parsed, "model", None):
-            parsed.model = resolve_dotted_name(parsed.model)
-        return parsed
+        args.query_words = self._extract_query_words(arguments)
+        if getattr(args, "model", None):
+            args.model = resolve_dotted_name(args.model)
+        return args
 
     def _extract_query_words(self, arguments: Sequence[str]) -> tuple[str, ...]:
         """Return the command line without the options that affect only resources or output."""
@@ -173,11 +173,17 @@ class CommandParser(argparse.ArgumentParser):
             settings: dict[str, Any] = (
                 {
                     "metavar": "NAME",
-                    **({"type": make_alias_validator(resolve_alias)} if resolve_alias else {"choices": choices}),
+                    **(
+                        {"type": make_alias_validator(resolve_alias)}
+                        if resolve_alias
+                        else {"choices": choices}
+                    ),
                 }
                 if choices
                 else {
-                    "type": IntegerParser(field.metadata["minimum"], field.metadata["maximum"] or MAX_INTEGER),
+                    "type": IntegerParser(
+                        field.metadata["minimum"], field.metadata["maximum"] or MAX_INTEGER
+                    ),
                     "metavar": "N",
                 }
             )
@@ -188,17 +194,19 @@ class CommandParser(argparse.ArgumentParser):
                 )
             except argparse.ArgumentError as error:
                 raise UsageError(
-                    f"the scope of {model.name} has a field {field.name}, but {format_flag(field.name)} means something else: "
-                    "rename the field"
+                    f"the scope of {model.name} has a field {field.name}, "
+                    f"but {format_flag(field.name)} means something else: rename the field"
                 ) from error
         if accepts_zoo_cfg(model):
-            quorum_help = "a zoo.cfg: its servers, observers, weights and groups (default: a majority decides)"
+            quorum_help = (
+                "a zoo.cfg: its servers, observers, weights and groups (default: a majority decides)"
+            )
             add_option(group, "--quorum FILE", quorum_help, dest=f"{SCOPE_PREFIX}quorum")
 
 
-def format_command(parsed: argparse.Namespace, *extra: str) -> str:
+def format_command(args: argparse.Namespace, *extra: str) -> str:
     """Return the user's query as a shell-quoted command, with ``extra`` options inserted before any ``--``."""
-    words = parsed.typed
+    words = args.query_words
     end = words.index("--") if "--" in words else len(words)
     return shlex.join([*words[:end], *extra, *words[end:]])
 
@@ -216,10 +224,10 @@ def make_alias_validator(resolve: Callable[[str], object]) -> Callable[[str], st
     return validate
 
 
-def get_scope_overrides(parsed: argparse.Namespace) -> dict[str, int | str]:
+def get_scope_overrides(args: argparse.Namespace) -> dict[str, int | str]:
     """Return the scope options given on the command line, by field name and without defaults."""
     return {
         name.removeprefix(SCOPE_PREFIX): value
-        for name, value in vars(parsed).items()
+        for name, value in vars(args).items()
         if name.startswith(SCOPE_PREFIX) and value is not None
     }

@@ -88,7 +88,7 @@ def _build_root_parser() -> argparse.ArgumentParser:
     choices = _collect_choices()
     for name, description in COMMANDS.items():
         parser = _build_command_parser(name, description)
-        for action in made._actions:  # noqa: SLF001 - shtab reads the same attribute
+        for action in parser._actions:  # noqa: SLF001 - shtab reads the same attribute
             _set_completions(action, choices.get(name, {}) | choices[""])
         commands.add_parser(name, help=description, parents=[parser], add_help=False)
     return root
@@ -104,7 +104,11 @@ def _build_command_parser(name: str, description: str) -> CommandParser:
     build: Callable[[], CommandParser] = import_module(get_entry_point(name)[0]).build_parser
     parser = build()
     if parser.takes_scope:
-        bounds = {format_flag(field.name): field for model in models().values() for field in list_options(model.scope)}
+        bounds = {
+            format_flag(field.name): field
+            for model in models().values()
+            for field in list_options(model.scope)
+        }
         for option, field in bounds.items():
             add_option(
                 parser,
@@ -122,7 +126,7 @@ def _set_completions(action: argparse.Action, choices: Mapping[str, Iterable[str
     if matches:
         action.choices = sorted(matches[0])
     elif metavar in PATH_COMPLETERS:
-        action.complete = PATH_COMPLETERS[word]  # type: ignore[attr-defined]  # read by shtab
+        action.complete = PATH_COMPLETERS[metavar]  # type: ignore[attr-defined]  # read by shtab
 
 
 def _collect_choices() -> dict[str, dict[str, Iterable[str]]]:
@@ -136,7 +140,10 @@ def _collect_choices() -> dict[str, dict[str, Iterable[str]]]:
     all_models: dict[str, Any] = models()
     properties = {name for model in all_models.values() for name in model.properties}
     goals = {
-        p.name for model in all_models.values() for p in model.properties.values() if p.kind is PropertyKind.GOAL
+        p.name
+        for model in all_models.values()
+        for p in model.properties.values()
+        if p.kind is PropertyKind.GOAL
     }
     variants = {name for model in all_models.values() for name in model.variants}
     return {

@@ -121,15 +121,15 @@ def run(arguments: Sequence[str]) -> int:
     """Run the named demo, or list all demos if none is named, and return the exit status."""
     from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
-    parsed = build_parser().parse(arguments)
+    args = build_parser().parse(arguments)
     command_demos = RECORDING_DEMOS | BUG_DEMOS
-    if parsed.name is None:
-        return _list_demos(ReportWriter(parsed))
-    require_known(parsed.name, [*command_demos, *SCENARIOS], "example", "zabcheck demo")
+    if args.name is None:
+        return _list_demos(ReportWriter(args))
+    require_known(args.name, [*command_demos, *SCENARIOS], "example", "zabcheck demo")
     return (
-        _run_command_demo(command_demos[parsed.name], parsed)
-        if parsed.name in command_demos
-        else _run_scenario(parsed)
+        _run_command_demo(command_demos[args.name], args)
+        if args.name in command_demos
+        else _run_scenario(args)
     )
 
 
@@ -153,12 +153,16 @@ def _list_demos(writer: ReportWriter) -> ExitStatus:
         for title, descriptions in groups.items():
             show_table(console, title, descriptions)
 
-    entries = [{"name": name, "sentence": description} for group in groups.values() for name, description in group.items()]
+    entries = [
+        {"name": name, "sentence": description}
+        for group in groups.values()
+        for name, description in group.items()
+    ]
     writer.write_and_show(entries, show, names=list_names(entries))
     return ExitStatus.HOLDS
 
 
-def _run_command_demo(demo: CommandDemo, parsed: argparse.Namespace) -> int:
+def _run_command_demo(demo: CommandDemo, args: argparse.Namespace) -> int:
     """Run a demo's command between its description and a suggested next step.
 
     Returns 0 if the command exits with the expected status, even if that status is a violation.
@@ -167,14 +171,14 @@ def _run_command_demo(demo: CommandDemo, parsed: argparse.Namespace) -> int:
     from zabcheck.cli.validation import validate
 
     name, *words = demo.command.split()
-    prints_text = not parsed.quiet and parsed.json not in ("-", "/dev/stdout")
-    if parsed.name in RECORDING_DEMOS:
-        _unpack_recording(parsed.name)
+    prints_text = not args.quiet and args.json not in ("-", "/dev/stdout")
+    if args.name in RECORDING_DEMOS:
+        _unpack_recording(args.name)
     if prints_text:
         with open_stdout() as stream:
             for line in (demo.sentence, f"$ zabcheck {demo.command}"):
                 print_wrapped(create_console(stream), Text(line), indent=0)
-    status = {"check": check, "validate": validate}[name].run([*words, *_forward_output_options(parsed)])
+    status = {"check": check, "validate": validate}[name].run([*words, *_forward_output_options(args)])
     if prints_text:
         with open_stdout() as stream:
             stream.write("\n")
@@ -207,14 +211,14 @@ def _unpack_recording(name: str) -> None:
         raise UsageError(f"cannot unpack the recording into {name}: {error.strerror}") from error
 
 
-def _forward_output_options(parsed: argparse.Namespace) -> list[str]:
+def _forward_output_options(args: argparse.Namespace) -> list[str]:
     """Return the output options given to ``demo`` as arguments for the command that it runs."""
-    files = [("json", parsed.json), ("html", parsed.html), *(("export", name) for name in parsed.export)]
-    flags = [f"--{name}" for name in ("diagram", "quiet", "verbose") if getattr(parsed, name)]
+    files = [("json", args.json), ("html", args.html), *(("export", name) for name in args.export)]
+    flags = [f"--{name}" for name in ("diagram", "quiet", "verbose") if getattr(args, name)]
     return [f"--{option}={file}" for option, file in files if file is not None] + flags
 
 
-def _run_scenario(parsed: argparse.Namespace) -> ExitStatus:
+def _run_scenario(args: argparse.Namespace) -> ExitStatus:
     """Run a scripted scenario on the ``zookeeper`` model and print it step by step."""
     from zabcheck.checker import play
     from zabcheck.model.zookeeper import model
@@ -223,8 +227,8 @@ def _run_scenario(parsed: argparse.Namespace) -> ExitStatus:
     from zabcheck.reports.json import serialize_scenario
     from zabcheck.reports.tty.trace import print_scenario
 
-    writer = ReportWriter(parsed)
-    result = play(model, SCENARIOS[parsed.name])
+    writer = ReportWriter(args)
+    result = play(model, SCENARIOS[args.name])
 
     def show(console: Console) -> None:
         print_scenario(console, result)

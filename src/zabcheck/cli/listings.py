@@ -28,10 +28,10 @@ def run_models(arguments: Sequence[str]) -> int:
     parser = CommandParser("models", "List the models that come with zabcheck, or describe one.")
     add_option(parser, "MODEL", "a model's name, or the path or dotted name of a .py file", nargs="?")
     add_json_option(parser)
-    parsed = parser.parse(arguments)
-    writer = ReportWriter(parsed)
-    if parsed.model:
-        model = load_model(parsed.model)
+    args = parser.parse(arguments)
+    writer = ReportWriter(args)
+    if args.model:
+        model = load_model(args.model)
         title = f"{model.name}: {model.sentence}"
         writer.write_and_show(
             _describe_model(model), lambda console: _show_model(console, model), names=(title,)
@@ -41,7 +41,14 @@ def run_models(arguments: Sequence[str]) -> int:
 
     records = [_describe_model(load_model(name)) for name in MODEL_NAMES]
     entries = [
-        (record["name"], "", (record["sentence"], " ".join(f"{option['option']} {option['default']}" for option in record["scope"])))
+        (
+            record["name"],
+            "",
+            (
+                record["sentence"],
+                " ".join(f"{option['option']} {option['default']}" for option in record["scope"]),
+            ),
+        )
         for record in records
     ]
     writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
@@ -87,9 +94,9 @@ def _run_listing(
     parser = CommandParser(command, description)
     add_option(parser, "MODEL", "a model's name, or the path or dotted name of a .py file")
     add_json_option(parser)
-    parsed = parser.parse(arguments)
-    writer = ReportWriter(parsed)
-    model = load_model(parsed.model)
+    args = parser.parse(arguments)
+    writer = ReportWriter(args)
+    model = load_model(args.model)
     records = describe(model)
     entries = [make_entry(record) for record in records] or [(f"model {model.name} has no {command}", "", ())]
     writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
@@ -117,7 +124,9 @@ def _describe_model(model: Model[Any]) -> JsonObject:
             if not transition.is_constraint
         ],
         "constraints": [
-            _pick_attributes(transition, "name", "sentence") for transition in model.transitions.values() if transition.is_constraint
+            _pick_attributes(transition, "name", "sentence")
+            for transition in model.transitions.values()
+            if transition.is_constraint
         ],
         "properties": list(model.properties),
         "variants": list(model.variants),
@@ -199,7 +208,10 @@ def _show_model(console: Console, model: Model[Any]) -> None:
     from zabcheck.reports.tty.console import print_heading
 
     show_entries(console, [(model.name, "", [model.sentence])])
-    scope = {option["option"]: f"{option['help']} (default {option['default']})" for option in _describe_model(model)["scope"]}
+    scope = {
+        option["option"]: f"{option['help']} (default {option['default']})"
+        for option in _describe_model(model)["scope"]
+    }
     show_table(console, "Scope", scope)
     transitions = model.transitions.values()
     for title, members in (

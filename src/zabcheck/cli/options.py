@@ -43,11 +43,9 @@ def add_query_options(parser: CommandParser) -> None:
     parser.reserve_scope_group()
 
 
-def build_query(model: Model[Any], parsed: argparse.Namespace) -> Query:
+def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
     """Build the query for ``model`` from the parsed scope, variants and search options."""
-    return api.prepare_query(
-        model, get_scope_overrides(parsed), parse_search_options(vars(parsed)), parsed.variant
-    )
+    return api.prepare_query(model, get_scope_overrides(args), parse_search_options(vars(args)), args.variant)
 
 
 def add_model_file_option(parser: CommandParser) -> None:
@@ -69,9 +67,9 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
     return load_model(name)
 
 
-def print_remarks(query: Query, parsed: argparse.Namespace) -> None:
+def print_remarks(query: Query, args: argparse.Namespace) -> None:
     """Print the query's remarks on standard error, for commands whose result does not include them."""
-    for remark in () if parsed.quiet else query.remarks:
+    for remark in () if args.quiet else query.remarks:
         print_stderr(f"zabcheck: {remark}")
 
 
@@ -104,19 +102,22 @@ def add_recording_options(parser: CommandParser) -> None:
     add_option(parser, "PATH", "folders, files or archives", dest="paths", nargs="+")
     add_option(parser, "--release NAME", "the release of ZooKeeper (default: the one that the logs name)")
     add_option(parser, "--config FILE", "the zoo.cfg, if it does not lie with the rest")
-    help_text = "write names such as host-1 and /path-1 for hosts, addresses, files, nodes, values, sessions and accounts"
+    help_text = (
+        "write names such as host-1 and /path-1 "
+        "for hosts, addresses, files, nodes, values, sessions and accounts"
+    )
     add_option(parser, "--redact", help_text)
 
 
-def prepare_redaction(parsed: argparse.Namespace) -> Redactor | None:
+def prepare_redaction(args: argparse.Namespace) -> Redactor | None:
     """Return the pseudonym table for ``--redact``, or None without it. Also redacts ``args.query_words`` in place."""
-    if not parsed.redact:
+    if not args.redact:
         return None
     from zabcheck.traces.ingest.redaction import Redactor
 
     names = Redactor()
-    names.register_paths(parsed.paths)
-    parsed.typed = [names.redact_text(word) for word in parsed.typed]
+    names.register_paths(args.paths)
+    args.query_words = [names.redact_text(word) for word in args.query_words]
     return names
 
 
@@ -125,19 +126,21 @@ def add_release_options(parser: CommandParser, bug_help_prefix: str = "") -> Non
     help_text = "do as this release of ZooKeeper does, its bugs included (default fixed: without known bugs)"
     add_option(parser, "--release NAME", help_text, default="fixed")
     add_option(
-        parser, "--bug NAME...", f"{bug_help_prefix}have this bug besides (zabcheck variants zookeeper; repeatable)"
+        parser,
+        "--bug NAME...",
+        f"{bug_help_prefix}have this bug besides (zabcheck variants zookeeper; repeatable)",
     )
 
 
-def resolve_release_and_bugs(parsed: argparse.Namespace) -> tuple[str, tuple[str, ...]]:
+def resolve_release_and_bugs(args: argparse.Namespace) -> tuple[str, tuple[str, ...]]:
     """Return the release and the distinct bug names given in ``args``, raising `UsageError` for unknown ones."""
     from zabcheck.model.zookeeper import model
     from zabcheck.model.zookeeper.catalog.versions import resolve_release
 
-    release, remark = resolve_release(parsed.release)
-    if remark and not parsed.quiet:
+    release, remark = resolve_release(args.release)
+    if remark and not args.quiet:
         print_stderr(f"zabcheck: {remark}")
-    bugs = tuple(dict.fromkeys(parsed.bug))
+    bugs = tuple(dict.fromkeys(args.bug))
     for name in bugs:
         require_known(name, model.variants, "variant", f"model {model.name}")
     return release, bugs

@@ -68,7 +68,9 @@ class CommandPaths:
     def outputs(self) -> list[tuple[str, str]]:
         """(option, path) of each output, in the order of `FILE_OUTPUTS` and `FOLDER_OUTPUTS`."""
         known = (*FILE_OUTPUTS, *FOLDER_OUTPUTS)
-        return [(option, name) for wanted in known for option, name in self.options if option == wanted and name]
+        return [
+            (option, name) for wanted in known for option, name in self.options if option == wanted and name
+        ]
 
     @property
     def inputs(self) -> list[tuple[str, str]]:

@@ -27,26 +27,28 @@ def run_bugs(arguments: Sequence[str]) -> int:
     parser = CommandParser("bugs", "List the known bugs of ZooKeeper, the worst first; or explain one.")
     add_option(parser, "BUG", "the name of a bug, such as ZOOKEEPER-4643 or 4643 (default all)", nargs="?")
     add_json_option(parser)
-    parsed = parser.parse(arguments)
-    writer = ReportWriter(parsed)
-    if parsed.bug is None:
+    args = parser.parse(arguments)
+    writer = ReportWriter(args)
+    if args.bug is None:
         records = [describe_bug(bug) for bug in sort_by_severity(BUGS)]
         writer.write_and_show(
-            records, lambda console: print_bug_list(console, records, UNMODELED_BUGS), names=list_names(records)
+            records,
+            lambda console: print_bug_list(console, records, UNMODELED_BUGS),
+            names=list_names(records),
         )
         return ExitStatus.HOLDS
-    bug = find_bug(parsed.bug) or find_bug(f"ZOOKEEPER-{parsed.bug}")
+    bug = find_bug(args.bug) or find_bug(f"ZOOKEEPER-{args.bug}")
     if bug is None:
-        name = f"ZOOKEEPER-{parsed.bug.removeprefix('ZOOKEEPER-')}"
+        name = f"ZOOKEEPER-{args.bug.removeprefix('ZOOKEEPER-')}"
         if name in UNMODELED_BUGS:
             raise UsageError(f"{name} is outside the model: {UNMODELED_BUGS[name]}")
         if any(name == mutant.name for mutant in MUTANTS):
             raise UsageError(
                 f"{name} is a mistake of no release; zabcheck check zookeeper --variant {name} shows it"
             )
-        suggestion = suggest_name(parsed.bug, [candidate.name for candidate in BUGS])
+        suggestion = suggest_name(args.bug, [candidate.name for candidate in BUGS])
         raise UsageError(
-            f"no bug {parsed.bug} is known here{suggestion or '; zabcheck bugs lists those that are'}"
+            f"no bug {args.bug} is known here{suggestion or '; zabcheck bugs lists those that are'}"
         )
     record = describe_bug(bug)
     line = f"{bug.name}: {bug.harm}; {record['remedy']}"
@@ -66,22 +68,26 @@ def run_releases(arguments: Sequence[str]) -> int:
     parser = CommandParser("releases", description)
     add_option(parser, "RELEASE", "a release, such as 3.9.4 (default all)", nargs="?")
     add_json_option(parser)
-    parsed = parser.parse(arguments)
-    writer, release_records = ReportWriter(parsed), describe_releases()
+    args = parser.parse(arguments)
+    writer, release_records = ReportWriter(args), describe_releases()
     bugs_by_release = {
         name: [describe_bug(bug, name) for bug in sort_by_severity(list_release_bugs(name))]
         for name in (r["name"] for r in release_records)
     }
-    if parsed.release is None:
+    if args.release is None:
         names = list_names(release_records)
         writer.write_and_show(
-            release_records, lambda console: print_release_table(console, release_records, bugs_by_release), names=names
+            release_records,
+            lambda console: print_release_table(console, release_records, bugs_by_release),
+            names=names,
         )
         return ExitStatus.HOLDS
-    name, remark = resolve_release(parsed.release)
-    if remark and not parsed.quiet:
+    name, remark = resolve_release(args.release)
+    if remark and not args.quiet:
         print_stderr(f"zabcheck: {remark}")
-    selected = next(release for release in release_records if release["name"] == name) | {"known_bugs": bugs_by_release[name]}
+    selected = next(release for release in release_records if release["name"] == name) | {
+        "known_bugs": bugs_by_release[name]
+    }
     writer.write_and_show(
         [selected], lambda console: print_release(console, selected), names=summarize_release(selected)[:1]
     )

@@ -82,7 +82,7 @@ class RequestedReports:
         suites = [Suite(self._title, (case,), subject=self._input_name)]
         if self._github:
             print_stderr(render_github_annotations(suites).rstrip("\n"))
-        cells: dict[str, object] = {"cells": []} if self._title == "zabcheck gate" else {}
+        cells: dict[str, object] = {"cells": []} if self.paths.command == "gate" else {}
         contents = {"--json": encode_with_versions({"verdict": verdict, "reason": message, **cells})}
         contents |= {f"--{name}": serialize(suites) for name, serialize in RENDERERS.items()}
         for option, file in self._files:

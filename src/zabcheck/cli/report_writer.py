@@ -87,13 +87,13 @@ class ReportWriter:
     """
 
     def __init__(
-        self, parsed: argparse.Namespace, formats: Mapping[str, str] = MappingProxyType(EXPORT_FORMATS)
+        self, args: argparse.Namespace, formats: Mapping[str, str] = MappingProxyType(EXPORT_FORMATS)
     ) -> None:
-        options = vars(parsed)
+        options = vars(args)
         if options.get("html") in ("-", "/dev/stdout"):
             raise UsageError("--html: a page goes to a file, not to standard output")
         self._quiet, self._verbose = options.get("quiet", False), options.get("verbose", False)
-        self._json = check_destination(parsed.json, "--json")
+        self._json = check_destination(args.json, "--json")
         self._ci = {name: check_destination(options.get(name), f"--{name}") for name in CI_FORMATS}
         self._github = options.get("github", False)
         self._evidence = OutputDirectory(options["evidence"]) if options.get("evidence") else None

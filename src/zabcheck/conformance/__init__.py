@@ -1,7 +1,7 @@
 """Conformance testing: replay runs of a model on an implementation, and compare the two after every step.
 
 A *run* is a sequence of model steps (its *path*) with the states before and after them. A *divergence* is the first
-step after which the implementation differs from the model. There are three independent harnesses, which share `result`:
+step after which the implementation differs from the model. Three independent harnesses share the types in `result`:
 
 - `in_process` drives the reference server's storage and wire code, without sockets or clocks.
 - `apache` drives unmodified Apache ZooKeeper JVMs through the Java debugger.

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from zabcheck.checker.result import Trace
+    from zabcheck.conformance.divergence import Divergence
 
 
 @dataclass(frozen=True)
@@ -39,6 +40,8 @@ class ServerReplayResult:
     # One sentence on the final state of each recipe client, or on the fate of each write.
     clients: tuple[str, ...] = ()
     executed_by: str = "servers with real files"
+    # The classified form of ``difference``. Only the Apache ZooKeeper harness sets it.
+    divergence: Divergence | None = None
 
     @property
     def agrees(self) -> bool:

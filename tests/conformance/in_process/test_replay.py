@@ -168,7 +168,7 @@ def test_a_crash_leaves_nothing_but_files(tmp_path: Path) -> None:
     taken(again, tmp_path)
     said = again.evaluator.load_proxy(again.states[-1])
     for sid, me in said.servers.items():
-        files = read_stored_state(get_data_dir(tmp_path, sid), told_apart=False)
+        files = read_stored_state(get_data_dir(tmp_path, sid), separate_files=False)
         assert to_model_value(files.log) == me.disk.log
     assert any(step.instance.name == "crash" for step in again.path)
 

@@ -69,29 +69,29 @@ def run(arguments: Sequence[str]) -> int:
     command_lines = expand_ranges(build_parser(), arguments)
     if len(command_lines) > 1:
         return run_sweep([build_parser() for _ in command_lines], command_lines)
-    model, parsed = build_parser().parse_and_load_model(arguments)
-    check_destination(parsed.checkpoint, "--checkpoint")
-    if parsed.resume is not None:
+    model, args = build_parser().parse_and_load_model(arguments)
+    check_destination(args.checkpoint, "--checkpoint")
+    if args.resume is not None:
         try:
-            Path(parsed.resume).open("rb").close()
+            Path(args.resume).open("rb").close()
         except OSError as error:
-            raise UsageError(f"--resume: cannot read {parsed.resume}: {error.strerror}") from error
-    query = build_query(model, parsed)
-    test_file = check_destination(parsed.write_test, "--write-test")
+            raise UsageError(f"--resume: cannot read {args.resume}: {error.strerror}") from error
+    query = build_query(model, args)
+    test_file = check_destination(args.write_test, "--write-test")
     if test_file is not None and test_file.is_standard_output:
         raise UsageError("--write-test: name a file, so that paths in it can be relative to it")
-    result = search_and_report(parsed, query)
+    result = search_and_report(args, query)
     if test_file is not None:
-        _write_regression_test(test_file, result, parsed, query)
+        _write_regression_test(test_file, result, args, query)
     status = STATUS_BY_VERDICT[result.verdict]
-    is_resumable = status == ExitStatus.UNDECIDED and parsed.checkpoint and Path(parsed.checkpoint).exists()
-    if is_resumable and not parsed.quiet:
-        print_stderr(f"zabcheck: to go on, repeat the command with --resume {parsed.checkpoint}")
+    is_resumable = status == ExitStatus.UNDECIDED and args.checkpoint and Path(args.checkpoint).exists()
+    if is_resumable and not args.quiet:
+        print_stderr(f"zabcheck: to go on, repeat the command with --resume {args.checkpoint}")
     return status
 
 
 def _write_regression_test(
-    destination: OutputFile, result: CheckResult, parsed: argparse.Namespace, query: Query
+    destination: OutputFile, result: CheckResult, args: argparse.Namespace, query: Query
 ) -> None:
     """Write a pytest file that replays the counterexample. Without a violation, keep any existing file."""
     from zabcheck.checker.stepping.stepper import Stepper
@@ -108,7 +108,7 @@ def _write_regression_test(
     files = {name: relative_to_test(path) for name, path in query.files.items()}
     source = generate_regression_test(
         dataclasses.replace(result, scope=result.scope | files),
-        relative_to_test(parsed.model) if is_model_path(parsed.model) else parsed.model,
+        relative_to_test(args.model) if is_model_path(args.model) else args.model,
         initial,
     )
     if source is None:

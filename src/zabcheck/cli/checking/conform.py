@@ -78,7 +78,9 @@ def build_parser() -> CommandParser:
     add_option(parser, "--jars DIR", "the jars of a release from 3.6 on (default: those of Debian's package)")
     add_option(parser, "--release NAME", "the release that the model is of (default: that of the jars)")
     add_option(parser, "--walks N", "runs (default 20)", type=IntegerParser(1), default=20)
-    add_option(parser, "--steps N", "steps of a run, at most (default 100)", type=IntegerParser(1), default=100)
+    add_option(
+        parser, "--steps N", "steps of a run, at most (default 100)", type=IntegerParser(1), default=100
+    )
     add_option(
         parser,
         "--seed S",
@@ -87,7 +89,7 @@ def build_parser() -> CommandParser:
         default=0,
     )
     add_option(
-        made,
+        parser,
         "--reconfigurations N",
         "changes of the ensemble in a run (default 0)",
         type=IntegerParser(0),
@@ -101,22 +103,23 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Generate random runs of the model, replay them on Apache ZooKeeper, and return the exit status."""
-    parsed = build_parser().parse(arguments)
+    args = build_parser().parse(arguments)
     with require_kazoo():
         from zabcheck.conformance.apache.random_runs import generate_run
-    release = parsed.release or detect_release(find_jars(parsed))
+    release = args.release or detect_release(find_jars(args))
 
     def generate_runs(poll: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
-        evaluators = [make_evaluator(scope, poll) for scope in list_scopes(release, parsed.reconfigurations)]
-        for seed in range(parsed.seed, parsed.seed + parsed.walks):
-            yield seed, generate_run(evaluators[seed % len(evaluators)], Random(seed), parsed.steps)
+        evaluators = [make_evaluator(scope, poll) for scope in list_scopes(release, args.reconfigurations)]
+        for seed in range(args.seed, args.seed + args.walks):
+            yield seed, generate_run(evaluators[seed % len(evaluators)], Random(seed), args.steps)
 
     selections = (
-        make_evaluator(scope, lambda: None).selection
-        for scope in list_scopes(release, parsed.reconfigurations)
+        make_evaluator(scope, lambda: None).selection for scope in list_scopes(release, args.reconfigurations)
     )
-    transitions = dict.fromkeys(instance.name for selection in selections for instance in selection.transitions)
-    return run_campaign(parsed, generate_runs, parsed.walks, possible=transitions)
+    transitions = dict.fromkeys(
+        instance.name for selection in selections for instance in selection.transitions
+    )
+    return run_campaign(args, generate_runs, args.walks, transitions=transitions)
 
 
 def list_scopes(release: str, reconfigurations: int) -> list[dict[str, Any]]:
@@ -125,9 +128,9 @@ def list_scopes(release: str, reconfigurations: int) -> list[dict[str, Any]]:
     return [{**common, **overrides} for overrides in (RECONFIG_BOUNDS if reconfigurations else FAULT_BOUNDS)]
 
 
-def find_jars(parsed: argparse.Namespace) -> Path:
+def find_jars(args: argparse.Namespace) -> Path:
     """Return the directory given by ``--jars``, or else that of the installed ZooKeeper package."""
-    return Path(parsed.jars) if parsed.jars else find_installed_jar_dir()
+    return Path(args.jars) if args.jars else find_installed_jar_dir()
 
 
 def make_evaluator(scope: Mapping[str, Any], poll: Callable[[], None]) -> Evaluator:
@@ -139,12 +142,12 @@ def make_evaluator(scope: Mapping[str, Any], poll: Callable[[], None]) -> Evalua
 
 
 def run_campaign(
-    parsed: argparse.Namespace,
+    args: argparse.Namespace,
     generate_runs: Callable[[Callable[[], None]], Iterable[tuple[int, ModelRun]]],
     run_count: int,
     *,
     transitions: Collection[str] = (),
-    is_again: bool = False,
+    is_replay: bool = False,
 ) -> int:
     """Replay runs on Apache ZooKeeper, report the divergences, and return the exit status.
 
@@ -159,24 +162,28 @@ def run_campaign(
         from zabcheck.conformance.apache.campaign import ConformanceCampaign
         from zabcheck.conformance.apache.cds_archive import ensure_archive
 
-    writer = ReportWriter(parsed)
+    writer = ReportWriter(args)
     campaign = ConformanceCampaign(
-        _create_temp_dir, find_jars(parsed), (lambda *_: None) if parsed.quiet else CampaignProgress(run_count)
+        _create_temp_dir,
+        find_jars(args),
+        (lambda *_: None) if args.quiet else CampaignProgress(run_count),
     )
-    with InterruptHandler(quiet=parsed.quiet) as interrupts:
+    with InterruptHandler(quiet=args.quiet) as interrupts:
         listener = interrupts.wrap_listener(lambda _: None)
         listener(None)
-        if not is_again:
-            ensure_archive(find_jars(parsed))
-        keep_going = is_again or parsed.keep_going
-        campaign.replay_all(generate_runs(lambda: listener(None)), goes_on=keep_going, shortens=not is_again)
+        if not is_replay:
+            ensure_archive(find_jars(args))
+        keep_going = is_replay or args.keep_going
+        campaign.replay_all(
+            generate_runs(lambda: listener(None)), keep_going=keep_going, shrinks=not is_replay
+        )
     redraw_status_line("")
     result = campaign.build_result(run_count, transitions)
     if result.failed and not result.runs:
         raise UsageError(f"this machine cannot run the servers: {result.failed[0]}")
     summary = replace(
         summarize_conformance(result),
-        next_commands=() if is_again else tuple(_suggest_commands(parsed, result)),
+        next_commands=() if is_replay else tuple(_suggest_commands(args, result)),
     )
     writer.write_and_show(
         serialize_conformance(result), lambda console: print_conformance(console, result), brief=summary
@@ -199,20 +206,21 @@ class CampaignProgress:
             return
         done = campaign.runs + len(campaign.errors)
         remaining = format_duration((time.monotonic() - self._started_at) / done * (self._run_count - done))
-        line = f"{done:,} of {format_count(self._run_count, 'run')}, {format_count(campaign.steps, 'step')}, {remaining} left"
+        runs, steps = format_count(self._run_count, "run"), format_count(campaign.steps, "step")
+        line = f"{done:,} of {runs}, {steps}, {remaining} left"
         redraw_status_line(line)
         if done >= self._next_log_at and not sys.stderr.isatty():
             self._next_log_at += self._run_count / PROGRESS_LOG_LINES
             print_stderr(line)
 
 
-def _suggest_commands(parsed: argparse.Namespace, result: ConformanceResult) -> Iterator[tuple[str, str]]:
+def _suggest_commands(args: argparse.Namespace, result: ConformanceResult) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for replaying the divergences, or for saving them if no file was written."""
-    jars = ["--jars", parsed.jars] if parsed.jars else []
-    if result.differences and parsed.json not in (None, "-", "/dev/stdout"):
-        yield "take it again", shlex.join(["zabcheck", "replay", parsed.json, "--on", "apache", *jars])
+    jars = ["--jars", args.jars] if args.jars else []
+    if result.differences and args.json not in (None, "-", "/dev/stdout"):
+        yield "take it again", shlex.join(["zabcheck", "replay", args.json, "--on", "apache", *jars])
     elif result.differences:
-        yield "keep the run", format_command(parsed, "--json", "run.json")
+        yield "keep the run", format_command(args, "--json", "run.json")
 
 
 @contextmanager

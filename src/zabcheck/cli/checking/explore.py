@@ -70,10 +70,10 @@ def run(arguments: Sequence[str]) -> int:
     parser = build_parser()
     word = parser.find_model_argument(arguments)
     if word is not None and _is_recording(word):
-        endpoints, parsed = _load_recording_endpoints(arguments)
+        endpoints, args = _load_recording_endpoints(arguments)
     else:
-        endpoints, parsed = _load_model_endpoints(parser, word, arguments)
-    return _serve(endpoints, parsed.port, quiet=parsed.quiet)
+        endpoints, args = _load_model_endpoints(parser, word, arguments)
+    return _serve(endpoints, args.port, quiet=args.quiet)
 
 
 def _is_recording(word: str) -> bool:
@@ -91,31 +91,38 @@ def _load_model_endpoints(
 
     result = read_result(Path(word)) if word is not None and word.endswith(".json") else None
     if result is None:
-        model, parsed = parser.parse_and_load_model(arguments)
-        if parsed.of:
+        model, args = parser.parse_and_load_model(arguments)
+        if args.of:
             raise UsageError("--model goes with a result of check --json")
-        query = build_query(model, parsed)
+        query = build_query(model, args)
     else:
         model = load_result_model(str(word), result.model, parser.parse_known_args(arguments)[0].of)
-        parsed = parser.parse_for_model(model, arguments)
-        scope, variants = result.scope | get_scope_overrides(parsed), (*result.variants, *parsed.variant)
-        query = api.prepare_query(model, scope, parse_search_options(vars(parsed)), variants)
-    print_remarks(query, parsed)
-    explorer = Explorer(model, query.scope, parsed.property, query.variants)
+        args = parser.parse_for_model(model, arguments)
+        scope, variants = result.scope | get_scope_overrides(args), (*result.variants, *args.variant)
+        query = api.prepare_query(model, scope, parse_search_options(vars(args)), variants)
+    print_remarks(query, args)
+    explorer = Explorer(model, query.scope, args.property, query.variants)
     stored_trace = result.counterexample or result.witness if result else None
     start, root = (
         ((), 0)
         if stored_trace is None
-        else (tuple(step.name for step in stored_trace.steps), explorer.stepper.find_initial_index(stored_trace.to_trace().initial))
+        else (
+            tuple(step.name for step in stored_trace.steps),
+            explorer.stepper.find_initial_index(stored_trace.to_trace().initial),
+        )
     )
     if root is None:
         raise UsageError(
             f"{word}: the model has no initial state as in this result; it was of another version"
         )
-    summary = serialize_violation_summary(result.violation_summary, stored_trace.followed) if result and stored_trace else None
+    summary = (
+        serialize_violation_summary(result.violation_summary, stored_trace.followed)
+        if result and stored_trace
+        else None
+    )
     return ModelEndpoints(
-        explorer, query.title, start, root, parsed.max_seconds or DEFAULT_SEARCH_SECONDS, summary
-    ), parsed
+        explorer, query.title, start, root, args.max_seconds or DEFAULT_SEARCH_SECONDS, summary
+    ), args
 
 
 def _load_recording_endpoints(arguments: Sequence[str]) -> tuple[Endpoints, argparse.Namespace]:
@@ -128,12 +135,12 @@ def _load_recording_endpoints(arguments: Sequence[str]) -> tuple[Endpoints, argp
     add_recording_options(parser)
     _add_port_option(parser)
     add_time_limit(parser.add_argument_group("limits"))
-    parsed = parser.parse(arguments)
-    names = prepare_redaction(parsed)
-    recording = open_recording(parsed.paths, parsed.release, parsed.config, redaction=names)
-    paths = parsed.paths if names is None else map(names.redact_file_path, parsed.paths)
-    outcome = validate_recording(recording, parse_limits(vars(parsed)))
-    return RecordingEndpoints(" ".join(paths), recording, outcome), parsed
+    args = parser.parse(arguments)
+    names = prepare_redaction(args)
+    recording = open_recording(args.paths, args.release, args.config, redaction=names)
+    paths = args.paths if names is None else map(names.redact_file_path, args.paths)
+    outcome = validate_recording(recording, parse_limits(vars(args)))
+    return RecordingEndpoints(" ".join(paths), recording, outcome), args
 
 
 def _serve(endpoints: Endpoints, port: int, *, quiet: bool) -> ExitStatus:

@@ -41,21 +41,21 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Enumerate the reachable states and write the graph in the format that the output's suffix selects."""
-    model, parsed = build_parser().parse_and_load_model(arguments)
-    query = build_query(model, parsed)
-    print_remarks(query, parsed)
-    suffix = next((suffix for suffix in GRAPH_SUFFIXES if parsed.output.endswith(suffix)), None)
+    model, args = build_parser().parse_and_load_model(arguments)
+    query = build_query(model, args)
+    print_remarks(query, args)
+    suffix = next((suffix for suffix in GRAPH_SUFFIXES if args.output.endswith(suffix)), None)
     if suffix is None:
         raise UsageError(
-            f"--output: the name {parsed.output} says no format; known are {', '.join(GRAPH_SUFFIXES)}"
+            f"--output: the name {args.output} says no format; known are {', '.join(GRAPH_SUFFIXES)}"
         )
-    output = check_destination(parsed.output, "--output")
+    output = check_destination(args.output, "--output")
     from zabcheck.checker.exploration.state_graph import build_state_graph
 
-    graph = build_state_graph(model, query.varied_scope, parsed.collapse)
+    graph = build_state_graph(model, query.varied_scope, args.collapse)
     if output is not None:
         write_file(output, _serialize_graph(graph, suffix).encode("utf-8", "replace"))
-        if not parsed.quiet:
+        if not args.quiet:
             print_stderr(
                 f"zabcheck: {len(graph.nodes):,} nodes and {len(graph.edges):,} steps in {output.name}"
             )

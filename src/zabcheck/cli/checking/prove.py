@@ -45,7 +45,9 @@ def build_parser() -> CommandParser:
     add_option(parser, "--obligation-seconds S", help_text, type=parse_seconds)
     add_option(parser, "--seed S", "the first seed of z3 (0)", type=IntegerParser(0, 2**31), default=0)
     add_option(
-        parser, "--smtlib DIR", "write each obligation as SMT-LIB into this new or empty folder; prove nothing"
+        parser,
+        "--smtlib DIR",
+        "write each obligation as SMT-LIB into this new or empty folder; prove nothing",
     )
     add_json_option(parser)
     add_verbose_option(parser)
@@ -54,20 +56,20 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """List the mutants, export the proof obligations, or prove them, and return the exit status."""
-    parsed = build_parser().parse(arguments)
+    args = build_parser().parse(arguments)
     from zabcheck.model.abstract import MUTANTS, THEORY
 
-    if parsed.mutants:
+    if args.mutants:
         _list_mutants(MUTANTS.values())
         return ExitStatus.HOLDS
     mutant: Mutant | None = None
-    if parsed.mutant is not None:
-        require_known(parsed.mutant, MUTANTS, "mutant", "abstract Zab")
-        mutant = MUTANTS[parsed.mutant]
+    if args.mutant is not None:
+        require_known(args.mutant, MUTANTS, "mutant", "abstract Zab")
+        mutant = MUTANTS[args.mutant]
     theory = mutant.apply(THEORY) if mutant else THEORY
-    if parsed.smtlib is not None:
-        return _export_smtlib(theory, tuple(parsed.obligation), parsed.smtlib)
-    return _prove(parsed, theory, mutant)
+    if args.smtlib is not None:
+        return _export_smtlib(theory, tuple(args.obligation), args.smtlib)
+    return _prove(args, theory, mutant)
 
 
 def _list_mutants(mutants: Iterable[Mutant]) -> None:
@@ -78,34 +80,38 @@ def _list_mutants(mutants: Iterable[Mutant]) -> None:
         show_entries(
             create_console(stream),
             [
-                (entry.name, f"violates {entry.refutes}" if entry.refutes else "harmless: proved", (entry.sentence, entry.source))
+                (
+                    entry.name,
+                    f"violates {entry.refutes}" if entry.refutes else "harmless: proved",
+                    (entry.sentence, entry.source),
+                )
                 for entry in mutants
             ],
         )
 
 
-def _prove(parsed: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> ExitStatus:
+def _prove(args: argparse.Namespace, theory: Theory, mutant: Mutant | None) -> ExitStatus:
     """Discharge the selected obligations with z3, replay the mutant's scenario if it has one, and report."""
-    writer = ReportWriter(parsed)
+    writer = ReportWriter(args)
     from zabcheck.checker.proof.finite_model import replay_until_violation
     from zabcheck.checker.proof.prover import SolverLimits, prove
     from zabcheck.model.abstract import individuals, start_of
     from zabcheck.reports.commands.prove import StagePrinter, print_proof, serialize_proof, summarize_proof
     from zabcheck.reports.tty.console import create_console
 
-    limits = SolverLimits(parsed.obligation_seconds, parsed.seed, parsed.servers)
-    with InterruptHandler(quiet=parsed.quiet) as interrupts:
+    limits = SolverLimits(args.obligation_seconds, args.seed, args.servers)
+    with InterruptHandler(quiet=args.quiet) as interrupts:
         stages = StagePrinter(create_console(sys.stdout))
 
         def listener(obligation: ObligationResult) -> None:
-            if writer.prints_text and parsed.verbose:
+            if writer.prints_text and args.verbose:
                 with open_stdout():
                     stages.add(obligation)
-            elif not parsed.quiet:
+            elif not args.quiet:
                 redraw_status_line(f"{obligation.stage}: {obligation.claim}")
 
         result = prove(
-            theory, tuple(parsed.obligation), limits, interrupts.wrap_listener(listener), individuals
+            theory, tuple(args.obligation), limits, interrupts.wrap_listener(listener), individuals
         )
         redraw_status_line("")
         with open_stdout():
@@ -119,7 +125,7 @@ def _prove(parsed: argparse.Namespace, theory: Theory, mutant: Mutant | None) ->
         serialize_proof(result),
         lambda console: print_proof(console, result),
         brief=replace(
-            summarize_proof(result), next_commands=(("each step", format_command(parsed, "--verbose")),)
+            summarize_proof(result), next_commands=(("each step", format_command(args, "--verbose")),)
         ),
     )
     return STATUS_BY_VERDICT[result.verdict]

@@ -39,14 +39,14 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Analyze one configuration, or the change between two, and return the exit status."""
-    parsed = build_parser().parse(arguments)
-    writer = ReportWriter(parsed)
+    args = build_parser().parse(arguments)
+    writer = ReportWriter(args)
     from zabcheck.checker.proof.quorum_intersection import analyse_quorum_system
     from zabcheck.formats.config.zoo_cfg import read_ensemble
     from zabcheck.reports.commands.quorum import print_quorums, serialize_quorums, summarize_quorums
 
-    ensemble = read_ensemble(Path(parsed.file))
-    if parsed.new is not None:
+    ensemble = read_ensemble(Path(args.file))
+    if args.new is not None:
         from zabcheck.quorum_change import analyse_quorum_change
         from zabcheck.reports.commands.quorum_change import (
             print_quorum_change,
@@ -55,22 +55,24 @@ def run(arguments: Sequence[str]) -> int:
         )
 
         change = analyse_quorum_change(
-            ensemble, read_ensemble(Path(parsed.new)), parsed.change_by or "reconfig", parsed.max_seconds
+            ensemble, read_ensemble(Path(args.new)), args.change_by or "reconfig", args.max_seconds
         )
-        brief = summarize_quorum_change(change)
-        delivery.write_and_show(
-            serialize_quorum_change(change), lambda console: print_quorum_change(console, change), brief=brief
+        summary = summarize_quorum_change(change)
+        writer.write_and_show(
+            serialize_quorum_change(change),
+            lambda console: print_quorum_change(console, change),
+            brief=summary,
         )
         return STATUS_BY_VERDICT[summary.verdict]
-    if parsed.change_by:
+    if args.change_by:
         raise UsageError("--change-by needs two configurations: zabcheck quorum OLD NEW")
-    analysis = analyse_quorum_system(ensemble.quorums.voters, ensemble.quorums.is_quorum, parsed.max_seconds)
+    analysis = analyse_quorum_system(ensemble.quorums.voters, ensemble.quorums.is_quorum, args.max_seconds)
     writer.write_and_show(
         serialize_quorums(ensemble, analysis),
         lambda console: print_quorums(console, ensemble, analysis),
         brief=replace(
             summarize_quorums(ensemble, analysis),
-            next_commands=(("each server", format_command(parsed, "--verbose")),),
+            next_commands=(("each server", format_command(args, "--verbose")),),
         ),
     )
     return STATUS_BY_VERDICT[analysis.verdict]

@@ -56,15 +56,15 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Check the model's refinement mapping, report the result, and return the exit status."""
-    model, parsed = build_parser().parse_and_load_model(arguments)
+    model, args = build_parser().parse_and_load_model(arguments)
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
     if model.base.name not in REFINEMENTS:
-        return _check_declared_refinements(model, parsed, arguments)
-    query = build_query(model, parsed)
-    writer = ReportWriter(parsed)
-    with show_progress(query, quiet=parsed.quiet) as listener:
-        result = _check_against_abstract_zab(query, parsed, listener)
+        return _check_declared_refinements(model, args, arguments)
+    query = build_query(model, args)
+    writer = ReportWriter(args)
+    with show_progress(query, quiet=args.quiet) as listener:
+        result = _check_against_abstract_zab(query, args, listener)
     if result is None:
         print_stderr("zabcheck: no property was seen violated, so there is no run to follow")
         return ExitStatus.UNDECIDED
@@ -79,28 +79,26 @@ def run(arguments: Sequence[str]) -> int:
         brief=replace(
             summarize_refinement(result),
             caveats=query.remarks,
-            next_commands=(("more", format_command(parsed, "--verbose")),),
+            next_commands=(("more", format_command(args, "--verbose")),),
         ),
     )
     return STATUS_BY_VERDICT[result.verdict]
 
 
-def _check_declared_refinements(
-    model: Model[Any], parsed: argparse.Namespace, arguments: Sequence[str]
-) -> int:
+def _check_declared_refinements(model: Model[Any], args: argparse.Namespace, arguments: Sequence[str]) -> int:
     """Delegate to ``zabcheck check``, selecting the properties that the model declares with ``@model.refines``."""
     from zabcheck.cli.checking import check
 
     names = [prop.name for prop in model.properties.values() if isinstance(prop, RefinementProperty)]
     if not names:
         raise UsageError(f"model {model.name} refines nothing: name its specification with @model.refines(…)")
-    if parsed.counterexample or parsed.max_steps:
+    if args.counterexample or args.max_steps:
         raise UsageError(f"--counterexample and --max-steps are for zab and zookeeper, not for {model.name}")
     return check.run([*arguments, *(word for name in names for word in ("--property", name))])
 
 
 def _check_against_abstract_zab(
-    query: Query, parsed: argparse.Namespace, listener: Callable[[Progress], None]
+    query: Query, args: argparse.Namespace, listener: Callable[[Progress], None]
 ) -> RefinementResult | None:
     """Check refinement for every step in the scope or, with ``--counterexample``, along a shortest counterexample.
 
@@ -111,11 +109,11 @@ def _check_against_abstract_zab(
     from zabcheck.model.abstract.refinements import REFINEMENTS
 
     refinement = REFINEMENTS[query.model.base.name]
-    if not parsed.counterexample:
-        limits = Limits(seconds=parsed.max_seconds)
+    if not args.counterexample:
+        limits = Limits(seconds=args.max_seconds)
         options = Options((_pick_invariant(query),), limits, on_progress=listener)
         problem = Problem(query.model, query.varied_scope, options, query.variants)
-        return check_refinement(problem, THEORY, refinement, parsed.max_steps)
+        return check_refinement(problem, THEORY, refinement, args.max_steps)
     options = Options(query.options.properties, liveness=False, on_progress=listener)
     problem = Problem(query.model, query.varied_scope, options, query.variants)
     discoveries = run_search(problem).hits

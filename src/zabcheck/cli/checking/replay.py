@@ -21,8 +21,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.query import collect_explicit_values
 from zabcheck.checker.result import KnownBug
 from zabcheck.checker.stepping.stepper import Stepper
-from zabcheck.cli.arguments import CommandParser, add_option
-from zabcheck.cli.arguments import format_command as again_with
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.stored_query import run_stored_query
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr
 from zabcheck.cli.options import (
@@ -84,18 +83,18 @@ def build_parser() -> CommandParser:
     return parser
 
 
-def shown_trace(arguments: Sequence[str]) -> int:
+def run(arguments: Sequence[str]) -> int:
     """Replay a stored trace on the model and, where supported, on servers, and return the exit status."""
-    parsed = build_parser().parse(arguments)
-    stored = read_result(Path(parsed.file))
+    args = build_parser().parse(arguments)
+    stored = read_result(Path(args.file))
     if stored.differences:
-        return _replay_divergences(stored.differences, parsed)
-    writer = ReportWriter(parsed)
+        return _replay_divergences(stored.differences, args)
+    writer = ReportWriter(args)
     stored_trace = stored.counterexample or stored.witness
     assert stored_trace is not None  # noqa: S101 - `read_result` rejects a file without a trace
     recorded = stored_trace.to_trace()
-    parse_watch_expressions(recorded, parsed.watch)  # reject a mistyped expression before a long search
-    model = load_result_model(parsed.file, stored.model, parsed.of)
+    parse_watch_expressions(recorded, args.watch)  # reject a mistyped expression before a long search
+    model = load_result_model(args.file, stored.model, args.of)
     recipe = model if isinstance(model, Coordination) else None
     is_zookeeper = model.base.name == "zookeeper" and model.base is shipped("zookeeper")
     for option, is_supported, supported_by in (
@@ -104,51 +103,53 @@ def shown_trace(arguments: Sequence[str]) -> int:
         ("on", is_zookeeper, "model zookeeper has"),
         ("jars", recipe or is_zookeeper, "model zookeeper and recipes have"),
     ):
-        if getattr(parsed, option) is not None and not is_supported:
+        if getattr(args, option) is not None and not is_supported:
             raise UsageError(f"--{option}: only {supported_by} servers that take it, not {model.name}")
     asked = prepare_query(model, stored.scope, variant=stored.variants)
-    require_known_steps(Stepper(model, asked.varied_scope).evaluator, recorded, parsed.file)
-    if parsed.release is not None:
-        asked = prepare_query(model, stored.scope | {"release": parsed.release})
-        print_remarks(asked, parsed)
+    require_known_steps(Stepper(model, asked.varied_scope).evaluator, recorded, args.file)
+    if args.release is not None:
+        asked = prepare_query(model, stored.scope | {"release": args.release})
+        print_remarks(asked, args)
     asked = replace(
         asked, given=frozenset(collect_explicit_values(model, asked.scope))
     )  # a result stores every bound
     can_run_in_process = (
-        is_zookeeper and not (parsed.on or parsed.jars) and _can_replay_in_process(asked.varied_scope, parsed)
+        is_zookeeper and not (args.on or args.jars) and _can_replay_in_process(asked.varied_scope, args)
     )
-    again = _replay_or_search(asked, stored, recorded, parsed)
+    replayed = _replay_or_search(asked, stored, recorded, args)
     server_result: ServerReplayResult | None = None
     outcome: Outcome | None = None
-    if recipe and again.result.trace and not again.result.is_witness:
-        server_result, outcome = _replay_with_kazoo(recipe, again, parsed)
-    elif is_zookeeper and (parsed.on or parsed.jars):
-        server_result, outcome = _replay_on_apache(again, parsed)
+    if recipe and replayed.result.trace and not replayed.result.is_witness:
+        server_result, outcome = _replay_with_kazoo(recipe, replayed, args)
+    elif is_zookeeper and (args.on or args.jars):
+        server_result, outcome = _replay_on_apache(replayed, args)
     elif can_run_in_process:
         from zabcheck.conformance.in_process.replay import replay_in_process
 
-        with _open_data_dir(parsed) as folder:
-            server_result = replay_in_process(again.evaluator, again.path, again.states, folder)
+        with _open_data_dir(args) as folder:
+            server_result = replay_in_process(replayed.evaluator, replayed.path, replayed.states, folder)
             outcome = validate(folder)
     from zabcheck.reports.commands.replay import print_replay, serialize_replay, summarize_replay
 
-    subject, server_details = asked.subject, (server_result, outcome, parsed.data)
-    summary = summarize_replay(again.result, subject, server_result, outcome)
+    subject, server_details = asked.subject, (server_result, outcome, args.data)
+    summary = summarize_replay(replayed.result, subject, server_result, outcome)
     writer.write_and_show(
-        serialize_replay(again.result, *server_details),
-        lambda console: print_replay(console, again.result, subject, *server_details),
-        brief=replace(summary, next_commands=tuple(_suggest_commands(parsed, server_result))),
+        serialize_replay(replayed.result, *server_details),
+        lambda console: print_replay(console, replayed.result, subject, *server_details),
+        brief=replace(summary, next_commands=tuple(_suggest_commands(args, server_result))),
     )
-    if parsed.watch and not parsed.quiet:
-        shown_trace = again.result.trace or recorded
+    if args.watch and not args.quiet:
+        shown_trace = replayed.result.trace or recorded
         writer.show(
-            lambda console: print_watch_values(console, shown_trace, parse_watch_expressions(shown_trace, parsed.watch))
+            lambda console: print_watch_values(
+                console, shown_trace, parse_watch_expressions(shown_trace, args.watch)
+            )
         )
     return STATUS_BY_VERDICT[summary.verdict]
 
 
 def _replay_or_search(
-    query: Query, stored: StoredResult, recorded: Trace, parsed: argparse.Namespace
+    query: Query, stored: StoredResult, recorded: Trace, args: argparse.Namespace
 ) -> ReplayedRun:
     """Replay ``recorded``, and run the stored query again unless the trace still shows its violation.
 
@@ -166,65 +167,67 @@ def _replay_or_search(
         return replace(replayed, result=replace(result, trace=explained, known_bugs=bugs))
     if not (prop := model.properties[result.property]).is_applicable(scope):
         raise UsageError(
-            f"{parsed.file}: property {prop.name} cannot be checked in the stored scope: "
+            f"{args.file}: property {prop.name} cannot be checked in the stored scope: "
             f"run zabcheck check with {format_flags(prop.needs)}"
         )
-    with _open_data_dir(parsed):  # reject an unusable --data before a long search
+    with _open_data_dir(args):  # reject an unusable --data before a long search
         pass
-    search = run_stored_query(query, stored, result.property, parsed)
+    search = run_stored_query(query, stored, result.property, args)
     if trace := search.counterexample or search.witness:
         replayed = replay_trace(model, scope, trace)
     result = replace(result, search=search, trace=trace, known_bugs=search.known_bugs)
     return replace(replayed, result=result)
 
 
-def _replay_divergences(divergences: Sequence[StoredDivergence], parsed: argparse.Namespace) -> int:
+def _replay_divergences(divergences: Sequence[StoredDivergence], args: argparse.Namespace) -> int:
     """Replay on Apache ZooKeeper the diverging runs that ``zabcheck conform`` stored."""
-    if not (parsed.on or parsed.jars):
-        raise UsageError(f"{parsed.file} has runs that real servers took another way: add --on apache")
-    if parsed.data is not None:
+    if not (args.on or args.jars):
+        raise UsageError(f"{args.file} has runs that real servers took another way: add --on apache")
+    if args.data is not None:
         raise UsageError("--data: only of a counterexample the files are kept")
     from zabcheck.cli.checking.conform import make_evaluator, run_campaign
     from zabcheck.conformance.apache.random_runs import ModelRun
 
     for divergence in divergences:
-        require_known_steps(make_evaluator(divergence.scope, lambda: None), divergence.trace.to_trace(), parsed.file)
+        require_known_steps(
+            make_evaluator(divergence.scope, lambda: None), divergence.trace.to_trace(), args.file
+        )
 
     def generate_runs(poll: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
         for divergence in divergences:
-            overrides = {"release": parsed.release} if parsed.release else {}
+            overrides = {"release": args.release} if args.release else {}
             run_evaluator = make_evaluator(divergence.scope | overrides, poll)
             path, states, _, reason = replay_steps(run_evaluator, divergence.trace.to_trace())
             if reason:
                 print_stderr(f"zabcheck: the model takes another way now: {reason}")
             yield divergence.seed, ModelRun(run_evaluator, tuple(path), tuple(states))
 
-    return run_campaign(parsed, generate_runs, len(divergences), is_again=True)
+    return run_campaign(args, generate_runs, len(divergences), is_replay=True)
 
 
 def _suggest_commands(
-    parsed: argparse.Namespace, server_result: ServerReplayResult | None
+    args: argparse.Namespace, server_result: ServerReplayResult | None
 ) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for the follow-up commands to suggest after a replay."""
-    yield "every step", again_with(parsed, "--verbose")
-    if server_result and parsed.data:
-        yield "what they recorded", shlex.join(["zabcheck", "validate", parsed.data])
+    yield "every step", format_command(args, "--verbose")
+    if server_result and args.data:
+        yield "what they recorded", shlex.join(["zabcheck", "validate", args.data])
     elif server_result:
-        yield "keep their files", again_with(parsed, "--data", "servers")
+        yield "keep their files", format_command(args, "--data", "servers")
 
 
 @contextmanager
-def _open_data_dir(parsed: argparse.Namespace) -> Iterator[Path]:
+def _open_data_dir(args: argparse.Namespace) -> Iterator[Path]:
     """Yield an empty directory for server data: the one given by ``--data``, or a temporary one."""
     with (
         tempfile.TemporaryDirectory(prefix="zabcheck-replay-") as temporary,
-        open_empty_folder(parsed.data or temporary, "--data") as folder,
+        open_empty_folder(args.data or temporary, "--data") as folder,
     ):
         yield folder
 
 
 def _replay_with_kazoo(
-    model: Coordination, replayed: ReplayedRun, parsed: argparse.Namespace
+    model: Coordination, replayed: ReplayedRun, args: argparse.Namespace
 ) -> tuple[ServerReplayResult, Outcome | None]:
     """Replay a recipe's counterexample with kazoo clients on a local ensemble, and validate the recording."""
     with require_kazoo():
@@ -235,8 +238,8 @@ def _replay_with_kazoo(
         )
     if reason := explain_unsupported(model, replayed):
         return ServerReplayResult(0, reason), None
-    with _open_data_dir(parsed) as folder:
-        ensemble = ensemble_of(folder, count_required_servers(replayed), parsed.jars)
+    with _open_data_dir(args) as folder:
+        ensemble = ensemble_of(folder, count_required_servers(replayed), args.jars)
         try:
             ensemble.start()
             result = replay_recipe(model, replayed, ensemble)
@@ -245,23 +248,23 @@ def _replay_with_kazoo(
         return result, validate(folder)
 
 
-def _replay_on_apache(replayed: ReplayedRun, parsed: argparse.Namespace) -> tuple[ServerReplayResult, Outcome]:
+def _replay_on_apache(replayed: ReplayedRun, args: argparse.Namespace) -> tuple[ServerReplayResult, Outcome]:
     """Replay a trace on Apache ZooKeeper under the debugger, and validate the recording."""
     with require_kazoo():
         from zabcheck.conformance.apache.replay import replay_counterexample
-    jars = Path(parsed.jars) if parsed.jars else find_installed_jar_dir()
-    with _open_data_dir(parsed) as folder:
+    jars = Path(args.jars) if args.jars else find_installed_jar_dir()
+    with _open_data_dir(args) as folder:
         result = replay_counterexample(replayed.evaluator, replayed.path, replayed.states, folder, jars)
         return result, validate(folder)
 
 
-def _can_replay_in_process(scope: Any, parsed: argparse.Namespace) -> bool:
+def _can_replay_in_process(scope: Any, args: argparse.Namespace) -> bool:
     """Return whether the in-process ensemble supports ``scope``. If not, print the reason, or raise with ``--data``."""
     from zabcheck.conformance.in_process.replay import explain_unsupported
 
     reason = explain_unsupported(scope)
-    if reason and parsed.data is not None:
+    if reason and args.data is not None:
         raise UsageError(f"--data: no servers take this run: {reason}")
-    if reason and not parsed.quiet:
+    if reason and not args.quiet:
         print_stderr(f"zabcheck: no servers take this run: {reason}")
     return not reason

@@ -57,13 +57,13 @@ def show_progress(query: Query, *, quiet: bool) -> Iterator[Callable[[Progress],
 
 
 def search_and_report(
-    parsed: argparse.Namespace, query: Query, simulation: Simulation | None = None
+    args: argparse.Namespace, query: Query, simulation: Simulation | None = None
 ) -> CheckResult:
     """Run an exhaustive search, or ``simulation`` if given, then print the result and write the requested reports."""
-    writer = ReportWriter(parsed, EXPORT_FORMATS | EVENT_FORMATS)
-    charts = check_destination(parsed.charts, "--charts")
-    with show_progress(query, quiet=parsed.quiet) as listener:
-        result = run_and_explain(query.with_progress_listener(listener), parsed.engine, simulation)
+    writer = ReportWriter(args, EXPORT_FORMATS | EVENT_FORMATS)
+    charts = check_destination(args.charts, "--charts")
+    with show_progress(query, quiet=args.quiet) as listener:
+        result = run_and_explain(query.with_progress_listener(listener), args.engine, simulation)
     from zabcheck.reports.commands.check_suite import build_check_suite
     from zabcheck.reports.commands.check_summary import summarize_check
     from zabcheck.reports.commands.check_verbose import show_result
@@ -72,17 +72,19 @@ def search_and_report(
     from zabcheck.reports.json import serialize_check_result
     from zabcheck.reports.json_keys import SIMULATION, serialize
 
-    walks_description = f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
+    walks_description = (
+        f"seed {simulation.seed}, walks of at most {simulation.length:,} states" if simulation else ""
+    )
     writer.write_and_show(
         serialize_check_result(
             _add_skipped_properties(result, query), serialize(simulation, SIMULATION) if simulation else None
         ),
         lambda console: show_result(console, result, walks=walks_description),
-        [build_check_suite(result, query.title, parsed.model, format_command(parsed))],
+        [build_check_suite(result, query.title, args.model, format_command(args))],
         lambda: build_check_page(result),
         lambda: _record_trace_events(result, query),
         dataclasses.replace(
-            summarize_check(result, walks_description), next_commands=tuple(_suggest_commands(parsed, result))
+            summarize_check(result, walks_description), next_commands=tuple(_suggest_commands(args, result))
         ),
     )
     if charts is not None:
@@ -105,21 +107,21 @@ def _add_skipped_properties(result: CheckResult, query: Query) -> CheckResult:
     return dataclasses.replace(result, properties={**result.properties, **skipped})
 
 
-def _suggest_commands(parsed: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:
+def _suggest_commands(args: argparse.Namespace, result: CheckResult) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for the follow-up commands to suggest after a search."""
     from zabcheck.reports.commands.guarantees import list_exercised
 
     has_trace = result.counterexample or result.witness
     for name in () if has_trace else list_exercised(result):
         if goal := result.properties[name].coverage_goal:
-            yield f"run for {name}", format_command(parsed, "--witness", goal.name)
+            yield f"run for {name}", format_command(args, "--witness", goal.name)
     yield from ((suggestion.purpose, suggestion.command) for suggestion in result.suggestions)
-    yield "every step" if has_trace else "more", format_command(parsed, "--verbose")
-    if has_trace and not parsed.html:
-        yield "as a page", format_command(parsed, "--html", "run.html")
-    if has_trace and parsed.json:
-        model_option = ["--model", parsed.model] if is_model_path(parsed.model) else []
-        yield "take it again", shlex.join(["zabcheck", "replay", parsed.json, *model_option])
+    yield "every step" if has_trace else "more", format_command(args, "--verbose")
+    if has_trace and not args.html:
+        yield "as a page", format_command(args, "--html", "run.html")
+    if has_trace and args.json:
+        model_option = ["--model", args.model] if is_model_path(args.model) else []
+        yield "take it again", shlex.join(["zabcheck", "replay", args.json, *model_option])
 
 
 def _record_trace_events(result: CheckResult, query: Query) -> list[Base]:

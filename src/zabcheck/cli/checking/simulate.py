@@ -54,16 +54,16 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Run the random walks, report the result, and return the exit status."""
-    model, parsed = build_parser().parse_and_load_model(arguments)
-    query = build_query(model, parsed)
-    _record_walk(parsed, query)
-    simulation = Simulation(seed=parsed.seed, walks=parsed.walks, length=parsed.length)
-    return STATUS_BY_VERDICT[search_and_report(parsed, query, simulation).verdict]
+    model, args = build_parser().parse_and_load_model(arguments)
+    query = build_query(model, args)
+    _record_walk(args, query)
+    simulation = Simulation(seed=args.seed, walks=args.walks, length=args.length)
+    return STATUS_BY_VERDICT[search_and_report(args, query, simulation).verdict]
 
 
-def _record_walk(parsed: argparse.Namespace, query: Query) -> None:
+def _record_walk(args: argparse.Namespace, query: Query) -> None:
     """Write one random walk as JSON Lines events if ``--record`` was given."""
-    output = check_destination(parsed.record, "--record")
+    output = check_destination(args.record, "--record")
     if output is None:
         return
     from zabcheck.traces import jsonl
@@ -71,6 +71,4 @@ def _record_walk(parsed: argparse.Namespace, query: Query) -> None:
 
     header = StepRecorder(query.model).build_header(query.scope, made_by="zabcheck simulate")
     with open_stream(output) as stream:
-        jsonl.write(
-            [header, *record_walk(query.model, query.varied_scope, parsed.seed, parsed.length)], stream
-        )
+        jsonl.write([header, *record_walk(query.model, query.varied_scope, args.seed, args.length)], stream)

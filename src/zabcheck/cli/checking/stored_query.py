@@ -23,19 +23,19 @@ if TYPE_CHECKING:
 
 
 def run_stored_query(
-    query: Query, stored: StoredResult, violated: str, parsed: argparse.Namespace
+    query: Query, stored: StoredResult, violated: str, args: argparse.Namespace
 ) -> CheckResult:
     """Repeat the search or simulation of ``stored`` in the scope of ``query``, under the command line's limits.
 
     The property ``violated``, that of the stored counterexample, is always checked and is reported in preference.
     If it is the goal of a stored witness, the search looks for a new witness.
     """
-    options = _restore_options(query.model, stored, violated, parse_search_options(vars(parsed)))
+    options = _restore_options(query.model, stored, violated, parse_search_options(vars(args)))
     walks = stored.simulation
     simulation = Simulation(walks.seed, walks.walks, walks.length) if walks else None
 
     def search(options: Options) -> CheckResult:
-        with show_progress(query, quiet=parsed.quiet) as listener:
+        with show_progress(query, quiet=args.quiet) as listener:
             return run_and_explain(
                 replace(query, options=options).with_progress_listener(listener), simulation=simulation
             )
@@ -56,7 +56,9 @@ def run_stored_query(
 def _restore_options(model: Model[Any], stored: StoredResult, violated: str, defaults: Options) -> Options:
     """Infer the properties and search options of the query that produced ``stored``."""
     listed = {violated, *map(model.property_name, stored.properties)}
-    skipped = {model.property_name(name) for name, status in stored.properties.items() if status == "not checked"}
+    skipped = {
+        model.property_name(name) for name, status in stored.properties.items() if status == "not checked"
+    }
     checked = [p for p in model.properties.values() if p.name == violated or p.name in listed - skipped]
     # A result does not record whether its goals were required, so they are left out.
     names = tuple(p.name for p in checked if p.kind is not PropertyKind.GOAL)

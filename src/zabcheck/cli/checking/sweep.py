@@ -43,7 +43,9 @@ def expand_ranges(parser: CommandParser, arguments: Sequence[str]) -> list[list[
     command_options = {name for action in parser.option_actions for name in action.option_strings}
     words = [part for word in arguments for part in (word.split("=", 1) if word.startswith("--") else [word])]
     choices = [
-        _expand_range(previous, word) if previous.startswith("--") and previous not in command_options else [word]
+        _expand_range(previous, word)
+        if previous.startswith("--") and previous not in command_options
+        else [word]
         for previous, word in zip(["", *words], words, strict=False)
     ]
     combinations = 1
@@ -74,7 +76,9 @@ def _expand_range(option: str, word: str) -> Sequence[str]:
 
 def run_sweep(parsers: Sequence[CommandParser], command_lines: Sequence[Sequence[str]]) -> int:
     """Check each command line in turn, print a table of the results, and return the worst exit status."""
-    parsed_lines = [parser.parse_and_load_model(line) for parser, line in zip(parsers, command_lines, strict=True)]
+    parsed_lines = [
+        parser.parse_and_load_model(line) for parser, line in zip(parsers, command_lines, strict=True)
+    ]
     first = parsed_lines[0][1]
     for name in SINGLE_SEARCH_OPTIONS:
         if getattr(first, name, None):

@@ -80,7 +80,9 @@ def bind_control_socket(folder: Path) -> Iterator[socket.socket]:
 
 
 @contextlib.asynccontextmanager
-async def serve_commands(listener: socket.socket, execute: Callable[[str], Awaitable[str]]) -> AsyncIterator[None]:
+async def serve_commands(
+    listener: socket.socket, execute: Callable[[str], Awaitable[str]]
+) -> AsyncIterator[None]:
     """Accept connections while the context is active, and pass the command of each to ``execute``."""
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

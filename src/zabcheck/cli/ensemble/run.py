@@ -47,7 +47,9 @@ with --recipe: 0 all that was noted conforms, 1 a property is violated, or a cli
 def build_parser() -> CommandParser:
     parser = CommandParser("run", DESCRIPTION, EPILOG)
     add_option(
-        parser, "--data DIR", "the folder; one that has an ensemble goes on (default: a new one, which is kept)"
+        parser,
+        "--data DIR",
+        "the folder; one that has an ensemble goes on (default: a new one, which is kept)",
     )
     add_option(parser, "--servers N", "how many vote (default 3)", type=IntegerParser(2, 99))
     add_option(parser, "--observers N", "how many do not (default 0)", type=IntegerParser(0, 99))
@@ -60,7 +62,9 @@ def build_parser() -> CommandParser:
         "a line in the zoo.cfg of all servers, such as snapCount=1000 (repeatable)",
     )
     add_release_options(parser)
-    add_option(parser, "--tell ORDER", "give an order, such as 'kill leader', to the ensemble that runs in DIR")
+    add_option(
+        parser, "--tell ORDER", "give an order, such as 'kill leader', to the ensemble that runs in DIR"
+    )
     recipe = parser.add_argument_group("recipes")
     add_option(
         recipe, "--recipe NAME", "let clients run this recipe (zabcheck models), or that of a .py file"
@@ -73,34 +77,36 @@ def build_parser() -> CommandParser:
     )
     add_option(recipe, "--seconds S", "for so long (default 30)", type=parse_seconds)
     add_option(recipe, "--seed N", "other faults (default 0)", type=IntegerParser(0, MAX_INTEGER))
-    help_text = "on these servers, such as a:2181,b:2181, without faults, below one new node that is deleted then"
+    help_text = (
+        "on these servers, such as a:2181,b:2181, without faults, below one new node that is deleted then"
+    )
     add_option(recipe, "--hosts HOSTS", help_text)
     return parser
 
 
 def run(arguments: Sequence[str]) -> int:
     """Run an ensemble until it is stopped, or handle ``--tell`` or ``--recipe``, and return the exit status."""
-    parsed = build_parser().parse(arguments)
-    _check_option_conflicts(parsed)
-    if parsed.tell is not None:
-        if output := give(Path(parsed.data), parsed.tell):
+    args = build_parser().parse(arguments)
+    _check_option_conflicts(args)
+    if args.tell is not None:
+        if output := give(Path(args.data), args.tell):
             with open_stdout() as stream:
                 stream.write(f"{output}\n")
         return ExitStatus.HOLDS
     runner = None
-    if parsed.recipe is not None:
+    if args.recipe is not None:
         from zabcheck.cli.ensemble.workload import WorkloadRunner
 
-        runner = WorkloadRunner(parsed)
-        if parsed.hosts is not None:
-            asyncio.run(runner.run_on_hosts(parsed.hosts, _create_history_dir(parsed)))
+        runner = WorkloadRunner(args)
+        if args.hosts is not None:
+            asyncio.run(runner.run_on_hosts(args.hosts, _create_history_dir(args)))
             return runner.validate_and_report()
     from zabcheck.cli.ensemble.shell import EnsembleShell
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
-    ensemble = LocalEnsemble(_build_layout(parsed))
+    ensemble = LocalEnsemble(_build_layout(args))
     with bind_control_socket(ensemble.layout.folder) as control_socket:
-        asyncio.run(EnsembleShell(ensemble, quiet=parsed.quiet).run(control_socket, runner))
+        asyncio.run(EnsembleShell(ensemble, quiet=args.quiet).run(control_socket, runner))
     return runner.validate_and_report() if runner else ExitStatus.HOLDS
 
 
@@ -134,32 +140,32 @@ def _is_foreign(home: Path) -> bool:
     return not all(re.search(line, text, re.MULTILINE) for line in lines)
 
 
-def _check_option_conflicts(parsed: Namespace) -> None:
+def _check_option_conflicts(args: Namespace) -> None:
     """Raise a `UsageError` for options that conflict or that lack a required companion option."""
-    if parsed.data == "":
+    if args.data == "":
         raise UsageError("--data: expected a folder, not an empty name; without --data, a new one is made")
-    if parsed.data is None and parsed.tell is not None:
+    if args.data is None and args.tell is not None:
         raise UsageError("--tell needs the folder of the ensemble: --data DIR")
-    if parsed.data is None and parsed.quiet:
+    if args.data is None and args.quiet:
         raise UsageError("--quiet does not say where a new folder is: name one with --data DIR")
-    given = [name for name, value in vars(parsed).items() if value not in (None, [], False)]
+    given = [name for name, value in vars(args).items() if value not in (None, [], False)]
     for name in ("clients", "variant", "seconds", "seed", "hosts"):
-        if parsed.recipe is None and name in given:
+        if args.recipe is None and name in given:
             raise UsageError(f"--{name} needs a recipe: --recipe NAME, such as lock")
     for name in ("servers", "observers", "client_port", "tick", "set", "bug", "seed"):
-        if parsed.hosts is not None and name in given:
+        if args.hosts is not None and name in given:
             raise UsageError(
                 f"{format_flag(name)} is about servers that are started here, not those of --hosts"
             )
-    if parsed.tell is not None and parsed.recipe is not None:
+    if args.tell is not None and args.recipe is not None:
         raise UsageError("--tell gives an order to an ensemble that runs: leave --recipe out")
 
 
-def _create_history_dir(parsed: Namespace) -> Path:
+def _create_history_dir(args: Namespace) -> Path:
     """Return an empty directory for the client history: the one given by ``--data``, or a new temporary one."""
-    if not parsed.data:
+    if not args.data:
         return Path(mkdtemp(prefix="zabcheck-"))
-    folder = Path(parsed.data)
+    folder = Path(args.data)
     try:
         folder.mkdir(parents=True, exist_ok=True)
         if any(folder.iterdir()):
@@ -169,17 +175,17 @@ def _create_history_dir(parsed: Namespace) -> Path:
     return folder
 
 
-def _build_layout(parsed: Namespace) -> EnsembleLayout:
+def _build_layout(args: Namespace) -> EnsembleLayout:
     """Return the layout of the ensemble in ``--data``, or of a new one, with the command line's overrides."""
     from zabcheck.implementation.local.layout import EnsembleLayout
 
-    settings, (release, bugs) = tuple(map(_parse_setting, parsed.set)), resolve_release_and_bugs(parsed)
+    settings, (release, bugs) = tuple(map(_parse_setting, args.set)), resolve_release_and_bugs(args)
     names = ("servers", "observers", "client_port", "tick")
-    overrides = {name: value for name in names if (value := getattr(parsed, name)) is not None}
-    existing = EnsembleLayout.in_folder(Path(parsed.data)) if parsed.data else EnsembleLayout(Path())
+    overrides = {name: value for name in names if (value := getattr(args, name)) is not None}
+    existing = EnsembleLayout.in_folder(Path(args.data)) if args.data else EnsembleLayout(Path())
     layout = replace(existing, release=release, bugs=bugs, settings=settings, **overrides)
     layout.check_settings()
-    return layout if parsed.data else replace(layout, folder=Path(mkdtemp(prefix="zabcheck-")))
+    return layout if args.data else replace(layout, folder=Path(mkdtemp(prefix="zabcheck-")))
 
 
 def _parse_setting(setting: str) -> str:

@@ -39,27 +39,25 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Run a standalone server or an ensemble member until SIGTERM or Ctrl-C."""
-    parsed = build_parser().parse(arguments)
+    args = build_parser().parse(arguments)
     from zabcheck.implementation.configuration import read_configuration
     from zabcheck.implementation.quorum_server import QuorumPeerMain
     from zabcheck.implementation.standalone import StandaloneServer
     from zabcheck.implementation.unsupported_settings import find_unsupported_settings
 
     gc.set_threshold(GC_THRESHOLD)
-    configuration = read_configuration(Path(parsed.file))
-    if not parsed.quiet and (
-        ignored := find_unsupported_settings(configuration.settings.properties.values())
-    ):
+    configuration = read_configuration(Path(args.file))
+    if not args.quiet and (ignored := find_unsupported_settings(configuration.settings.properties.values())):
         print_stderr(
-            f"zabcheck: {parsed.file}: this server does without {', '.join(line.key for line in ignored)}"
+            f"zabcheck: {args.file}: this server does without {', '.join(line.key for line in ignored)}"
         )
-    release, bugs = resolve_release_and_bugs(parsed)
+    release, bugs = resolve_release_and_bugs(args)
     server = (
         StandaloneServer(configuration, release)
         if configuration.ensemble is None
         else QuorumPeerMain(configuration, release, bugs)
     )
-    asyncio.run(_serve(server, lambda message: None if parsed.quiet else print_stderr(f"zabcheck: {message}")))
+    asyncio.run(_serve(server, lambda message: None if args.quiet else print_stderr(f"zabcheck: {message}")))
     return ExitStatus.HOLDS
 
 

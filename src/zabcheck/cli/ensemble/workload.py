@@ -67,14 +67,14 @@ def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tupl
 class WorkloadRunner:
     """One execution of ``zabcheck run --recipe``: runs the clients, injects faults and reports the verdict."""
 
-    def __init__(self, parsed: Namespace) -> None:
-        self._model, self._scope = load_recipe(parsed.recipe, parsed.clients, parsed.variant)
-        if parsed.hosts is not None:
-            create_client(parsed.hosts)  # validates the connect string
-        self._title = " with ".join([self._model.name, *parsed.variant])
-        self._seconds = parsed.seconds or DEFAULT_SECONDS
-        self._seed = parsed.seed or 0
-        self._is_quiet = parsed.quiet
+    def __init__(self, args: Namespace) -> None:
+        self._model, self._scope = load_recipe(args.recipe, args.clients, args.variant)
+        if args.hosts is not None:
+            create_client(args.hosts)  # validates the connect string
+        self._title = " with ".join([self._model.name, *args.variant])
+        self._seconds = args.seconds or DEFAULT_SECONDS
+        self._seed = args.seed or 0
+        self._is_quiet = args.quiet
         self._stopping = threading.Event()
         self._is_interrupted = False
         self._folder = Path()
@@ -97,7 +97,9 @@ class WorkloadRunner:
                 self._faults = inject_faults(execute, workload, self._seconds, self._seed)
             else:
                 workload.stopping.wait(self._seconds)
-            self._result = workload.finish(INTERRUPT_GRACE_SECONDS if self._is_interrupted else FINISH_TIMEOUT)
+            self._result = workload.finish(
+                INTERRUPT_GRACE_SECONDS if self._is_interrupted else FINISH_TIMEOUT
+            )
 
     def stop(self) -> None:
         """Ask a running workload to stop early. May be called from another thread."""
@@ -154,9 +156,7 @@ class WorkloadRunner:
         """Yield summary lines on the rounds, injected faults, client errors and validator verdict."""
         result = self._result
         clients, rounds = format_count(self._scope.clients, "client"), format_count(result.rounds, "round")
-        claims = (
-            f"one {claim}, {format_count(number, 'time')}" for claim, number in result.claims.items()
-        )
+        claims = (f"one {claim}, {format_count(number, 'time')}" for claim, number in result.claims.items())
         yield f"{clients}, {rounds}: {'; '.join(claims) or 'nothing happened'}"
         if self._faults:
             yield f"meanwhile: {', '.join(f'{fault} ({number})' for fault, number in self._faults.items())}"

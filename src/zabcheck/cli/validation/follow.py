@@ -99,7 +99,9 @@ class _FollowedPaths:
         from zabcheck.traces.readers.logs.tail import get_file_id
 
         files = (file for name in self._names if Path(name).is_dir() for file in Path(name).rglob("*"))
-        identities = {get_file_id(str(file)) for file in files if not COMPRESSED_SUFFIX_PATTERN.search(file.name)}
+        identities = {
+            get_file_id(str(file)) for file in files if not COMPRESSED_SUFFIX_PATTERN.search(file.name)
+        }
         return {file for file in identities if file is not None}
 
 
@@ -129,12 +131,18 @@ def _print_changes(
         if (has_new_events or suspected - reported) and (started_at := time.monotonic()) >= next_validation:
             outcome, has_new_events = validator.compute_outcome(), False
             # Spend at most about a tenth of the time on validation.
-            next_validation = time.monotonic() + max(MIN_VALIDATION_INTERVAL, 10 * (time.monotonic() - started_at))
+            next_validation = time.monotonic() + max(
+                MIN_VALIDATION_INTERVAL, 10 * (time.monotonic() - started_at)
+            )
             previous_state, incident = state, outcome.incident
-            if incident and (state := (incident.is_outage, incident.out, incident.replaced, incident.loss)) != previous_state:
+            if (
+                incident
+                and (state := (incident.is_outage, incident.out, incident.replaced, incident.loss))
+                != previous_state
+            ):
                 emit(*describe_incident(outcome))
             # Report a violation only when it is seen twice, because another server's log may lag.
-            confirmed = describe_violations(outcome) & suspected - known
+            confirmed = describe_violations(outcome) & suspected - reported
             emit(*sorted(confirmed))
             reported, suspected = reported | confirmed, describe_violations(outcome)
         if validator.is_caught_up:

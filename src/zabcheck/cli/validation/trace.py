@@ -30,16 +30,16 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Print the timeline of a recording, write its events to ``--output``, or both."""
-    parsed = build_parser().parse(arguments)
-    output = check_destination(parsed.output, "--output")
+    args = build_parser().parse(arguments)
+    output = check_destination(args.output, "--output")
     from zabcheck.reports.tty.console import create_console
     from zabcheck.reports.tty.timeline import print_timeline
     from zabcheck.traces import jsonl
     from zabcheck.traces.diagnosis.timeline import Timeline, drop_duplicate_log_events
     from zabcheck.traces.ingest.recording import open_recording
 
-    recording = open_recording(parsed.paths, parsed.release, parsed.config, redaction=prepare_redaction(parsed))
-    if output is None or parsed.show:
+    recording = open_recording(args.paths, args.release, args.config, redaction=prepare_redaction(args))
+    if output is None or args.show:
         timeline = replace(Timeline.from_recording(recording), all_logs=True)
         with open_stdout() as stream:
             causes = timeline.happens_before
@@ -53,8 +53,8 @@ def run(arguments: Sequence[str]) -> int:
         count = None
         with open_stream(output) as stream:
             count = jsonl.write(recording.export_events(), stream)
-        if count is not None and not parsed.quiet:  # None after a broken pipe
+        if count is not None and not args.quiet:  # None after a broken pipe
             print_stderr(f"zabcheck: {count:,} events in {output.name}")
-    for note in () if parsed.quiet else recording.notes:
+    for note in () if args.quiet else recording.notes:
         print_stderr(f"zabcheck: {note}")
     return ExitStatus.HOLDS

@@ -55,7 +55,9 @@ def build_parser() -> CommandParser:
     add_option(parser, "--each", "each PATH is a recording of its own; coverage adds up")
     add_option(parser, "--follow", "read logs as they are written, and say what changes; - is standard input")
     add_option(
-        parser, "--recipe lock=PATH...", "find who stands twice in the line for a lock below PATH (repeatable)"
+        parser,
+        "--recipe lock=PATH...",
+        "find who stands twice in the line for a lock below PATH (repeatable)",
     )
     limits = parser.add_argument_group("limits (reaching one makes the verdict inconclusive)")
     add_memory_limit(limits)
@@ -77,21 +79,21 @@ def _parse_lock_paths(recipes: Sequence[str]) -> list[str]:
 
 def run(arguments: Sequence[str]) -> int:
     """Validate one recording, or one per path with ``--each``, and return the worst exit status."""
-    parsed = build_parser().parse(arguments)
-    if parsed.follow and parsed.each:
+    args = build_parser().parse(arguments)
+    if args.follow and args.each:
         raise UsageError("--follow is for one ensemble, --each makes several recordings")
-    locks = _parse_lock_paths(parsed.recipe)
-    if parsed.follow and locks:
+    locks = _parse_lock_paths(args.recipe)
+    if args.follow and locks:
         raise UsageError("--recipe is for transaction logs, which --follow does not read")
-    if parsed.follow and parsed.redact:
+    if args.follow and args.redact:
         raise UsageError(
             "--redact is for what can be shown to others, and --follow shows it here: leave one out"
         )
-    prints_changes, names = not parsed.quiet, prepare_redaction(parsed)
-    parsed.quiet = parsed.quiet or parsed.follow  # --follow has already printed the details
-    writer = ReportWriter(parsed)
+    prints_changes, names = not args.quiet, prepare_redaction(args)
+    args.quiet = args.quiet or args.follow  # --follow has already printed the details
+    writer = ReportWriter(args)
     emit = print_lines if prints_changes and writer.prints_text else lambda *_: None
-    if parsed.each and writer.needs_diagram:
+    if args.each and writer.needs_diagram:
         raise UsageError("--each makes several recordings: a page, picture or diagram is of one")
     from zabcheck.reports.commands.validate import (
         build_coverage_document,
@@ -107,50 +109,52 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.traces.validate import validate_recording
 
     suites, documents, statuses, coverage, page = [], [], set(), CoverageTracker(), None
-    interrupts = InterruptHandler(quiet=parsed.quiet)
-    for paths in [(path,) for path in parsed.paths] if parsed.each else [tuple(parsed.paths)]:
+    interrupts = InterruptHandler(quiet=args.quiet)
+    for paths in [(path,) for path in args.paths] if args.each else [tuple(args.paths)]:
         shown_paths = paths if names is None else tuple(map(names.redact_file_path, paths))
-        if parsed.follow:
+        if args.follow:
             recording, outcome = follow_logs(
-                paths, parsed.release, parsed.config, parse_limits(vars(parsed)), interrupts, emit
+                paths, args.release, args.config, parse_limits(vars(args)), interrupts, emit
             )
         else:
-            recording = open_recording(paths, parsed.release, parsed.config, locks, names)
+            recording = open_recording(paths, args.release, args.config, locks, names)
             with interrupts, _show_read_progress(interrupts) as listener:
-                outcome = validate_recording(recording, parse_limits(vars(parsed)), listener)
+                outcome = validate_recording(recording, parse_limits(vars(args)), listener)
         if recording.model_name is None:
             coverage.merge(outcome.coverage)
         page = build_validation_page(outcome, shown_paths) if writer.needs_diagram else None
         documents.append(build_validation_document(outcome, recording.build_header(), shown_paths))
-        suites.append(build_validation_suite(outcome, shown_paths, format_command(parsed) if names is None else ""))
+        suites.append(
+            build_validation_suite(outcome, shown_paths, format_command(args) if names is None else "")
+        )
         statuses.add(compute_exit_status(outcome))
         writer.show(
             partial(show_validation, outcome=outcome, names=shown_paths),
             page,
             replace(
                 summarize_outcome(outcome, shown_paths),
-                next_commands=tuple(_suggest_commands(parsed, outcome, shown_paths)),
+                next_commands=tuple(_suggest_commands(args, outcome, shown_paths)),
             ),
         )
     covered = coverage.summarize()
-    if parsed.each and parsed.verbose:
+    if args.each and args.verbose:
         writer.show(lambda console: show_coverage(console, covered))
     combined = {"recordings": documents, "coverage": build_coverage_document(covered)}
-    document = combined if parsed.each else documents[0]
+    document = combined if args.each else documents[0]
     writer.write(document, suites, page, lambda: _select_evidence_events(recording, outcome))
     return next(status for status in STATUS_PRECEDENCE if status in statuses)
 
 
 def _suggest_commands(
-    parsed: argparse.Namespace, outcome: Outcome, paths: tuple[str, ...]
+    args: argparse.Namespace, outcome: Outcome, paths: tuple[str, ...]
 ) -> Iterator[tuple[str, str]]:
     """Yield (label, command) for the follow-up commands to suggest after a validation."""
     if "-" in paths:
         return  # standard input cannot be read again
-    yield "all there is", format_command(parsed, "--verbose")
+    yield "all there is", format_command(args, "--verbose")
     if outcome.first:
-        if not (parsed.html or parsed.each):
-            yield "as a page", format_command(parsed, "--html", "incident.html")
+        if not (args.html or args.each):
+            yield "as a page", format_command(args, "--html", "incident.html")
         yield "every event", shlex.join(["zabcheck", "trace", "--show", *paths])
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from zabcheck.conformance.apache.random_runs import ModelRun
-    from zabcheck.conformance.apache.shrink import DivergingRun
+    from zabcheck.conformance.apache.shrink import DivergenceKey, DivergingRun
     from zabcheck.model.zookeeper.scope import Scope
 
 # The campaign gives up after this many runs in a row fail because of the host.
@@ -46,7 +46,7 @@ class ConformanceCampaign:
         self._make_folder, self._jars, self._on_progress = make_folder, jars, on_progress
         self.runs = self.steps = 0
         self.transition_counts = Counter[str]()
-        self.differences: dict[str, ShrunkDivergence] = {}
+        self.divergences: dict[DivergenceKey, ShrunkDivergence] = {}
         # Divergences that did not recur when the same steps were replayed.
         self.flaky: list[str] = []
         # Host errors, one per run that could not be replayed.
@@ -54,7 +54,7 @@ class ConformanceCampaign:
         self.is_interrupted = False
 
     def replay_all(
-        self, runs: Iterable[tuple[int, ModelRun]], *, goes_on: bool, shortens: bool = True
+        self, runs: Iterable[tuple[int, ModelRun]], *, keep_going: bool, shrinks: bool = True
     ) -> None:
         """Replay (seed, run) pairs in order.
 
@@ -64,52 +64,50 @@ class ConformanceCampaign:
         try:
             for seed, run in runs:
                 try:
-                    self._replay_and_shrink(seed, run, shortens=shortens)
+                    self._replay_and_shrink(seed, run, shrinks=shrinks)
                     consecutive_failures = 0
                 except ServerError as error:
                     self.errors.append(str(error))
                     consecutive_failures += 1
                 self._on_progress(self, "")
-                if consecutive_failures == MAX_CONSECUTIVE_FAILURES or (self.differences and not goes_on):
+                if consecutive_failures == MAX_CONSECUTIVE_FAILURES or (self.divergences and not keep_going):
                     break
         except StopSearch:
             self.is_interrupted = True
 
-    def _replay_and_shrink(self, seed: int, run: ModelRun, *, shortens: bool) -> None:
+    def _replay_and_shrink(self, seed: int, run: ModelRun, *, shrinks: bool) -> None:
         """Replay one run. Confirm a new kind of divergence with a second replay, then shrink and record it."""
         diverging, steps = self._replay_with_retry(run)
         self.runs += 1
         self.steps += steps
         self.transition_counts.update(step.instance.name for step in run.path[:steps])
-        if diverging is None or diverging.kind in self.differences:
+        if diverging is None or diverging.key in self.divergences:
             return
-        if not shortens:
-            self._record_difference(diverging, seed, is_shortest=True)
+        if not shrinks:
+            self._record_divergence(diverging, seed, is_shortest=True)
             return
-        message = f"seed {seed}: {diverging.message}"
+        message = f"seed {seed}: {diverging.divergence.message}"
         self._on_progress(self, f"{message}; making the run shorter, which can take minutes")
         # Counted as flaky until confirmed, in case the second replay is interrupted.
         self.flaky.append(message)
-        if (confirmed := self._find_divergence(diverging.run)) and confirmed.kind == diverging.kind:
+        if (confirmed := self._find_divergence(diverging.run)) and confirmed.key == diverging.key:
             self.flaky.pop()
-            self._record_difference(
-                again, seed, is_shortest=False
-            )  # shrinking may be interrupted
+            self._record_divergence(confirmed, seed, is_shortest=False)  # shrinking may be interrupted
             for smaller, is_shortest in shrink(confirmed, self._find_divergence):
-                self._record_difference(smaller, seed, is_shortest=is_shortest)
+                self._record_divergence(smaller, seed, is_shortest=is_shortest)
 
-    def _record_difference(self, diverging: DivergingRun, seed: int, *, is_shortest: bool) -> None:
-        """Store a diverging run in the result, replacing any earlier one of the same kind."""
+    def _record_divergence(self, diverging: DivergingRun, seed: int, *, is_shortest: bool) -> None:
+        """Store a diverging run in the result, replacing any earlier one with the same key."""
         evaluator, path, states = diverging.run.evaluator, diverging.run.path, diverging.run.states
-        self.differences[diverging.kind] = ShrunkDivergence(
-            diverging.message,
+        self.divergences[diverging.key] = ShrunkDivergence(
+            diverging.divergence.message,
             _list_bounds(evaluator.scope),
             build_trace(evaluator, states, path),
             seed,
             is_shortest,
         )
 
-    def _replay_with_retry(self, run: ModelRun, *, is_last: bool = False) -> tuple[DivergingRun | None, int]:
+    def _replay_with_retry(self, run: ModelRun, *, is_retry: bool = False) -> tuple[DivergingRun | None, int]:
         """Replay ``run``, and return its diverging prefix, if any, and the number of steps that agreed.
 
         Retries once after a host error, since another process may have taken a port.
@@ -119,9 +117,9 @@ class ConformanceCampaign:
                 result = replay_on_apache(run.evaluator, run.path, run.states, folder, self._jars)
             return truncate_at_divergence(run, result), result.steps
         except (ServerError, OSError) as error:
-            if is_last:
+            if is_retry:
                 raise ServerError(str(error)) from error
-        return self._replay_with_retry(run, is_last=True)
+        return self._replay_with_retry(run, is_retry=True)
 
     def _find_divergence(self, run: ModelRun) -> DivergingRun | None:
         """Replay ``run`` and return its diverging prefix; None if it conforms or the host fails."""
@@ -139,7 +137,7 @@ class ConformanceCampaign:
             self.steps,
             {name: self.transition_counts[name] for name in transitions if hasattr(StepExecutor, name)},
             tuple(name for name in transitions if not hasattr(StepExecutor, name)),
-            tuple(self.differences.values()),
+            tuple(self.divergences.values()),
             tuple(self.flaky),
             tuple(self.errors),
             self.is_interrupted,

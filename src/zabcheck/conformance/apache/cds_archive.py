@@ -30,7 +30,9 @@ def get_archive_path(jars: Path) -> Path:
     java = Path(shutil.which("java") or "java").resolve()
     parts = (java, *sorted(jar.resolve() for jar in jars.glob("zookeeper-3*.jar")))
     timestamps = [f"{part} {part.stat().st_mtime_ns}" for part in parts if part.exists()]
-    name = sha256("\n".join([*map(str, build_classpath(jars.resolve())), *timestamps]).encode()).hexdigest()[:16]
+    name = sha256("\n".join([*map(str, build_classpath(jars.resolve())), *timestamps]).encode()).hexdigest()[
+        :16
+    ]
     return Path(platformdirs.user_cache_dir("zabcheck")) / "java" / f"{name}.jsa"
 
 

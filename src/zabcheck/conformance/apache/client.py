@@ -49,14 +49,18 @@ class WriteClients:
         """Send the next numbered create request to ``leader`` asynchronously."""
         number = len(self._writes) + 1
         client = self._leader_clients[leader]
-        entry = self._start_history_entry("create", leader, get_znode_path(number), f"writer-{number}", client)
+        entry = self._start_history_entry(
+            "create", leader, get_znode_path(number), f"writer-{number}", client
+        )
         pending = client.create_async(get_znode_path(number), str(number).encode(), include_data=True)
         pending.rawlink(lambda _: entry.update(end=time.time()))
         self._writes[number] = entry, pending
 
     def reconfigure(self, leader: int, old: Configuration, new: Configuration) -> None:
         """Request a change from ``old`` to ``new``: incremental for majority quorums, otherwise non-incremental."""
-        reconfig = partial(self._leader_clients[leader].reconfig_async, from_config=zxids.pack_zxid(old.version))
+        reconfig = partial(
+            self._leader_clients[leader].reconfig_async, from_config=zxids.pack_zxid(old.version)
+        )
         if isinstance(old.quorums, Majority) and isinstance(new.quorums, Majority):
             joining = ",".join(line for *_, line in set(new.lines) - set(old.lines))
             reconfig(joining, ",".join(map(str, old.sids - new.sids)), None)
@@ -66,7 +70,9 @@ class WriteClients:
     def await_reply(self, leader: int) -> None:
         """Wait for the reply to the oldest pending write at ``leader``, if there is one."""
         pending = (
-            pending for entry, pending in self._writes.values() if entry["server"] == leader and not pending.ready()
+            pending
+            for entry, pending in self._writes.values()
+            if entry["server"] == leader and not pending.ready()
         )
         if first := next(pending, None):
             first.wait(CLIENT_TIMEOUT)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.apache.jdwp import Breakpoint, BreakpointHit
+from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.formats.config import config_string
 from zabcheck.formats.wire.election_messages import ElectionDecoder, VoteMessage
 from zabcheck.formats.zxids import unpack_zxid
@@ -47,14 +48,18 @@ def make_reconfig_breakpoints(server: DebuggedServer) -> dict[str, Breakpoint]:
         is_later = hit.captured["version"] > server.config_version
         # A server suspended before its first election sends an empty vote, which would end a weighted election.
         vote = hit.captured["vote"]
-        is_empty_vote = vote and (vote.round, vote.role) == (0, Role.LOOKING) and not server.find_hit("election")
+        is_empty_vote = (
+            vote and (vote.round, vote.role) == (0, Role.LOOKING) and not server.find_hit("election")
+        )
         if (
             hit.captured["version"] != server.adoptable_version if is_later else is_empty_vote
         ) and server.role is Role.LOOKING:
             hit.vm.force_early_return(hit)
         return False
 
-    return {"vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", drop_premature_vote)}
+    return {
+        "vote": Breakpoint("quorum.QuorumCnxManager", "addToRecvQueue", "^RecvWorker", drop_premature_vote)
+    }
 
 
 def _decode_vote(hit: BreakpointHit) -> bool:
@@ -94,7 +99,7 @@ class ElectionSteps:
         def find_vote() -> BreakpointHit | None:
             deciding = self._servers[sender].find_hit("decision") if sender in self._servers else None
             if deciding and not self._before.servers[sender].finalizing:
-                counting.vm.resume(counting)  # a quorum for a server that is not leading decides nothing
+                deciding.vm.resume(deciding)  # a quorum for a server that is not leading decides nothing
             for hit in _list_held_votes(server, sender):
                 if hit.captured["vote"] == expected:
                     return hit
@@ -104,9 +109,11 @@ class ElectionSteps:
 
         hit: BreakpointHit = server.wait_until(
             find_vote,
-            lambda: (
+            lambda: Divergence(
+                DivergenceKind.VOTE_NOT_SENT,
                 f"server {sender} does not tell server {server.sid}: {expected}"
-                + (f"; it said last: {dropped[0]}" if dropped else "")
+                + (f"; it said last: {dropped[0]}" if dropped else ""),
+                expected.role.value,
             ),
         )
         return hit
@@ -134,7 +141,11 @@ class ElectionSteps:
             return False
 
         self._servers[receiver].wait_until(
-            try_reset, lambda: f"servers {receiver} and {sender} do not tell each other a vote"
+            try_reset,
+            lambda: Divergence(
+                DivergenceKind.NO_VOTE_IN_FLIGHT,
+                f"servers {receiver} and {sender} do not tell each other a vote",
+            ),
         )
 
     def finalize_election(self, server: int) -> None:
@@ -166,7 +177,9 @@ class ElectionSteps:
                 return False
             return is_same and bool(hit) == me.finalizing
 
-        server.wait_until(agrees, lambda: _describe_vote_mismatch(server, me))
+        server.wait_until(
+            agrees, lambda: Divergence(DivergenceKind.VOTE, _describe_vote_mismatch(server, me))
+        )
         if me.is_learner:
             server.await_hit("connect")
 
@@ -174,7 +187,10 @@ class ElectionSteps:
         """Resume a server at ``lookForLeader`` and wait until it has incremented its round."""
         before = server.round
         server.resume_at("election")
-        server.wait_until(lambda: server.round > before, lambda: f"server {server.sid} does not vote")
+        server.wait_until(
+            lambda: server.round > before,
+            lambda: Divergence(DivergenceKind.ELECTION_NOT_STARTED, f"server {server.sid} does not vote"),
+        )
 
 
 def _list_held_votes(server: DebuggedServer, sender: int) -> list[BreakpointHit]:

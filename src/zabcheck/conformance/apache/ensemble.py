@@ -79,7 +79,7 @@ class DebuggableProcesses(ApacheEnsemble):
     def command(self, sid: int) -> list[str]:
         """Return the server's Java command line, with the debug agent and the replay's JVM options."""
         command = super().command(sid)
-        place = command.index("-cp")  # insert last, because a repeated JVM option overrides earlier ones
+        position = command.index("-cp")  # insert last, because a repeated JVM option overrides earlier ones
         address = f"{HOST}:{self.debug_ports[sid]}"
         agent = (
             []
@@ -87,7 +87,14 @@ class DebuggableProcesses(ApacheEnsemble):
             else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={address}"]
         )
         hosts = self.layout.write_hosts_file(sid) if isinstance(self.layout, AliasedLayout) else []
-        return [*command[:position], *agent, *hosts, *self._archive_options, *self._options, *command[position:]]
+        return [
+            *command[:position],
+            *agent,
+            *hosts,
+            *self._archive_options,
+            *self._options,
+            *command[position:],
+        ]
 
     def is_running(self, sid: int) -> bool:
         """Return whether the server's process is alive."""
@@ -155,7 +162,9 @@ class DebuggedEnsemble:
     def _start_processes(self, *sids: int) -> None:
         self._processes.start(*sids)
         if ended := self._processes.ended():
-            raise ServerError("; ".join(f"server {sid} did not start: {reason}" for sid, reason in ended.items()))
+            raise ServerError(
+                "; ".join(f"server {sid} did not start: {reason}" for sid, reason in ended.items())
+            )
 
     def require_healthy_host(self) -> None:
         """Raise a `ServerError` if the disk is full or a server was killed externally. Neither is a divergence."""

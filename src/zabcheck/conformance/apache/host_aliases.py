@@ -35,7 +35,8 @@ class AliasedLayout(EnsembleLayout):
     def routes(self) -> list[ProxyRoute]:
         """Return one proxy route per server, using the server's own ports on `PROXY_HOST`."""
         return [
-            ProxyRoute(sid, address, replace(address, host=PROXY_HOST)) for sid, address in self._listen_addresses.items()
+            ProxyRoute(sid, address, replace(address, host=PROXY_HOST))
+            for sid, address in self._listen_addresses.items()
         ]
 
     def write_hosts_file(self, sid: int) -> list[str]:

@@ -15,6 +15,7 @@ import threading
 import time
 from contextlib import suppress
 from dataclasses import dataclass, field
+from enum import Enum
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
@@ -27,18 +28,62 @@ HANDSHAKE = b"JDWP-Handshake"
 PACKET_HEADER = struct.Struct(">iiBH")
 COMMAND_HEADER = struct.Struct(">iiBBB")
 REPLY_FLAG = 0x80
+# Event kinds.
 BREAKPOINT, CLASS_PREPARED, VM_STARTED = 2, 8, 90
+# Event request modifiers.
+CLASS_MATCH, LOCATION_ONLY = 5, 7
 # Suspend policy under which all other threads keep running.
 SUSPEND_EVENT_THREAD = 1
 # Native, abstract and synthetic methods get no breakpoint.
 SKIPPED_MODIFIERS = 0x0100 | 0x0400 | 0x1000
 STATIC = 0x0008
-# Commands whose reply never changes.
-CACHEABLE_COMMANDS = {(2, 4), (2, 5), (3, 1), (6, 2), (9, 1), (10, 1), (13, 1)}
 # `struct` format by JDWP type tag. Every other tag denotes an object id.
 PRIMITIVE_FORMATS = {"B": "b", "Z": "?", "C": "H", "S": "h", "I": "i", "J": "q", "F": "f", "D": "d"}
 # Seconds to wait for the JVM to accept the connection, to start, or to reply.
 JDWP_TIMEOUT = 60.0
+
+
+class JdwpCommand(Enum):
+    """The JDWP commands in use, as (command set, command)."""
+
+    CLASSES_BY_SIGNATURE = (1, 2)
+    DISPOSE = (1, 6)
+    RESUME_VM = (1, 9)
+    FIELDS = (2, 4)
+    METHODS = (2, 5)
+    INSTANCES = (2, 16)
+    SUPERCLASS = (3, 1)
+    SET_STATIC_VALUES = (3, 2)
+    NEW_INSTANCE = (3, 4)
+    VARIABLE_TABLE = (6, 2)
+    REFERENCE_TYPE = (9, 1)
+    GET_OBJECT_VALUES = (9, 2)
+    SET_OBJECT_VALUES = (9, 3)
+    INVOKE_METHOD = (9, 6)
+    STRING_VALUE = (10, 1)
+    THREAD_NAME = (11, 1)
+    RESUME_THREAD = (11, 3)
+    FRAMES = (11, 6)
+    STOP_THREAD = (11, 10)
+    INTERRUPT = (11, 11)
+    FORCE_EARLY_RETURN = (11, 14)
+    ARRAY_LENGTH = (13, 1)
+    GET_ARRAY_VALUES = (13, 2)
+    SET_EVENT_REQUEST = (15, 1)
+    GET_FRAME_VALUES = (16, 1)
+    THIS_OBJECT = (16, 3)
+
+
+# Commands whose reply never changes.
+CACHEABLE_COMMANDS = {
+    JdwpCommand.FIELDS,
+    JdwpCommand.METHODS,
+    JdwpCommand.SUPERCLASS,
+    JdwpCommand.VARIABLE_TABLE,
+    JdwpCommand.REFERENCE_TYPE,
+    JdwpCommand.STRING_VALUE,
+    JdwpCommand.ARRAY_LENGTH,
+}
 
 
 class DebuggerError(ServerError):
@@ -140,7 +185,7 @@ class JdwpClient:
         # Breakpoints in classes that are not loaded yet, by the id of the class-prepare request.
         self._deferred_breakpoints: dict[int, Breakpoint] = {}
         self._send_cached = cache(self._send_command)
-        self._members: dict[tuple[int, int, str], tuple[int, str] | None] = {}
+        self._members: dict[tuple[int, JdwpCommand, str], tuple[int, str] | None] = {}
         # Notified when a thread is suspended at a breakpoint or the JVM exits.
         self.changed = threading.Condition()
         self.has_ended = False
@@ -148,7 +193,8 @@ class JdwpClient:
         self.failure = ""
         self._has_started = threading.Event()
         self._threads = [
-            threading.Thread(target=worker, daemon=True) for worker in (self._read_packets, self._dispatch_events)
+            threading.Thread(target=worker, daemon=True)
+            for worker in (self._read_packets, self._dispatch_events)
         ]
         for worker in self._threads:
             worker.start()
@@ -156,18 +202,24 @@ class JdwpClient:
     def add_breakpoint(self, point: Breakpoint) -> None:
         """Install a breakpoint, or defer it until its class is loaded."""
         name = f"org.apache.zookeeper.server.{point.class_name}"
-        classes = self._request(1, 2, _encode_string(f"L{name.replace('.', '/')};"))
+        classes = self._request(
+            JdwpCommand.CLASSES_BY_SIGNATURE, _encode_string(f"L{name.replace('.', '/')};")
+        )
         if classes.read("i"):
             classes.read("B")
             self._install_breakpoint(point, classes.read("Q"))
         else:
-            request = struct.pack(">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, 5) + _encode_string(name)
-            self._deferred_breakpoints[self._request(15, 1, request).read("i")] = point
+            request = struct.pack(
+                ">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, CLASS_MATCH
+            ) + _encode_string(name)
+            self._deferred_breakpoints[self._request(JdwpCommand.SET_EVENT_REQUEST, request).read("i")] = (
+                point
+            )
 
     def start(self) -> None:
         """Wait for the VM_START event, then resume the JVM."""
         self._has_started.wait(JDWP_TIMEOUT)
-        self._request(1, 9)
+        self._request(JdwpCommand.RESUME_VM)
 
     def resume(self, hit: BreakpointHit) -> None:
         """Resume a thread that is suspended at a breakpoint."""
@@ -182,29 +234,29 @@ class JdwpClient:
 
     def force_early_return(self, hit: BreakpointHit) -> None:
         """Make the suspended void method return without executing when its thread is next resumed."""
-        self._request(11, 14, struct.pack(">QB", hit.thread, ord("V")))
+        self._request(JdwpCommand.FORCE_EARLY_RETURN, struct.pack(">QB", hit.thread, ord("V")))
 
     def throw_io_exception(self, hit: BreakpointHit) -> None:
         """Resume a thread so that its method throws an ``IOException`` instead of executing.
 
         This also interrupts the thread, so use it only on threads that the exception terminates.
         """
-        classes = self._request(1, 2, _encode_string("Ljava/io/IOException;"))
+        classes = self._request(JdwpCommand.CLASSES_BY_SIGNATURE, _encode_string("Ljava/io/IOException;"))
         classes.read("i")
         classes.read("B")
         class_id = classes.read("Q")
-        constructor = self._find_member(class_id, 5, "<init>", "()V")
+        constructor = self._find_member(class_id, JdwpCommand.METHODS, "<init>", "()V")
         assert constructor is not None  # noqa: S101 - every exception has it
         error = self._request(
-            3, 4, struct.pack(">QQQii", class_id, hit.thread, constructor[0], 0, 1)
+            JdwpCommand.NEW_INSTANCE, struct.pack(">QQQii", class_id, hit.thread, constructor[0], 0, 1)
         ).read_tagged_value()
-        self._request(11, 10, struct.pack(">QQ", hit.thread, error))
+        self._request(JdwpCommand.STOP_THREAD, struct.pack(">QQ", hit.thread, error))
         self.resume(hit)
 
     def close(self) -> None:
         """Detach from the JVM, which clears all breakpoints and resumes all threads."""
         with suppress(OSError, DebuggerError):
-            self._request(1, 6)
+            self._request(JdwpCommand.DISPOSE)
         with suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
         for worker in self._threads:
@@ -217,11 +269,12 @@ class JdwpClient:
     def find_instance(self, class_name: str) -> int:
         """Return the single instance of a class, named relative to ``org.apache.zookeeper.server``."""
         classes = self._request(
-            1, 2, _encode_string(f"Lorg/apache/zookeeper/server/{class_name.replace('.', '/')};")
+            JdwpCommand.CLASSES_BY_SIGNATURE,
+            _encode_string(f"Lorg/apache/zookeeper/server/{class_name.replace('.', '/')};"),
         )
         if classes.read("i"):
             classes.read("B")
-            instances = self._request(2, 16, struct.pack(">Qi", classes.read("Q"), 1))
+            instances = self._request(JdwpCommand.INSTANCES, struct.pack(">Qi", classes.read("Q"), 1))
             if instances.read("i"):
                 return int(instances.read_tagged_value())
         raise DebuggerError(f"there is no {class_name}")
@@ -248,19 +301,19 @@ class JdwpClient:
         """Return the object ids in an object array; empty for null."""
         if not array:
             return []
-        size = self._request(13, 1, struct.pack(">Q", array)).read("i")
-        values = self._request(13, 2, struct.pack(">Qii", array, 0, size))
+        size = self._request(JdwpCommand.ARRAY_LENGTH, struct.pack(">Q", array)).read("i")
+        values = self._request(JdwpCommand.GET_ARRAY_VALUES, struct.pack(">Qii", array, 0, size))
         values.read("B")
         return [values.read_tagged_value() for _ in range(values.read("i"))]
 
     def read_string(self, object_id: int) -> str:
         """Return the contents of a ``java.lang.String``."""
-        return self._request(10, 1, struct.pack(">Q", object_id)).read_string()
+        return self._request(JdwpCommand.STRING_VALUE, struct.pack(">Q", object_id)).read_string()
 
     def read_bytes(self, array: int) -> bytes:
         """Return the contents of a byte array."""
-        length = self._request(13, 1, struct.pack(">Q", array)).read("i")
-        region = self._request(13, 2, struct.pack(">Qii", array, 0, length))
+        length = self._request(JdwpCommand.ARRAY_LENGTH, struct.pack(">Q", array)).read("i")
+        region = self._request(JdwpCommand.GET_ARRAY_VALUES, struct.pack(">Qii", array, 0, length))
         region.read("B")
         region.read("i")
         return bytes(region.read(f"{length}s"))
@@ -268,14 +321,14 @@ class JdwpClient:
     def read_local(self, thread: int, name: str) -> Any:
         """Read a local variable or argument in the top frame of a suspended thread."""
         frame, (class_id, method, index) = self._get_frame(thread, 0)
-        table = self._request(6, 2, struct.pack(">QQ", class_id, method))
+        table = self._request(JdwpCommand.VARIABLE_TABLE, struct.pack(">QQ", class_id, method))
         table.read("i")
         for _ in range(table.read("i")):
             start, variable, signature = table.read("Q"), table.read_string(), table.read_string()
             length, slot = table.read("i"), table.read("i")
             if variable == name and start <= index < start + length:
                 request = struct.pack(">QQiiB", thread, frame, 1, slot, ord(signature[0]))
-                values = self._request(16, 1, request)
+                values = self._request(JdwpCommand.GET_FRAME_VALUES, request)
                 values.read("i")
                 return values.read_tagged_value()
         raise DebuggerError(f"there is no variable {name}")
@@ -283,63 +336,80 @@ class JdwpClient:
     def read_this(self, thread: int, depth: int) -> int:
         """Return ``this`` of a suspended thread's frame, where ``depth`` 0 is the top frame."""
         frame, _ = self._get_frame(thread, depth)
-        return int(self._request(16, 3, struct.pack(">QQ", thread, frame)).read_tagged_value())
+        return int(
+            self._request(JdwpCommand.THIS_OBJECT, struct.pack(">QQ", thread, frame)).read_tagged_value()
+        )
 
     def invoke(self, thread: int, object_id: int, method: str, signature: str = "()V") -> None:
         """Invoke a method without arguments on ``object_id``, in a suspended thread, and discard the result."""
         for class_id in self._walk_class_hierarchy(object_id):
-            if member := self._find_member(class_id, 5, method, signature):
+            if member := self._find_member(class_id, JdwpCommand.METHODS, method, signature):
                 data = struct.pack(">QQQQii", object_id, thread, class_id, member[0], 0, 1)
-                self._request(9, 6, data)
+                self._request(JdwpCommand.INVOKE_METHOD, data)
                 return
         raise DebuggerError(f"there is no method {method}()")
 
     def write_field(self, object_id: int, name: str, value: int) -> None:
         """Set a primitive field of an object, or a static field of its class."""
         for class_id in self._walk_class_hierarchy(object_id):
-            for field_id, field_name, member_signature, modifiers in self._list_members(class_id, 4):
+            for field_id, field_name, member_signature, modifiers in self._list_members(
+                class_id, JdwpCommand.FIELDS
+            ):
                 if field_name == name:
-                    command, target = ((3, 2), class_id) if modifiers & STATIC else ((9, 3), object_id)
-                    data = struct.pack(f">QiQ{PRIMITIVE_FORMATS[member_signature]}", target, 1, field_id, value)
-                    self._request(*command, data)
+                    command, target = (
+                        (JdwpCommand.SET_STATIC_VALUES, class_id)
+                        if modifiers & STATIC
+                        else (JdwpCommand.SET_OBJECT_VALUES, object_id)
+                    )
+                    data = struct.pack(
+                        f">QiQ{PRIMITIVE_FORMATS[member_signature]}", target, 1, field_id, value
+                    )
+                    self._request(command, data)
                     return
         raise DebuggerError(f"there is no field {name}")
 
     def interrupt(self, thread: int) -> None:
         """Call ``Thread.interrupt`` on a thread; the harness uses this to simulate a timeout."""
-        self._request(11, 11, struct.pack(">Q", thread))
+        self._request(JdwpCommand.INTERRUPT, struct.pack(">Q", thread))
 
     # -- protocol internals --
 
     def _get_frame(self, thread: int, depth: int) -> tuple[int, tuple[int, int, int]]:
         """Return the id and current location of a suspended thread's frame."""
-        frames = self._request(11, 6, struct.pack(">Qii", thread, depth, 1))
+        frames = self._request(JdwpCommand.FRAMES, struct.pack(">Qii", thread, depth, 1))
         frames.read("i")
         return frames.read("Q"), frames.read_location()
 
     def _read_direct_field(self, object_id: int, name: str) -> Any:
         for class_id in self._walk_class_hierarchy(object_id):
-            if member := self._find_member(class_id, 4, name):
-                values = self._request(9, 2, struct.pack(">QiQ", object_id, 1, member[0]))
+            if member := self._find_member(class_id, JdwpCommand.FIELDS, name):
+                values = self._request(
+                    JdwpCommand.GET_OBJECT_VALUES, struct.pack(">QiQ", object_id, 1, member[0])
+                )
                 values.read("i")
                 return values.read_tagged_value()
         raise DebuggerError(f"there is no field {name}")
 
     def _has_field(self, object_id: int, name: str) -> bool:
-        return any(self._find_member(class_id, 4, name) for class_id in self._walk_class_hierarchy(object_id))
+        return any(
+            self._find_member(class_id, JdwpCommand.FIELDS, name)
+            for class_id in self._walk_class_hierarchy(object_id)
+        )
 
     def _walk_class_hierarchy(self, object_id: int) -> Any:
         """Yield the class of an object, then its superclasses. Null is rejected here, as it would crash the JVM."""
         if not object_id:
             raise DebuggerError("there is no object")
-        reply = self._request(9, 1, struct.pack(">Q", object_id))
+        reply = self._request(JdwpCommand.REFERENCE_TYPE, struct.pack(">Q", object_id))
         reply.read("B")
         class_id = reply.read("Q")
         while class_id:
             yield class_id
-            class_id = self._request(3, 1, struct.pack(">Q", class_id)).read("Q")
+            class_id = self._request(JdwpCommand.SUPERCLASS, struct.pack(">Q", class_id)).read("Q")
 
-    def _find_member(self, class_id: int, kind: int, name: str, signature: str = "") -> tuple[int, str] | None:
+    def _find_member(
+        self, class_id: int, kind: JdwpCommand, name: str, signature: str = ""
+    ) -> tuple[int, str] | None:
         """Return the (id, signature) of a field or method declared by the class itself, or None."""
         key = class_id, kind, name + signature
         if key not in self._members:
@@ -353,9 +423,9 @@ class JdwpClient:
             )
         return self._members[key]
 
-    def _list_members(self, class_id: int, kind: int) -> list[tuple[int, str, str, int]]:
+    def _list_members(self, class_id: int, kind: JdwpCommand) -> list[tuple[int, str, str, int]]:
         """Return (id, name, signature, modifiers) of each field or method that a class declares."""
-        table = self._request(2, kind, struct.pack(">Q", class_id))
+        table = self._request(kind, struct.pack(">Q", class_id))
         return [
             (table.read("Q"), table.read_string(), table.read_string(), table.read("i"))
             for _ in range(table.read("i"))
@@ -363,39 +433,43 @@ class JdwpClient:
 
     def _install_breakpoint(self, point: Breakpoint, class_id: int) -> None:
         """Set a JDWP breakpoint at the first instruction of every overload of the method that has bytecode."""
-        for method, name, _, modifiers in self._list_members(class_id, 5):
+        for method, name, _, modifiers in self._list_members(class_id, JdwpCommand.METHODS):
             if name == point.method and not modifiers & SKIPPED_MODIFIERS:
-                data = struct.pack(">BBiBBQQQ", BREAKPOINT, SUSPEND_EVENT_THREAD, 1, 7, 1, class_id, method, 0)
-                self._breakpoints[self._request(15, 1, data).read("i")] = point
+                data = struct.pack(
+                    ">BBiBBQQQ", BREAKPOINT, SUSPEND_EVENT_THREAD, 1, LOCATION_ONLY, 1, class_id, method, 0
+                )
+                self._breakpoints[self._request(JdwpCommand.SET_EVENT_REQUEST, data).read("i")] = point
 
     def _resume_thread(self, thread: int) -> None:
-        self._request(11, 3, struct.pack(">Q", thread))
+        self._request(JdwpCommand.RESUME_THREAD, struct.pack(">Q", thread))
 
-    def _request(self, commands: int, command: int, data: bytes = b"") -> PacketReader:
+    def _request(self, command: JdwpCommand, data: bytes = b"") -> PacketReader:
         """Send a command, or reuse its cached reply, and return a reader for the reply body."""
-        send = self._send_cached if (commands, command) in CACHEABLE_COMMANDS else self._send_command
-        return PacketReader(send(commands, command, data))
+        send = self._send_cached if command in CACHEABLE_COMMANDS else self._send_command
+        return PacketReader(send(command, data))
 
-    def _send_command(self, commands: int, command: int, data: bytes) -> bytes:
+    def _send_command(self, command: JdwpCommand, data: bytes) -> bytes:
         """Send a command and block until its reply body arrives. Raises `DebuggerError` on an error or timeout."""
+        command_set, command_id = command.value
         packet_id = next(self._packet_ids)
         reply = self._replies[packet_id] = queue.SimpleQueue()
         if self.has_ended:
             reply.put(None)
         with suppress(OSError):
             self._socket.sendall(
-                COMMAND_HEADER.pack(COMMAND_HEADER.size + len(data), packet_id, 0, commands, command) + data
+                COMMAND_HEADER.pack(COMMAND_HEADER.size + len(data), packet_id, 0, command_set, command_id)
+                + data
             )
         try:
             outcome = reply.get(timeout=JDWP_TIMEOUT)
         except queue.Empty:
-            raise DebuggerError(f"command {commands}.{command} has no answer") from None
+            raise DebuggerError(f"command {command_set}.{command_id} has no answer") from None
         del self._replies[packet_id]
         if outcome is None:
             raise JvmExitedError("the process has ended")
         error, body = outcome
         if error:
-            raise DebuggerError(f"command {commands}.{command} ended with error {error}")
+            raise DebuggerError(f"command {command_set}.{command_id} ended with error {error}")
         return body
 
     def _read_packets(self) -> None:
@@ -452,7 +526,7 @@ class JdwpClient:
 
     def _on_breakpoint(self, thread: int, point: Breakpoint) -> None:
         """Record a hit if the thread matches the breakpoint's pattern and condition; otherwise resume the thread."""
-        name = self._request(11, 1, struct.pack(">Q", thread)).read_string()
+        name = self._request(JdwpCommand.THREAD_NAME, struct.pack(">Q", thread)).read_string()
         hit = BreakpointHit(self, thread, name, point)
         if re.search(point.thread_pattern, name) and point.condition(hit):
             with self.changed:

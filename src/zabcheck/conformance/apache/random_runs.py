@@ -62,10 +62,15 @@ def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
     while len(path) < length:
         wants_fault = not delays_faults and random.random() < FAULT_PROBABILITY
         race = sorted(
-            rates, key=lambda entry: (declared[entry[0].name].fault != wants_fault, random.expovariate(entry[1]))
+            rates,
+            key=lambda entry: (declared[entry[0].name].fault != wants_fault, random.expovariate(entry[1])),
         )
         candidates = _list_replayable_steps(evaluator, states[-1], (instance for instance, _ in race))
-        if (chosen := next((chosen for chosen in candidates if excluded_choice not in chosen[0].choices), None)) is None:
+        if (
+            chosen := next(
+                (chosen for chosen in candidates if excluded_choice not in chosen[0].choices), None
+            )
+        ) is None:
             break
         path.append(chosen[0])
         states.append(chosen[1])

@@ -15,6 +15,7 @@ from zabcheck.conformance.apache.jdwp import JvmExitedError
 from zabcheck.conformance.apache.server import StepFailedError
 from zabcheck.conformance.apache.state_comparison import compare_server
 from zabcheck.conformance.apache.steps import StepExecutor
+from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.conformance.in_process.ensemble import InProcessEnsemble, get_data_dir
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
@@ -41,7 +42,7 @@ def replay_counterexample(
 ) -> ServerReplayResult:
     """Replay a counterexample with client replies inserted, then release the servers and verify each write."""
     return replay_on_apache(
-        evaluator, *insert_reply_steps(evaluator, path, states), folder, jars, looks_after=True
+        evaluator, *insert_reply_steps(evaluator, path, states), folder, jars, verify_writes=True
     )
 
 
@@ -52,7 +53,7 @@ def replay_on_apache(
     folder: Path,
     jars: Path,
     *,
-    looks_after: bool = False,
+    verify_writes: bool = False,
 ) -> ServerReplayResult:
     """Execute ``path`` on servers started from ``jars``, and stop at the first divergence from ``states``.
 
@@ -75,7 +76,8 @@ def replay_on_apache(
     path, states = run.path, run.states
     _write_initial_disks(scope, folder, run.disks)
     ensemble = DebuggedEnsemble(scope, folder, jars, sends_log=syncs_from_disk_log(path))
-    steps, wrong, clients = 0, "", list[str]()
+    steps, clients = 0, list[str]()
+    divergence: Divergence | None
     try:
         try:
             ensemble.start(*(sid for sid in scope.sids if evaluator.is_running(states[0], sid)))
@@ -84,25 +86,32 @@ def replay_on_apache(
         executor = StepExecutor(ensemble, [step.instance for step in path])
         try:
             executor.apply_role_changes(evaluator.load_proxy(states[0]))
-            wrong = _await_agreement(evaluator, ensemble, states[0])
+            divergence = _await_agreement(evaluator, ensemble, states[0])
         except StepFailedError as error:
-            wrong = str(error)
+            divergence = error.divergence
         for index in range(len(path)):
-            if wrong:
+            if divergence:
                 break
             try:
                 executor.execute_step(index, evaluator.load_proxy(states[index]))
                 executor.apply_role_changes(evaluator.load_proxy(states[index + 1]))
-                wrong = _await_agreement(evaluator, ensemble, states[index + 1], executor.lagging_learners)
-            except (StepFailedError, JvmExitedError, *CLIENT_ERRORS) as error:
-                wrong = str(error)
-            if wrong:
+                divergence = _await_agreement(
+                    evaluator, ensemble, states[index + 1], executor.lagging_learners
+                )
+            except StepFailedError as error:
+                divergence = error.divergence
+            except JvmExitedError as error:
+                divergence = Divergence(DivergenceKind.DEBUGGER_DISCONNECTED, str(error))
+            except CLIENT_ERRORS as error:
+                divergence = Divergence(DivergenceKind.CLIENT_ERROR, str(error), type(error).__name__)
+            if divergence:
                 ensemble.require_healthy_host()
-                wrong = f"{run.name_step(index)}: {wrong}{_suggest_finer_scope(scope)}"
+                message = f"{run.name_step(index)}: {divergence.message}{_suggest_finer_scope(scope)}"
+                divergence = replace(divergence, message=message)
             else:
                 steps += 1
             evaluator.poll()
-        if looks_after and not wrong:
+        if verify_writes and not divergence:
             clients = ensemble.release_and_verify(
                 list(_list_pending_leaders(evaluator.load_proxy(states[-1])))
             )
@@ -110,17 +119,24 @@ def replay_on_apache(
         ensemble.close()
     return ServerReplayResult(
         run.count_trace_steps(steps),
-        wrong,
+        divergence.message if divergence else "",
         clients=tuple(clients),
         executed_by=f"unmodified servers of ZooKeeper {detect_release(jars)}",
+        divergence=divergence,
     )
 
 
 def _list_pending_leaders(state: ModelState) -> Iterator[int]:
     """Yield the leaders that do not serve yet and should time out, except those with a quorum to decide a reconfig."""
     for sid, me in state.servers.items():
-        supporters = frozenset(other.sid for other in state.servers.values() if sid in (other.sid, other.leader))
-        if me.is_leading and me.phase is not Phase.BROADCAST and not (me.membership and me.is_quorum(supporters)):
+        supporters = frozenset(
+            other.sid for other in state.servers.values() if sid in (other.sid, other.leader)
+        )
+        if (
+            me.is_leading
+            and me.phase is not Phase.BROADCAST
+            and not (me.membership and me.is_quorum(supporters))
+        ):
             yield sid
 
 
@@ -149,17 +165,19 @@ def syncs_from_disk_log(path: Iterable[PathStep]) -> bool:
 
 def _await_agreement(
     evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State, lagging: Container[int] = ()
-) -> str:
+) -> Divergence | None:
     """Poll until all servers except the ``lagging`` ones match ``state``. On timeout, return the first mismatch."""
     deadline = time.monotonic() + CONVERGENCE_TIMEOUT
     while True:
-        found = next(_compare_servers(evaluator.load_proxy(state), ensemble, lagging), "")
-        if not found or time.monotonic() > deadline:
-            return found
+        mismatch = next(_compare_servers(evaluator.load_proxy(state), ensemble, lagging), None)
+        if not mismatch or time.monotonic() > deadline:
+            return mismatch
         time.sleep(0.02)
 
 
-def _compare_servers(expected: ModelState, ensemble: DebuggedEnsemble, lagging: Container[int]) -> Iterator[str]:
+def _compare_servers(
+    expected: ModelState, ensemble: DebuggedEnsemble, lagging: Container[int]
+) -> Iterator[Divergence]:
     """Yield the current mismatches. A file that is unreadable because a server is changing it counts as one."""
     for sid in expected.servers:
         if sid not in lagging:
@@ -168,4 +186,6 @@ def _compare_servers(expected: ModelState, ensemble: DebuggedEnsemble, lagging: 
                     expected, sid, get_data_dir(ensemble.folder, sid), ensemble.servers.get(sid)
                 )
             except (OSError, UsageError) as error:
-                yield f"server {sid}: {error}"
+                yield Divergence(
+                    DivergenceKind.UNREADABLE_FILES, f"server {sid}: {error}", type(error).__name__
+                )

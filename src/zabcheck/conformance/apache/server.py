@@ -7,6 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.conformance.apache.jdwp import Breakpoint, BreakpointHit, JdwpClient
+from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.formats.wire.quorum_packets import TYPE_NAMES
 from zabcheck.formats.zxids import unpack_zxid
 from zabcheck.model.transaction import ZERO_ZXID, Zxid
@@ -28,6 +29,10 @@ IGNORED_PACKETS = {"PING", "REVALIDATE", "SYNC", ""}
 
 class StepFailedError(Exception):
     """A real server did not execute a model step, usually because no thread reached the expected breakpoint."""
+
+    def __init__(self, divergence: Divergence) -> None:
+        super().__init__(divergence.message)
+        self.divergence = divergence
 
 
 class DebuggedServer:
@@ -108,9 +113,9 @@ class DebuggedServer:
         self._capture_handler(hit)
         vm, handler = hit.vm, hit.captured["handler"]
         vm.invoke(hit.thread, vm.read_field(handler, "bufferedOutput"), "flush")
-        hit.captured["kind"] = TYPE_NAMES.get(
-            vm.read_field(hit.read_argument("p"), "type"), ""
-        ).removesuffix("ANDACTIVATE")
+        hit.captured["kind"] = TYPE_NAMES.get(vm.read_field(hit.read_argument("p"), "type"), "").removesuffix(
+            "ANDACTIVATE"
+        )
         return hit.captured["kind"] not in IGNORED_PACKETS
 
     def _on_packet_written(self, hit: BreakpointHit) -> bool:
@@ -210,7 +215,9 @@ class DebuggedServer:
 
     # -- waiting for and resuming threads --
 
-    def find_hit(self, name: str, learner: int | None = None, kind: str | None = None) -> BreakpointHit | None:
+    def find_hit(
+        self, name: str, learner: int | None = None, kind: str | None = None
+    ) -> BreakpointHit | None:
         """Return the oldest hit of the breakpoint ``name``, optionally filtered by learner and packet kind, or None.
 
         The name ``orphan`` selects the orphaned threads at the ``log`` breakpoint, which ``log`` itself excludes.
@@ -245,7 +252,10 @@ class DebuggedServer:
         )
 
     def wait_until(
-        self, condition: Callable[[], Any], missing: Callable[[], str], timeout: float = BREAKPOINT_TIMEOUT
+        self,
+        condition: Callable[[], Any],
+        on_timeout: Callable[[], Divergence],
+        timeout: float = BREAKPOINT_TIMEOUT,
     ) -> Any:
         """Poll ``condition`` and return its first truthy result.
 
@@ -255,11 +265,17 @@ class DebuggedServer:
         deadline = time.monotonic() + timeout
         while not (result := condition()):
             if self.vm.has_ended:
-                raise StepFailedError(f"server {self.sid} has ended")
+                raise StepFailedError(
+                    Divergence(DivergenceKind.SERVER_EXITED, f"server {self.sid} has ended")
+                )
             if self.vm.failure:
-                raise StepFailedError(f"the debugger of server {self.sid}: {self.vm.failure}")
+                raise StepFailedError(
+                    Divergence(
+                        DivergenceKind.DEBUGGER_ERROR, f"the debugger of server {self.sid}: {self.vm.failure}"
+                    )
+                )
             if time.monotonic() > deadline:
-                raise StepFailedError(missing())
+                raise StepFailedError(on_timeout())
             time.sleep(0.005)
         return result
 
@@ -286,8 +302,13 @@ class DebuggedServer:
             ]
         return f"it stands: {', '.join(descriptions) or 'nowhere'}"
 
-    def _describe_missing_hit(self, name: str, learner: int | None, kind: str | None) -> str:
+    def _describe_missing_hit(self, name: str, learner: int | None, kind: str | None) -> Divergence:
+        """Return the divergence for a breakpoint that no thread reached, listing where the threads are instead."""
         point = self.breakpoints[name.replace("orphan", "log")]
         location = f"{point.class_name}.{point.method}" + (f" with {kind}" if kind else "")
         for_learner = f" for server {learner}" if learner is not None else ""
-        return f"server {self.sid} does not come to {location}{for_learner}; {self.suspended_summary}"
+        return Divergence(
+            DivergenceKind.BREAKPOINT_NOT_REACHED,
+            f"server {self.sid} does not come to {location}{for_learner}; {self.suspended_summary}",
+            location,
+        )

@@ -1,61 +1,69 @@
-"""A run that real servers take another way, made shorter until every step of it is needed for that."""
+"""Shrinks a model run that diverges on Apache ZooKeeper, by delta debugging."""
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from zabcheck.conformance.apache.random_runs import ModelRun
+    from zabcheck.conformance.divergence import Divergence, DivergenceKind
     from zabcheck.conformance.result import ServerReplayResult
 
+# Every replay starts new JVMs, so this budget amounts to several minutes.
 MAX_SHRINK_REPLAYS = 40
-"""Runs that servers take to make one shorter: some minutes."""
+
+
+class DivergenceKey(NamedTuple):
+    """The identity of a divergence across runs. Runs with equal keys are assumed to show the same defect."""
+
+    transition: str
+    kind: DivergenceKind
+    subject: str
 
 
 class DivergingRun(NamedTuple):
-    """A run up to the step in which servers do something else."""
+    """A model run, truncated after the first step at which the real servers differ from the model."""
 
     run: ModelRun
-    message: str
+    divergence: Divergence
 
     @property
-    def kind(self) -> str:
-        """The transition and the thing that differs, without the servers and values of this run."""
-        what = re.split(r" is |;", self.message.rpartition("): ")[2])[0]
-        name = self.run.path[-1].instance.name if self.run.path else ""
-        return f"{name}: {re.sub(r'[0-9]+', 'N', what)}"
+    def key(self) -> DivergenceKey:
+        """The run's last transition with the kind of divergence, ignoring server ids and values."""
+        transition = self.run.path[-1].instance.name if self.run.path else ""
+        return DivergenceKey(transition, self.divergence.kind, self.divergence.subject)
 
 
-def truncate_at_divergence(run: ModelRun, played: ServerReplayResult) -> DivergingRun | None:
-    """The step in which servers parted from ``run``, if they did."""
-    return DivergingRun(run.truncate(played.steps + 1), played.difference) if played.difference else None
+def truncate_at_divergence(run: ModelRun, result: ServerReplayResult) -> DivergingRun | None:
+    """Return ``run`` up to and including the step at which its replay diverged, or None if the replay conformed."""
+    return DivergingRun(run.truncate(result.steps + 1), result.divergence) if result.divergence else None
 
 
 def shrink(
-    found: DivergingRun, differs: Callable[[ModelRun], DivergingRun | None]
+    diverging: DivergingRun, replay: Callable[[ModelRun], DivergingRun | None]
 ) -> Iterator[tuple[DivergingRun, bool]]:
-    """The same difference after ever fewer steps; true with the last one, if no single step can be left out of it.
+    """Yield (run, is_final) for successively shorter runs that diverge with the same key.
 
-    Ever smaller parts are left out (delta debugging), with all that is not possible without them. The model says at
-    once what is no run; servers are asked of the others.
+    Removes chunks of halving size, together with the steps that the model then disables. A candidate is passed to
+    ``replay`` only if it still ends in the diverging step. ``is_final`` is True once every single step has been tried,
+    and is never True if the replay budget runs out first.
     """
-    tries, size = 0, len(found.run.path) // 2
+    replays, size = 0, len(diverging.run.path) // 2
     while size:
-        first = 0
-        while first + size < len(found.run.path):
-            tried = found.run.remove_steps(first, first + size)
-            first += size
-            if tried.path[-1:] != found.run.path[-1:]:
+        start = 0
+        while start + size < len(diverging.run.path):
+            candidate = diverging.run.remove_steps(start, start + size)
+            start += size
+            if candidate.path[-1:] != diverging.run.path[-1:]:
                 continue
-            if tries == MAX_SHRINK_REPLAYS:
+            if replays == MAX_SHRINK_REPLAYS:
                 return
-            tries += 1
-            other = differs(tried)
-            if other and other.kind == found.kind:
-                found, first = other, first - size
-                yield found, False
+            replays += 1
+            smaller = replay(candidate)
+            if smaller and smaller.key == diverging.key:
+                diverging, start = smaller, start - size
+                yield diverging, False
         size //= 2
-    yield found, True
+    yield diverging, True

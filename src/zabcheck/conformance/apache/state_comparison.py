@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.conformance.in_process.writes import get_znode_path
 from zabcheck.formats.config import dynamic_files
 from zabcheck.formats.transactions import CreateTxn, decode_body
@@ -20,6 +21,7 @@ from zabcheck.model.zookeeper.state.messages import End, LeaderInfo, Role, Snap
 from zabcheck.model.zookeeper.state.storage import Files
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from pathlib import Path
 
     from zabcheck.conformance.apache.server import DebuggedServer
@@ -27,72 +29,109 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.proposals import Outstanding
+    from zabcheck.model.zookeeper.state.server import Server
 
 WRITE_BY_PATH = {get_znode_path(write): write for write in range(-99, 100) if write}
+# The name of each compared item in a divergence message.
+LABELS = {
+    DivergenceKind.ACCEPTED_EPOCH: "acceptedEpoch",
+    DivergenceKind.CURRENT_EPOCH: "currentEpoch",
+    DivergenceKind.STORED_TRANSACTIONS: "the transactions on disk",
+    DivergenceKind.LOG_RECORDS: "the log on disk",
+    DivergenceKind.SNAPSHOT_ZXID: "the zxid of the newest snapshot",
+    DivergenceKind.SNAPSHOT: "the newest snapshot",
+    DivergenceKind.CONFIGURATION: "the configuration",
+    DivergenceKind.LAST_SEEN_CONFIGURATION: "the last seen configuration on disk",
+    DivergenceKind.ROLE: "the role",
+    DivergenceKind.LAST_PROCESSED_ZXID: "lastProcessedZxid",
+    DivergenceKind.OUTSTANDING_PROPOSALS: "what is outstanding",
+    DivergenceKind.ALLOWED_TO_COMMIT: "allowedToCommit",
+    DivergenceKind.QUEUED_PACKETS: "the number of packets on their way to server {learner}",
+}
 
 
-def compare_server(state: State, sid: int, folder: Path, server: DebuggedServer | None) -> list[str]:
-    """Return the mismatches between server ``sid`` and the model. ``server`` is None if the process is down.
+class _Comparison(NamedTuple):
+    """One item of a server's state, as the model has it and as observed on the real server."""
 
-    A real learner notices a closed leader connection at once, while the model takes a separate step for that. Its
-    memory is not compared in between.
-    """
-    me = state.servers[sid]
-    has_lost_leader = me.connected and me.leader is not None and state.links[sid][me.leader].next_is(End)
-    files, model_files = read_files(folder), me.disk.value.files
-    accepted, current = read_epoch_files(folder)
-    pairs: list[tuple[str, object, object]] = [
-        ("acceptedEpoch", me.accepted_epoch, accepted),
-        ("currentEpoch", me.current_epoch, current),
-        ("the transactions on disk", _normalize_log(me.disk.log), _normalize_log(files.restore().log)),
+    kind: DivergenceKind
+    expected: object
+    actual: object
+    learner: int | None = None
+
+
+def compare_server(state: State, sid: int, folder: Path, server: DebuggedServer | None) -> list[Divergence]:
+    """Return the mismatches between server ``sid`` and the model. ``server`` is None if the process is down."""
+    files = read_files(folder)
+    comparisons = (
+        *_observe_disk(state.servers[sid], files, folder),
+        *_observe_memory(state, sid, files, server),
+    )
+    return [
+        Divergence(
+            kind,
+            f"server {sid}: {LABELS[kind].format(learner=learner)} is {format_value(actual)}, "
+            f"in the model {format_value(expected)}",
+        )
+        for kind, expected, actual, learner in comparisons
+        if actual != expected
     ]
-    if model_files:
-        pairs += [
-            ("the log on disk", model_files.records, files.records),
-            ("the zxid of the newest snapshot", model_files.snapshot_zxid, files.snapshot_zxid),
-            ("the newest snapshot", _normalize_log(model_files.snapshot), files.snapshot),
-        ]
+
+
+def _observe_disk(me: Server, files: Files, folder: Path) -> Iterator[_Comparison]:
+    """Pair the epochs, log, snapshot and configurations in a data directory with those of the model server ``me``."""
+    accepted, current = read_epoch_files(folder)
+    yield _Comparison(DivergenceKind.ACCEPTED_EPOCH, me.accepted_epoch, accepted)
+    yield _Comparison(DivergenceKind.CURRENT_EPOCH, me.current_epoch, current)
+    yield _Comparison(
+        DivergenceKind.STORED_TRANSACTIONS, _normalize_log(me.disk.log), _normalize_log(files.restore().log)
+    )
+    if model_files := me.disk.value.files:
+        yield _Comparison(DivergenceKind.LOG_RECORDS, model_files.records, files.records)
+        yield _Comparison(DivergenceKind.SNAPSHOT_ZXID, model_files.snapshot_zxid, files.snapshot_zxid)
+        yield _Comparison(DivergenceKind.SNAPSHOT, _normalize_log(model_files.snapshot), files.snapshot)
     if me.membership:
         committed, last_seen = (
             replace(configuration, lines=())
             for configuration in dynamic_files.read_configurations(folder.parents[1] / "zoo.cfg")
         )
-        pairs.append(("the configuration", me.membership.committed, committed))
+        yield _Comparison(DivergenceKind.CONFIGURATION, me.membership.committed, committed)
         saved = me.configuration if me.membership.is_unsaved else me.membership.last_seen
         if committed.version != ZERO_ZXID:
-            pairs.append(("the last seen configuration on disk", saved, last_seen))
+            yield _Comparison(DivergenceKind.LAST_SEEN_CONFIGURATION, saved, last_seen)
+
+
+def _observe_memory(
+    state: State, sid: int, files: Files, server: DebuggedServer | None
+) -> Iterator[_Comparison]:
+    """Pair the role, last zxid and leader state in a server's JVM with those in the model.
+
+    A real learner notices a closed leader connection at once, while the model takes a separate step for that. Its
+    memory is not compared in between.
+    """
+    me = state.servers[sid]
     if server is None:
-        pairs.append(("the role", me.role, Role.DOWN))
-    elif me.role is not Role.DOWN and not has_lost_leader:
-        pairs.append(("the role", me.role, server.role))
-        if server.vm.read_field(server.peer, "zkDb.initialized"):
-            last = server.vm.read_field(server.peer, "zkDb.dataTree.lastProcessedZxid")
-            pairs.append(("lastProcessedZxid", me.tree.zxid, unpack_zxid(last)))
-        elif me.role is Role.LOOKING:  # the server reloads its database before it votes
-            pairs.append(("lastProcessedZxid", me.tree.zxid, files.restore().zxid))
-        if me.is_leading:
-            pairs.append(
-                ("what is outstanding", format_outstanding(me.outstanding.value), read_outstanding(server))
-            )
-            pairs.append(
-                (
-                    "allowedToCommit",
-                    me.may_commit,
-                    server.vm.read_field(server.peer, "leader.allowedToCommit"),
-                )
-            )
-            for learner, links in state.links.items():
-                sent = count_expected_packets(links[sid].value) if learner != sid else 0
-                # A handler with nothing to send may have exited.
-                if sent and sent > (
-                    real := server.count_queued_packets(learner)
-                ):
-                    pairs.append((f"the number of packets on their way to server {learner}", sent, real))
-    return [
-        f"server {me.sid}: {what} is {format_value(real)}, in the model {format_value(said)}"
-        for what, said, real in pairs
-        if real != said
-    ]
+        yield _Comparison(DivergenceKind.ROLE, me.role, Role.DOWN)
+        return
+    has_lost_leader = me.connected and me.leader is not None and state.links[sid][me.leader].next_is(End)
+    if me.role is Role.DOWN or has_lost_leader:
+        return
+    yield _Comparison(DivergenceKind.ROLE, me.role, server.role)
+    if server.vm.read_field(server.peer, "zkDb.initialized"):
+        last = server.vm.read_field(server.peer, "zkDb.dataTree.lastProcessedZxid")
+        yield _Comparison(DivergenceKind.LAST_PROCESSED_ZXID, me.tree.zxid, unpack_zxid(last))
+    elif me.role is Role.LOOKING:  # the server reloads its database before it votes
+        yield _Comparison(DivergenceKind.LAST_PROCESSED_ZXID, me.tree.zxid, files.restore().zxid)
+    if not me.is_leading:
+        return
+    outstanding = format_outstanding(me.outstanding.value)
+    yield _Comparison(DivergenceKind.OUTSTANDING_PROPOSALS, outstanding, read_outstanding(server))
+    may_commit = server.vm.read_field(server.peer, "leader.allowedToCommit")
+    yield _Comparison(DivergenceKind.ALLOWED_TO_COMMIT, me.may_commit, may_commit)
+    for learner, links in state.links.items():
+        expected = count_expected_packets(links[sid].value) if learner != sid else 0
+        # A handler with nothing to send may have exited.
+        if expected and expected > (actual := server.count_queued_packets(learner)):
+            yield _Comparison(DivergenceKind.QUEUED_PACKETS, expected, actual, learner)
 
 
 def format_value(value: object) -> str:
@@ -112,7 +151,9 @@ def count_expected_packets(packets: tuple[Packet | End, ...]) -> int:
 
 def format_outstanding(proposals: tuple[Outstanding, ...]) -> str:
     """Format the model's outstanding proposals as ``zxid (acknowledging sids)``."""
-    return ", ".join(f"{proposal.txn.zxid} ({', '.join(map(str, sorted(proposal.acks)))})" for proposal in proposals)
+    return ", ".join(
+        f"{proposal.txn.zxid} ({', '.join(map(str, sorted(proposal.acks)))})" for proposal in proposals
+    )
 
 
 def read_outstanding(server: DebuggedServer) -> str:
@@ -126,7 +167,9 @@ def read_outstanding(server: DebuggedServer) -> str:
             for sid, _ in vm.read_map(vm.read_field(pair, "ackset.map"))
         }
         acks_by_zxid[unpack_zxid(vm.read_field(proposal, "packet.zxid"))] = sorted(acks)
-    return ", ".join(f"{proposed} ({', '.join(map(str, acks))})" for proposed, acks in sorted(acks_by_zxid.items()))
+    return ", ".join(
+        f"{proposed} ({', '.join(map(str, acks))})" for proposed, acks in sorted(acks_by_zxid.items())
+    )
 
 
 def read_files(folder: Path) -> Files:
@@ -139,7 +182,9 @@ def read_files(folder: Path) -> Files:
         for path, node in database.tree.nodes.items()
         if path in WRITE_BY_PATH
     )
-    return Files(records, make_log(*(Txn(unpack_zxid(czxid), write) for czxid, write in created)), unpack_zxid(newest))
+    return Files(
+        records, make_log(*(Txn(unpack_zxid(czxid), write) for czxid, write in created)), unpack_zxid(newest)
+    )
 
 
 def _normalize_log(log: Log) -> Log:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.conformance.apache.election_steps import ElectionSteps
 from zabcheck.conformance.apache.server import StepFailedError
+from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.conformance.in_process.ensemble import get_data_dir
 from zabcheck.model.configuration import Change, get_proposed_configuration
 from zabcheck.model.zookeeper.catalog.switches import LogThread, Sync
@@ -32,7 +33,12 @@ SYNC_BREAKPOINTS = {
 # Synchronization steps in which the learner's main thread appends to the log, one record at a time.
 LOGGING_SYNC_STEPS = {Sync.LOG_ALL, Sync.LOG_COMMITTED}
 # Leader transitions that may propose or commit, and so queue a packet for every learner.
-BROADCASTING_TRANSITIONS = {"leader_process_request", "leader_process_reconfig", "leader_process_ack", "log_thread_write"}
+BROADCASTING_TRANSITIONS = {
+    "leader_process_request",
+    "leader_process_reconfig",
+    "leader_process_ack",
+    "log_thread_write",
+}
 # A new election connection redelivers a stale vote, which can mislead a joining server, but only once.
 MAX_JOIN_ATTEMPTS = 3
 
@@ -65,7 +71,12 @@ class StepExecutor(ElectionSteps):
         self._index, instance = index, self._instances[index]
         action: Callable[..., None] | None = getattr(self, instance.name, None)
         if action is None:
-            raise StepFailedError(f"{instance.name} cannot be asked of real servers yet")
+            raise StepFailedError(
+                Divergence(
+                    DivergenceKind.UNSUPPORTED_TRANSITION,
+                    f"{instance.name} cannot be asked of real servers yet",
+                )
+            )
         self._before = before
         self._voting = {sid for sid, me in before.servers.items() if me.proposal}
         self._leaders = {sid for sid, me in before.servers.items() if me.is_leading}
@@ -124,11 +135,12 @@ class StepExecutor(ElectionSteps):
             self._start_election(server)
         leader_server = self._servers[leader]
         leader_server.wait_until(
-            lambda: leader_server.role is Role.LEADING, lambda: f"the votes do not elect server {leader}"
+            lambda: leader_server.role is Role.LEADING,
+            lambda: Divergence(DivergenceKind.LEADER_NOT_ELECTED, f"the votes do not elect server {leader}"),
         )
         leader_server.wait_until(
             lambda: all(self._servers[sid].proposed_leader == leader for sid in learners),
-            lambda: f"not all vote for server {leader}",
+            lambda: Divergence(DivergenceKind.VOTE_NOT_ADOPTED, f"not all vote for server {leader}"),
         )
         self._ensemble.heal_pairwise(learners)
         for sid in learners:
@@ -144,8 +156,12 @@ class StepExecutor(ElectionSteps):
         """
         server = self._servers[learner]
         server.will_lead = False
-        members = [self._servers[sid] for sid, me in self._before.servers.items() if leader in (sid, me.leader)]
-        epochs_differ = len({other.vm.read_field(other.peer, "currentVote.peerEpoch") for other in members}) > 1
+        members = [
+            self._servers[sid] for sid, me in self._before.servers.items() if leader in (sid, me.leader)
+        ]
+        epochs_differ = (
+            len({other.vm.read_field(other.peer, "currentVote.peerEpoch") for other in members}) > 1
+        )
         round_ = self._allocate_round()
         for other in members if epochs_differ else ():
             other.vm.write_field(other.vm.read_field(other.peer, "currentVote"), "electionEpoch", round_)
@@ -160,7 +176,11 @@ class StepExecutor(ElectionSteps):
             wrong_leader = server.elected_leader
             server.resume_at("connect")  # to the wrong leader, named by stale votes
             self._leave_role(server, wrong_leader)
-        raise StepFailedError(f"server {learner} does not find that server {leader} leads")
+        raise StepFailedError(
+            Divergence(
+                DivergenceKind.LEADER_NOT_FOUND, f"server {learner} does not find that server {leader} leads"
+            )
+        )
 
     def _allocate_round(self) -> int:
         """Return a round above every server's, so that stale votes (``lastMessageSent``) are ignored."""
@@ -187,7 +207,9 @@ class StepExecutor(ElectionSteps):
         leader_server = self._servers[leader]
         leader_server.wait_until(
             lambda: leader_server.register_handler(learner),
-            lambda: f"server {learner} does not connect to server {leader}",
+            lambda: Divergence(
+                DivergenceKind.LEARNER_NOT_CONNECTED, f"server {learner} does not connect to server {leader}"
+            ),
         )
 
     def leader_process_followerinfo(self, leader: int, learner: int) -> None:
@@ -282,7 +304,12 @@ class StepExecutor(ElectionSteps):
                     server.vm.resume(hit)
             return server.find_hit(target)
 
-        server.wait_until(try_advance, lambda: f"server {server.sid} does not come to {target}")
+        server.wait_until(
+            try_advance,
+            lambda: Divergence(
+                DivergenceKind.SYNC_STALLED, f"server {server.sid} does not come to {target}", target
+            ),
+        )
 
     # -- broadcast --
 
@@ -325,7 +352,9 @@ class StepExecutor(ElectionSteps):
             self._before.servers[leader].configuration,
             self._ensemble.aliased_layout.add_addresses,
         )
-        self._ensemble.writer.reconfigure(leader, add_addresses(old), add_addresses(change.apply_to(old) or old))
+        self._ensemble.writer.reconfigure(
+            leader, add_addresses(old), add_addresses(change.apply_to(old) or old)
+        )
         self._servers[leader].await_hit("log", None, "queued")
 
     def adopt_configuration(self, receiver: int, sender: int) -> None:
@@ -340,12 +369,19 @@ class StepExecutor(ElectionSteps):
             time.sleep(0.05)
             return server.config_version == new.version
 
-        server.wait_until(has_adopted, lambda: f"server {receiver} does not take {new} from a vote")
+        server.wait_until(
+            has_adopted,
+            lambda: Divergence(
+                DivergenceKind.CONFIGURATION_NOT_ADOPTED, f"server {receiver} does not take {new} from a vote"
+            ),
+        )
         if new.differs_from(self._before.servers[receiver].configuration):
             stop_flag = "electionAlg.messenger.wr.stop"
             server.wait_until(
                 lambda: server.vm.read_field(server.peer, stop_flag),
-                lambda: f"server {receiver} keeps its election",
+                lambda: Divergence(
+                    DivergenceKind.ELECTION_NOT_RESTARTED, f"server {receiver} keeps its election"
+                ),
             )
             server.resume_at("election")
             server.await_hit("election")
@@ -441,7 +477,7 @@ class StepExecutor(ElectionSteps):
             if leader and not server.find_hit("leave"):
                 self._ensemble.reset(server.sid, leader)
             if hit := server.find_hit("restore"):
-                server.vm.skip_method(stop)  # the snapshot was lost with the connection
+                server.vm.skip_method(hit)  # the snapshot was lost with the connection
             for name in ("leave",) if survives else ("leave", "log"):
                 if hit := server.find_hit(name):
                     server.vm.resume(hit)
@@ -451,7 +487,11 @@ class StepExecutor(ElectionSteps):
             return has_taken_over or server.find_hit("election") or server.find_hit("connect")
 
         server.wait_until(
-            try_leave, lambda: f"server {server.sid} does not look for a leader; {server.suspended_summary}"
+            try_leave,
+            lambda: Divergence(
+                DivergenceKind.ROLE_NOT_LEFT,
+                f"server {server.sid} does not look for a leader; {server.suspended_summary}",
+            ),
         )
         while hit := server.find_hit("apply"):
-            server.vm.skip_method(stop)  # the previous role's commit thread must apply nothing more
+            server.vm.skip_method(hit)  # the previous role's commit thread must apply nothing more

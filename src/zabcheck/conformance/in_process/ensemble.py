@@ -148,7 +148,7 @@ class InProcessEnsemble(State):
         data = notifications.encode_notification(notification, self._configurations[sender].config_text)
         (vote,) = ElectionDecoder(from_initiator=False).feed(data)
         decoded = notifications.decode_notification(vote)  # type: ignore[arg-type]
-        assert back is not None  # noqa: S101 - only a server without a database sends an empty vote
+        assert decoded is not None  # noqa: S101 - only a server without a database sends an empty vote
         return decoded
 
     def finish_step(self) -> None:
@@ -208,9 +208,9 @@ class SerializingOutbox(EnsembleOutbox):
         if isinstance(packet, messages.Snap):
             data += b"".join(append_signature(self._process.database.serialize()))
         (raw,) = QuorumDecoder(keep_payloads=True).feed(data)
-        decoded = (quorum_messages.decode_from_leader if me.is_leading else quorum_messages.decode_from_learner)(
-            raw
-        )
+        decoded = (
+            quorum_messages.decode_from_leader if me.is_leading else quorum_messages.decode_from_learner
+        )(raw)
         super().send(to, _to_model_packet(decoded))
 
     def open(self, leader: int) -> None:

@@ -12,7 +12,7 @@ from zabcheck.conformance.in_process.writes import to_model_value
 from zabcheck.conformance.result import DiskComparison, ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
 from zabcheck.implementation.disk.storage import read_epoch_files
-from zabcheck.model.zookeeper.transitions import replication as replication
+from zabcheck.model.zookeeper.transitions import replication
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -113,7 +113,9 @@ def _compare_disks(evaluator: Evaluator, state: Values, folder: Path) -> tuple[D
     rows = []
     for sid, me in expected.servers.items():
         accepted, current = read_epoch_files(get_data_dir(folder, sid))
-        stored = read_stored_state(get_data_dir(folder, sid), told_apart=evaluator.scope.tells_files_apart)
+        stored = read_stored_state(
+            get_data_dir(folder, sid), separate_files=evaluator.scope.tells_files_apart
+        )
         pairs: list[tuple[str, Any, Any]] = [
             ("acceptedEpoch", me.accepted_epoch, accepted),
             ("currentEpoch", me.current_epoch, current),

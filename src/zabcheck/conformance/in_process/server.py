@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 COMMITTED_LOG_SIZE = 1 << 20
 
 
-def read_stored_state(folder: Path, *, told_apart: bool) -> Stored:
+def read_stored_state(folder: Path, *, separate_files: bool) -> Stored:
     """Read a data directory as a model value, like ``FileTxnSnapLog.restore``.
 
     The result keeps the snapshot and the log separate only if ``separate_files`` is set.
@@ -38,7 +38,7 @@ def read_stored_state(folder: Path, *, told_apart: bool) -> Stored:
     base = load_newest_snapshot(folder, database) or 0
     records = make_log(*TransactionLog(folder).read())
     stored = Files(records, reconstruct_log(database), unpack_zxid(base)).restore()
-    return stored if told_apart else Stored(stored.log, stored.zxid, stored.base)
+    return stored if separate_files else Stored(stored.log, stored.zxid, stored.base)
 
 
 class FineStorageHistory(DiskHistory):
@@ -78,7 +78,9 @@ class InProcessServer:
 
     def _load_disk(self) -> None:
         """Load the snapshot, log and epochs from the files into the server's state."""
-        self._stored.disk.value = read_stored_state(self.folder, told_apart=self.me.scope.tells_files_apart)
+        self._stored.disk.value = read_stored_state(
+            self.folder, separate_files=self.me.scope.tells_files_apart
+        )
         self._stored.read_epochs()
 
     @property
@@ -116,7 +118,7 @@ class InProcessServer:
         The files are re-read with the crash recovery code.
         """
         me = self.me
-        on_disk = read_stored_state(self.folder, told_apart=me.scope.tells_files_apart)
+        on_disk = read_stored_state(self.folder, separate_files=me.scope.tells_files_apart)
         in_memory = me.disk.value
         for label, actual, expected in (
             ("acceptedEpoch", read_epoch_files(self.folder)[0], me.accepted_epoch),

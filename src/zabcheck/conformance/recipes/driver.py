@@ -18,7 +18,7 @@ from kazoo.protocol.states import Callback
 
 from zabcheck.checker import UsageError
 from zabcheck.conformance.recipes.kazoo_adapter import RECIPE_ERRORS, KazooAdapter
-from zabcheck.model.recipes import requests as requests
+from zabcheck.model.recipes import requests
 from zabcheck.model.recipes.service import clients
 
 if TYPE_CHECKING:
@@ -30,7 +30,9 @@ if TYPE_CHECKING:
 
 # After these errors, a write may or may not have been applied.
 INDETERMINATE_ERRORS = tuple(
-    error for error, recipe_error in RECIPE_ERRORS.items() if recipe_error in (requests.ConnectionLoss, requests.SessionExpired)
+    error
+    for error, recipe_error in RECIPE_ERRORS.items()
+    if recipe_error in (requests.ConnectionLoss, requests.SessionExpired)
 )
 
 # Retry connections and commands forever, at a constant interval.
@@ -242,11 +244,9 @@ class RecipeDriver:
             self.fatal_error = type(raised).__name__
         except UsageError as bug:
             self.recipe_error = bug
-        except Exception as mistake:  # noqa: BLE001 - the recipe is user code
+        except Exception as bug:  # noqa: BLE001 - the recipe is user code
             frame = traceback.extract_tb(bug.__traceback__)[-1]
-            self.recipe_error = UsageError(
-                f"{frame.filename}:{frame.lineno}: {type(bug).__name__}: {bug}"
-            )
+            self.recipe_error = UsageError(f"{frame.filename}:{frame.lineno}: {type(bug).__name__}: {bug}")
         with suppress(RuntimeError):  # the generator may yield again in a finally block
             generator.close()
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from kazoo import exceptions
 
 from zabcheck.conformance.recipes.paths import format_path, parse_path
-from zabcheck.model.recipes import requests as requests
+from zabcheck.model.recipes import requests
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -109,7 +109,8 @@ class KazooAdapter:
             if type(result) in RECIPE_ERRORS:
                 raise result
         return tuple(
-            self._decode_path(result) if isinstance(result, str) else getattr(result, "version", None) for result in results
+            self._decode_path(result) if isinstance(result, str) else getattr(result, "version", None)
+            for result in results
         )
 
     def encode_path(self, path: requests.Path) -> str:

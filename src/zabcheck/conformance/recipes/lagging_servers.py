@@ -83,7 +83,8 @@ class LaggingServers:
             yield
             target_zxid = self.leader_zxid
             wait_until(
-                lambda: all(self._read_zxid(sid) >= target_zxid for sid in sids), "a server does not get a write"
+                lambda: all(self._read_zxid(sid) >= target_zxid for sid in sids),
+                "a server does not get a write",
             )
 
     @contextmanager

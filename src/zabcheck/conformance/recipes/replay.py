@@ -25,8 +25,7 @@ from zabcheck.conformance.recipes.stepped_client import (
 )
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.implementation.errors import ServerError
-from zabcheck.model.recipes import requests as requests
-from zabcheck.model.recipes import service
+from zabcheck.model.recipes import requests, service
 from zabcheck.model.recipes.narration import describe_response, describe_wait
 
 if TYPE_CHECKING:
@@ -78,9 +77,11 @@ def replay_recipe(model: Coordination, run: ReplayedRun, ensemble: LocalEnsemble
             if mismatch := replay.execute_step(steps + 1):
                 return ServerReplayResult(steps, mismatch)
         steps = len(run.path)
-        stays = model.properties[run.result.property].kind is PropertyKind.FINAL
-        progress = replay.check_still_stuck() if stays else ""
-        return ServerReplayResult(steps, progress, clients=tuple(replay.describe_clients(stays=stays)))
+        expects_stuck = model.properties[run.result.property].kind is PropertyKind.FINAL
+        progress = replay.check_still_stuck() if expects_stuck else ""
+        return ServerReplayResult(
+            steps, progress, clients=tuple(replay.describe_clients(expects_stuck=expects_stuck))
+        )
     except ServerError as error:
         return ServerReplayResult(steps, str(error))
     finally:
@@ -103,7 +104,12 @@ class _RecipeReplay:
         self._names: dict[str, Any] = {str(client_id): client_id for client_id in names}
         self._clients = {
             client_id: SteppedClient(
-                client_id, self._servers.get_client_address(client_id), model.recipe, scope, self._use_resource, self._names
+                client_id,
+                self._servers.get_client_address(client_id),
+                model.recipe,
+                scope,
+                self._use_resource,
+                self._names,
             )
             for client_id in names
         }
@@ -130,21 +136,24 @@ class _RecipeReplay:
         if after.logged > before.logged:
             self._catch_up_before_write(number)
         if step in SERVER_REPLY_STEPS and (
-            self._applied[client_id] < after.applied[client_id] or (step is service.answer and client.has_pending_request)
+            self._applied[client_id] < after.applied[client_id]
+            or (step is service.answer and client.has_pending_request)
         ):
             self._catch_up(client_id)
-        request, hears_later = client.request, client_id in after.disconnected
-        response = self._perform(number, step, client, hears_later=hears_later)
-        if step in SILENT_STEPS or (step is service.lose and hears_later):
+        request, notices_later = client.request, client_id in after.disconnected
+        response = self._perform(number, step, client, notices_later=notices_later)
+        if step in SILENT_STEPS or (step is service.lose and notices_later):
             return ""
         client.resume_recipe(response)
         if client.task == after.tasks[client_id]:
             return ""
-        lag_note = ", as its server is not as far behind as in the model" * (self._applied[client_id] > after.applied[client_id])
+        lag_note = ", as its server is not as far behind as in the model" * (
+            self._applied[client_id] > after.applied[client_id]
+        )
         return f"{client_id} asks to {request}, and is told {_format_response(response, request)}{lag_note}"
 
     def _perform(
-        self, number: int, step: Callable[..., None], client: SteppedClient, *, hears_later: bool
+        self, number: int, step: Callable[..., None], client: SteppedClient, *, notices_later: bool
     ) -> Answer:
         """Perform the client or network action of a model step, and return the response for the recipe, if any."""
         client_id, spare = client.name, self._servers.spare_address
@@ -158,17 +167,19 @@ class _RecipeReplay:
         if step is service.use:
             return client.use_resource()
         if step is service.decide:
-            self._send_and_await_log(client.send_request, logged=not isinstance(client.request, requests.Sync))
+            self._send_and_await_log(
+                client.send_request, logged=not isinstance(client.request, requests.Sync)
+            )
         elif step is service.lose:
             was_pending = client.has_pending_request
             if self._arrives_late(number, client_id):
                 client.late_request = client.request
             else:
-                self._move_client(client, tells=hears_later)
+                self._move_client(client, reports_loss=notices_later)
             return client.await_response() if was_pending else CONNECTION_LOSS
         elif step is service.arrive:
             self._send_and_await_log(lambda: client.send_request(client.late_request))
-            self._move_client(client, tells=False)
+            self._move_client(client, reports_loss=False)
         elif step in (service.expire, service.reap):
             with self._servers.unblock_server(spare):
                 self._send_and_await_log(
@@ -192,11 +203,11 @@ class _RecipeReplay:
         if logged:
             wait_until(lambda: self._servers.leader_zxid > newest, "no write gets to the leader")
 
-    def _move_client(self, client: SteppedClient, *, tells: bool) -> None:
+    def _move_client(self, client: SteppedClient, *, reports_loss: bool) -> None:
         """Reconnect a client to a spare. With ``reports_loss``, its next wait for an event raises ConnectionLoss."""
         address = self._servers.move_client(client.name)
         with self._servers.unblock_server(address):
-            client.reconnect(address, tells=tells)
+            client.reconnect(address, reports_loss=reports_loss)
         self._applied[client.name] = self._committed
 
     def _arrives_late(self, number: int, client_id: Id) -> bool:
@@ -229,7 +240,9 @@ class _RecipeReplay:
             if next_reply is None or self._expected[next_reply].applied[client_id] != self._logged:
                 continue
             moves = any(
-                step in (service.lose, service.notice, service.reset) for position, step in later if position < next_reply
+                step in (service.lose, service.notice, service.reset)
+                for position, step in later
+                if position < next_reply
             )
             if moves and self._committed < self._logged:
                 self._catch_up()
@@ -247,10 +260,12 @@ class _RecipeReplay:
         for thread in threads:
             thread.join()
         tasks = self._expected[-1].tasks
-        freed = [str(client_id) for client_id, client in self._clients.items() if client.task != tasks[client_id]]
+        freed = [
+            str(client_id) for client_id, client in self._clients.items() if client.task != tasks[client_id]
+        ]
         return f"{' and '.join(freed)} went on once nothing was held up" if freed else ""
 
-    def describe_clients(self, *, stays: bool) -> Iterator[str]:
+    def describe_clients(self, *, expects_stuck: bool) -> Iterator[str]:
         """Yield one sentence per client on its claims or pending request, and its ephemeral znodes."""
         self._servers.unblock_replication()
         nodes = dict(self._walk_znodes("/"))
@@ -260,13 +275,16 @@ class _RecipeReplay:
                 description = " and ".join(f"{client_id} {claim}" for claim in client.claims)
             elif client_id not in waiting:
                 description = f"{client_id} has come to its end"
-            elif stays:
-                description = f"{client_id} still waits after {STUCK_SECONDS:g} seconds{', alone' * (waiting == [client_id])}"
+            elif expects_stuck:
+                alone = ", alone" if waiting == [client_id] else ""
+                description = f"{client_id} still waits after {STUCK_SECONDS:g} seconds{alone}"
             else:
                 description = describe_wait(client_id, client.request)
-            if not stays and not (event := client.await_event(EVENT_TIMEOUT)).error:
+            if not expects_stuck and not (event := client.await_event(EVENT_TIMEOUT)).error:
                 description += f" and is told {event.value}"
-            ephemerals = sorted(path for path, owner in nodes.items() if self._find_session_owner(owner) == client_id)
+            ephemerals = sorted(
+                path for path, owner in nodes.items() if self._find_session_owner(owner) == client_id
+            )
             yield description + (f"; its nodes: {', '.join(ephemerals)}" if ephemerals else "")
 
     def _find_session_owner(self, session: int) -> Id | None:
@@ -298,5 +316,7 @@ def _format_response(response: Answer, request: Any) -> str:
     if isinstance(request, requests.Exists):
         return describe_response(Answer(value and requests.Node(value.path), response.error), request)
     return (
-        describe_response(response, request) if response.error or isinstance(request, requests.READS) else str(value)
+        describe_response(response, request)
+        if response.error or isinstance(request, requests.READS)
+        else str(value)
     )

@@ -73,7 +73,11 @@ def list_expected_progress(run: ReplayedRun) -> list[ExpectedProgress]:
                 logged,
                 {client_id: logged - missing for client_id, missing in behind.items()},
                 {client_id: client.task for client_id, client in state.clients.items()},
-                frozenset(client_id for client_id, client in state.clients.items() if service.LOST in client.events.value),
+                frozenset(
+                    client_id
+                    for client_id, client in state.clients.items()
+                    if service.LOST in client.events.value
+                ),
             )
         )
     return progress

@@ -14,7 +14,7 @@ from zabcheck.checker import Answer, Process, Task
 from zabcheck.conformance.recipes.driver import REST_SECONDS, create_client, stop_client
 from zabcheck.conformance.recipes.kazoo_adapter import RECIPE_ERRORS, KazooAdapter
 from zabcheck.conformance.recipes.lagging_servers import WAIT_TIMEOUT, wait_until
-from zabcheck.model.recipes import requests as requests
+from zabcheck.model.recipes import requests
 from zabcheck.model.recipes.service import Session
 
 if TYPE_CHECKING:
@@ -152,7 +152,7 @@ class SteppedClient:
         """Access the protected resource with the token of the current ``Use`` request."""
         return Answer(self._use(self.request.token))
 
-    def reconnect(self, address: str, *, tells: bool) -> None:
+    def reconnect(self, address: str, *, reports_loss: bool) -> None:
         """Break the connection and reconnect to ``address``, keeping the session but no watches.
 
         With ``reports_loss``, the recipe's next wait for an event raises ConnectionLoss.
@@ -172,7 +172,7 @@ class SteppedClient:
         )
         connection._xid = xid  # noqa: SLF001
         self._events = queue.SimpleQueue()
-        if tells:
+        if reports_loss:
             self._events.put(CONNECTION_LOSS)
 
     def await_new_session(self) -> None:

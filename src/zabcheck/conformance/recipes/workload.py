@@ -147,7 +147,9 @@ class RecipeWorkload:
         if self._thread.is_alive() and self._terminates:
             self.result.is_unavailable = not self._admin.client_id
             waiting = () if self.result.is_unavailable else self._drivers
-            self.result.stuck = tuple(describe_wait(driver.name, driver.request) for driver in waiting if not driver.has_ended())
+            self.result.stuck = tuple(
+                describe_wait(driver.name, driver.request) for driver in waiting if not driver.has_ended()
+            )
         return self.result
 
     def _run_rounds(self) -> None:
