@@ -1,13 +1,10 @@
-"""Zab without bounds: a protocol in first-order logic, and why it is safe.
+"""Unbounded Zab as a first-order transition system, with an inductive invariant that proves its safety.
 
-=============  ===================================================================
-`protocol`     relations, axioms and transitions
-`invariant`    what holds in every reachable state, with the reason of each conjunct
-`safety`       the guarantees that follow
-`mutants`      changes of the protocol, each with a run that shows what it breaks
-`mistakes`     what it is called when a server of a real protocol does not keep a guard
-`instance`     small ensembles to run all this in
-=============  ===================================================================
+`protocol` defines the relations, axioms and transitions, `invariant` the conjuncts, and `safety` the properties that
+they imply. `mutants` checks that the proof can fail. The ``*_refinement`` modules map each step of an executable model
+to steps of this protocol.
+
+May import the other models, the modelling API and the formula language of `zabcheck.checker.proof`.
 """
 
 from dataclasses import replace

@@ -1,11 +1,10 @@
-"""The mistake of a server that takes a step without one of its guards: a sentence for each guard, by its name.
+"""The message for each guard of abstract Zab that a refined model can violate, keyed by the guard's name.
 
-The proof needs the guards as formulas; who reads a run needs to know what was missing, with the servers, epochs and
-transactions of the run in the places of the parameters.
+The placeholders are the parameters of the transition.
 """
 
 GUARD_MESSAGES = {
-    # Promises, and the beginning of an epoch.
+    # Discovery.
     "above all it accepted": "server {n} accepts epoch {e}, though it accepted that or a later one before",
     "promised to this epoch": "server {n} takes part in epoch {e}, which is not the one it accepted last",
     "nobody leads it": "server {n} accepts epoch {e} anew, though another server leads it already",
@@ -48,7 +47,7 @@ GUARD_MESSAGES = {
     "DeliversInOrder": "server {n} delivers a transaction after a later one",
     "observes": "server {n} delivers {t} as an observer does, and has a vote",
     "committed": "server {n} delivers {t}, which is not committed",
-    # Logs that are cut, and servers that start.
+    # Truncation and recovery.
     "initial history still counts": "server {n} is told to cut {t}, which epoch {e} began with",
     "committed still counts": "server {n} is told to cut {t}, which is committed",
     "nothing initial is lost": "server {n} cuts its log from {t} on, and loses what epoch {e} began with",

@@ -1,4 +1,4 @@
-"""Small ensembles in which abstract Zab can be run step by step."""
+"""Finite instances of abstract Zab, on which transitions can be executed without a solver."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ def ensemble(
     counter: int = 2,
     observers: tuple[str, ...] = (),
 ) -> Structure:
-    """The initial state of an ensemble.
+    """Build the initial state of a finite ensemble.
 
-    Quorums are the smallest majorities of the servers unless they are given, named by their members. Epochs are named
-    ``0``, ``1`` and so on, zxids ``1.1``, ``1.2``, ``2.1``; ``0.1`` is one that nobody proposes.
+    Quorums default to the minimal majorities and are named by their members. Epochs are named ``0``, ``1``, ... and
+    zxids ``1.1``, ``1.2``, ``2.1``, ... The zxid ``0.1`` is never proposed.
     """
     quorums = quorums or tuple(combinations(servers, len(servers) // 2 + 1))
-    everyone = (*servers, *observers)
+    all_servers = (*servers, *observers)
     zxids = ("0.1", *(f"{e}.{c}" for e in range(1, epochs + 1) for c in range(1, counter + 1)))
     domain = Domain(
         names={
-            "server": everyone,
+            "server": all_servers,
             "quorum": tuple("".join(members) for members in quorums),
             "epoch": tuple(map(str, range(epochs + 1))),
             "txn": zxids,
@@ -42,14 +42,14 @@ def ensemble(
         },
     )
     rigid = {
-        "member": frozenset((everyone.index(s), i) for i, members in enumerate(quorums) for s in members),
-        "observer": frozenset((everyone.index(s),) for s in observers),
+        "member": frozenset((all_servers.index(s), i) for i, members in enumerate(quorums) for s in members),
+        "observer": frozenset((all_servers.index(s),) for s in observers),
     }
     return build_initial_structure(theory, domain, rigid)
 
 
 def individuals(structure: Structure) -> Domain:
-    """Names for the individuals of z3: servers by letters, quorums by members, epochs by number, zxids as usual."""
+    """Name the elements of a z3 model: servers by letter, quorums by members, and zxids as ``epoch.counter``."""
     domain = structure.domain
     servers = tuple(ascii_uppercase[: len(domain.names["server"])])
     quorums = tuple(
@@ -68,5 +68,5 @@ def individuals(structure: Structure) -> Domain:
 
 
 def find_latest_epoch(structure: Structure, relation: str, server: int) -> int:
-    """The epoch that ``accepted`` or ``entered`` says of a server."""
-    return max(epoch for one, epoch in structure.relations[relation] if one == server)
+    """Return a server's acceptedEpoch or currentEpoch, given the relation ``accepted`` or ``entered``."""
+    return max(epoch for owner, epoch in structure.relations[relation] if owner == server)

@@ -1,8 +1,9 @@
-"""The reason why abstract Zab is safe: conjuncts that hold in the initial state and that no transition breaks.
+"""The inductive invariant of abstract Zab: its conjuncts hold initially, and every transition preserves them all.
 
-Two carry the argument, as in Paxos: what a later epoch left out was acknowledged by no quorum (`discarded`), and an
-epoch that a later one went back behind was acknowledged by no quorum (`void`); and it can never be, since in every
-quorum there is a server that has left the epoch without. All else says which histories, logs and reports there can be.
+As in Paxos, the proof rests on quorum intersection. No quorum has acknowledged, or can still acknowledge, a
+transaction that a later epoch omits (`discarded`), or the NEWLEADER of an epoch whose initial history a later epoch
+contradicts (`void`): every quorum has a server that left the epoch without acknowledging. The other conjuncts
+restrict the reachable histories, logs and ACKEPOCH reports.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The common part of the refinements: abstract steps, quorums by name, and the comparison of two states."""
+"""Building blocks of the refinement mappings: abstract steps, quorum names and state comparison."""
 
 from __future__ import annotations
 
@@ -12,37 +12,34 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.proof.finite_model import Structure
 
-AbstractStep = tuple[object, ...]
-EMPTY_HISTORY_ZXID = "0.1"
-"""The zxid up to which an empty history goes."""
+AbstractStep = tuple[object, ...]  # the transition's name, then its arguments
+EMPTY_HISTORY_ZXID = "0.1"  # smaller than every proposed zxid
 
 
 def format_last_zxid(txns: tuple[Any, ...]) -> str:
-    """The last zxid of a history."""
     return str(txns[-1].zxid) if txns else EMPTY_HISTORY_ZXID
 
 
 def format_zxids(txns: Iterable[Any]) -> tuple[str, ...]:
-    """The zxids of transactions."""
     return tuple(str(txn.zxid) for txn in txns)
 
 
 def adopt_history(name: object, epoch: int, last: str) -> Iterator[AbstractStep]:
-    """A server writes a history up to its last zxid, then currentEpoch, and acknowledges."""
+    """Yield the steps in which a server writes a history up to ``last``, writes currentEpoch and acks NEWLEADER."""
     yield "write_log", name, epoch, last
     yield "enter_epoch", name, epoch
     yield "acknowledge_newleader", name, epoch
 
 
 def choose_quorum(quorums: Iterable[tuple[object, ...]], members: Container[object]) -> str:
-    """A quorum of these servers; if they are too few, one that has most of them, so that a guard is false."""
-    return "".join(map(str, min(quorums, key=lambda quorum: sum(one not in members for one in quorum))))
+    """Name a quorum within ``members``. If none exists, name the closest one, so that the step's guard fails."""
+    return "".join(map(str, min(quorums, key=lambda quorum: sum(server not in members for server in quorum))))
 
 
 def compare_disk(
     structure: Structure, number: int, name: object, disk: tuple[int, int, tuple[str, ...]]
 ) -> Iterator[str]:
-    """The differences between a server's acceptedEpoch, currentEpoch and log and those in the theory, in words."""
+    """Describe each difference between a server's acceptedEpoch, currentEpoch and log and the abstract state."""
     accepted, entered, log = disk
     name = format_server_name(name)
     yield from describe_mismatch(
@@ -54,18 +51,18 @@ def compare_disk(
     yield from describe_mismatch(f"log of {name}", log, list_related_zxids(structure, "log", number))
 
 
-def describe_mismatch(what: str, concrete: object, abstract: object) -> Iterator[str]:
-    """A difference in words, if it is one."""
+def describe_mismatch(subject: str, concrete: object, abstract: object) -> Iterator[str]:
+    """Yield one message if the concrete and the abstract value differ."""
     if concrete != abstract:
-        yield f"{what} is {format_value(concrete)}; by the protocol it is {format_value(abstract)}"
+        yield f"{subject} is {format_value(concrete)}; by the protocol it is {format_value(abstract)}"
 
 
 def format_value(value: object) -> str:
-    """A number, or zxids."""
+    """Format an epoch or a tuple of zxids."""
     return join_with_and(value) or "nothing" if isinstance(value, tuple) else str(value)
 
 
 def list_related_zxids(structure: Structure, relation: str, individual: int) -> tuple[str, ...]:
-    """The zxids that are in a relation whose first argument is this individual, in their order."""
+    """Return, in order, the zxids that ``relation`` relates to a server or an epoch."""
     numbers = {row[-1] for row in structure.relations[relation] if row[0] == individual}
     return tuple(structure.domain.names["txn"][number] for number in sorted(numbers))

@@ -1,7 +1,7 @@
-"""Abstract Zab with a mistake put in: each is refuted by a conjunct that z3 cannot prove, and by a run.
+"""Mutants of abstract Zab, which show that the proof needs each rule.
 
-A conjunct that does not hold only shows that this invariant does not prove the mutant safe. The run shows that it is
-not. Mutants without a run are harmless: the same invariant proves them.
+A conjunct that z3 cannot prove shows only that this invariant is too weak for the mutant, so each unsafe mutant also
+has a concrete counterexample. A mutant without one is harmless: the same invariant proves it safe.
 """
 
 from __future__ import annotations
@@ -29,19 +29,19 @@ PROMISE_GUARD = "promised to this epoch"
 def expand_lead(
     epoch: str, leader: str, quorum: str, source: str, entered: str = "0", last: str = "0.1"
 ) -> StepSequence:
-    """A leader gets the promises of a quorum and starts its epoch with the history of ``source``."""
+    """Return the steps in which a leader collects a quorum's promises and starts with the history of ``source``."""
     promises = (("promise", server, epoch, leader) for server in quorum)
     return (*promises, ("newleader", leader, epoch, quorum, source, entered, last))
 
 
 def expand_adopt(epoch: str, servers: str, last: str = "0.1") -> StepSequence:
-    """Servers adopt the history of an epoch up to a zxid, in the right order."""
+    """Return the steps in which each server adopts an epoch's history up to ``last``."""
     in_order = "write_log {0} {1} {2}; enter_epoch {0} {1}; acknowledge_newleader {0} {1}"
     return parse_steps("; ".join(in_order.format(server, epoch, last) for server in servers))
 
 
 def expand_accept(epoch: str, zxid: str, servers: str) -> StepSequence:
-    """Servers log a proposal and acknowledge it."""
+    """Return the steps in which each server logs and acknowledges a proposal."""
     return tuple((name, server, epoch, zxid) for server in servers for name in ("append", "acknowledge"))
 
 
@@ -50,11 +50,10 @@ MACROS: dict[str, Callable[..., StepSequence]] = {
     "adopt": expand_adopt,
     "accept": expand_accept,
 }
-"""The words that stand for several steps."""
 
 
 def parse_steps(text: str) -> StepSequence:
-    """The steps of a run, with a semicolon between them: each a transition, or one of `SEVERAL`, and its arguments."""
+    """Parse steps separated by semicolons. Each is the name of a transition or macro, followed by its arguments."""
     words = (step.split() for step in text.split(";") if step.strip())
     return tuple(
         step
@@ -63,19 +62,16 @@ def parse_steps(text: str) -> StepSequence:
     )
 
 
-ESTABLISHED = "lead 1 A AB A; adopt 1 AB; establish 1 AB;"
-"""Epoch 1 is established by A and B."""
+ESTABLISHED = "lead 1 A AB A; adopt 1 AB; establish 1 AB;"  # A and B establish epoch 1
 PROPOSED = f"{ESTABLISHED} propose 1 1.1;"
 ACCEPTED = f"{PROPOSED} accept 1 1.1 AB;"
 COMMITTED = f"{ACCEPTED} commit 1 1.1 AB;"
-ORPHAN = f"{PROPOSED} accept 1 1.1 A;"
-"""Only A has logged 1.1."""
-RESUMED = f"{ORPHAN} lead 2 A AC A 1 1.1;"
-"""A leads epoch 2 with 1.1 in its initial history, C is its follower."""
+ORPHAN = f"{PROPOSED} accept 1 1.1 A;"  # only A has logged 1.1
+RESUMED = f"{ORPHAN} lead 2 A AC A 1 1.1;"  # A leads C in epoch 2, with 1.1 in the initial history
 
 
 def promise_again(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
-    """A server promises an epoch that it has accepted already to any other server that asks."""
+    """A server promises its accepted epoch again, to a different leader."""
     zab.promise(step, n, e, s)
     step.guards.clear()
     step.require("nothing later accepted", ~zab.left(n, e))
@@ -88,7 +84,7 @@ def promise_unrecorded(step: TransitionBuilder, n: Term, e: Term, s: Term) -> No
 
 
 def newleader_by_zxid(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
-    """The highest zxid wins, whatever the currentEpoch."""
+    """The leader selects the history with the highest zxid and ignores currentEpoch."""
     zab.newleader(step, s, e, q, n0, c, z)
     step.guards[:] = [g for g in step.guards if not g.name.startswith("none ")]
     n, t = zab.n, zab.t
@@ -105,27 +101,27 @@ def acknowledge_first(step: TransitionBuilder, n: Term, e: Term) -> None:
 
 
 def acknowledge_unlogged(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """A proposal is acknowledged when it arrives, not when it is in the log."""
+    """A follower acknowledges a proposal before logging it."""
     zab.acknowledge(step, n, e, t)
     step.guards.pop()
     step.require("was proposed", zab.history(e, t))
 
 
 def crash_loses_log(step: TransitionBuilder, n: Term) -> None:
-    """The log was not on the disk."""
+    """A crash loses the log, as if there had been no fsync."""
     zab.crash(step, n)
     step.assign(zab.log, n, zab.t, value=FALSE)
 
 
 def start_of(theory: Theory, mutant: Mutant) -> Structure:
-    """The initial state of the ensemble in which the run of a mutant is played."""
+    """Return the initial state on which a mutant's counterexample is executed."""
     if mutant.quorums:
         return ensemble(theory, tuple("".join(map("".join, mutant.quorums))), mutant.quorums)
     return ensemble(theory)
 
 
 def override_transition(name: str, function: Callable[..., None]) -> tuple[Transition]:
-    """A transition that replaces the one of this name."""
+    """Build the transition that replaces the one called ``name``."""
     return (replace(build_transition(function, PARAMETERS), name=name),)
 
 
@@ -282,6 +278,7 @@ MUTANTS = {
     )
 }
 
+# A run that takes every transition, in an ensemble with an observer O.
 EVERYTHING = parse_steps(
     """
     promise A 1 B; renew A 1 A; promise B 1 A; newleader A 1 AB A 0 0.1; adopt 1 AB; establish 1 AB;
@@ -293,4 +290,3 @@ EVERYTHING = parse_steps(
     propose 2 2.1; accept 2 2.1 BC; commit 2 1.1 BC; commit 2 1.2 BC; commit 2 2.1 BC; deliver C 2 2.1
     """
 )
-"""A run of the protocol with every transition, in an ensemble with an observer O."""

@@ -1,14 +1,14 @@
-"""Abstract Zab: the protocol without bounds, as first-order transitions.
+"""Abstract Zab: the unbounded protocol as first-order transitions.
 
-Servers, quorums, epochs and transactions are individuals of any number. A transaction is its zxid: zxids are totally
-ordered, and `ep` gives the epoch of each. A log is a set of transactions, whose order is that of the zxids. Nothing is
-ever taken out of a channel: a message that was sent may be received any number of times, in any order, or never.
+Servers, quorums, epochs and transactions are uninterpreted sorts of any size. A transaction is identified with its
+zxid; zxids are totally ordered, and `ep` returns their epoch. A log is a set of transactions, ordered by zxid. Messages
+are never consumed, so each may be received in any order, repeatedly, or never.
 
-Who is elected is left open: any server may ask for any epoch. Every election is therefore covered.
+Leader election is abstracted away: any server may propose any epoch, which covers every election algorithm.
 
-A follower adopts the leader's history in the order of ZooKeeper since ZOOKEEPER-4643: the log is written (cut by
-`truncate` and completed by `append`, one transaction at a time, or replaced by `write_log`), then currentEpoch
-(`enter_epoch`), then NEWLEADER is acknowledged (`acknowledge_newleader`). A server may crash between any two of them.
+A follower adopts the leader's history in the order that ZooKeeper has used since ZOOKEEPER-4643. It writes the log
+(incrementally with `truncate` and `append`, or whole with `write_log`), then currentEpoch (`enter_epoch`), and then
+acknowledges NEWLEADER (`acknowledge_newleader`). A server may crash between any two of these steps.
 """
 
 from __future__ import annotations
@@ -39,31 +39,30 @@ q, p = Quorum.variables("q p")
 e, a, b, c = Epoch.variables("e a b c")
 t, u, z = Txn.variables("t u z")
 
-zero = Function("zero", (), Epoch)()
-"""before all epochs: what a new server has accepted"""
+zero = Function("zero", (), Epoch)()  # the least epoch, and the acceptedEpoch of a new server
 _ep = Function("ep", (Txn,), Epoch)
 
 
 def ep(txn: Term) -> Term:
-    """The epoch in which a transaction was proposed."""
+    """Return the epoch in which a transaction was proposed."""
     return _ep(txn)
 
 
 member = Relation("member", (Server, Quorum), "a server is in a quorum", rigid=True)
 observer = Relation("observer", (Server,), "a server has no vote", rigid=True)
 
-# On the disk of a server. Epochs are numbers that are only compared: two relations each.
+# Durable server state. Each epoch number is encoded as two relations, ≥ and >, to stay in a decidable fragment.
 accepted = Relation("accepted", (Server, Epoch), "acceptedEpoch is this epoch or a later one")
 left = Relation("left", (Server, Epoch), "acceptedEpoch is later: the epoch will hear no more of the server")
 entered = Relation("entered", (Server, Epoch), "currentEpoch is this epoch or a later one")
 passed = Relation("passed", (Server, Epoch), "currentEpoch is later than this epoch")
 log = Relation("log", (Server, Txn), "a transaction is in the log")
 
-# In the memory of a server.
+# Volatile server state.
 written = Relation("written", (Server, Epoch), "the history of an epoch was written since the last start")
 delivered = Relation("delivered", (Server, Epoch, Txn), "delivered since the last start, as told in an epoch")
 
-# Messages, and what a leader knows.
+# Messages and leader state.
 promised = Relation("promised", (Server, Epoch, Server), "ACKEPOCH for an epoch went to a server who asked")
 reported = Relation("reported", (Server, Epoch, Txn), "the log that ACKEPOCH for an epoch reported")
 reported_entered = Relation(
@@ -82,19 +81,19 @@ acked = Relation("acked", (Server, Epoch, Txn), "a transaction was acknowledged 
 established = Relation("established", (Epoch,), "a quorum acknowledged NEWLEADER")
 committed = Relation("committed", (Epoch, Txn), "the leader of an epoch committed a transaction")
 
-# Ghosts, which no server knows: they are there for the invariant to speak of.
+# Ghost relations, which only the invariant reads.
 superseded = Relation("superseded", (Epoch,), "a later epoch was started")
 discarded = Relation("discarded", (Epoch, Txn), "of the history of an epoch, left out by a later one")
 void = Relation("void", (Epoch,), "a later epoch goes back behind the initial history of this one")
 
 
 def initial(epoch: Term, txn: Term) -> Formula:
-    """A transaction is in the initial history of an epoch: the part of its history that is older than it."""
+    """Return the formula "``txn`` is in the epoch's initial history", the part inherited from earlier epochs."""
     return history(epoch, txn) & (ep(txn) < epoch)
 
 
 def promise(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
-    """A server accepts an epoch that a prospective leader asks for, and reports its currentEpoch and its log."""
+    """A server accepts the epoch that a prospective leader proposes, and reports its currentEpoch and log."""
     step.require("above all it accepted", ~accepted(n, e))
     step.assign(accepted, n, a, value=a <= e)
     step.assign(left, n, a, value=a < e)
@@ -105,10 +104,10 @@ def promise(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
 
 
 def renew(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
-    """A server takes its promise back from the first server that asked, and gives it to another.
+    """A server transfers its promise for an epoch to another prospective leader.
 
-    For ``Zab.tla``, where both ends notice at once that they have parted, so that the first cannot count it any more. A
-    server of ZooKeeper answers an epoch that it has accepted with currentEpoch -1, which nobody counts
+    Only ``Zab.tla`` needs this step: both ends notice a disconnection at once, so the first leader no longer counts
+    the promise. ZooKeeper answers an already accepted epoch with currentEpoch -1, which no leader counts
     (``Learner.registerWithLeader``).
     """
     step.require("promised to this epoch", accepted(n, e) & ~left(n, e) & exists(m, promised(n, e, m)))
@@ -117,9 +116,9 @@ def renew(step: TransitionBuilder, n: Term, e: Term, s: Term) -> None:
 
 
 def newleader(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: Term, z: Term) -> None:
-    """With the promises of a quorum, a leader starts its epoch with the most recent history: that of ``n0``.
+    """With a quorum's promises, a leader starts its epoch with the most recent history, that of ``n0``.
 
-    ``c`` is the currentEpoch that was reported with it, ``z`` its last zxid, and any if it has none.
+    ``c`` is the currentEpoch that ``n0`` reported, and ``z`` its last zxid (arbitrary if its log is empty).
     """
     step.require("asked once", ~leads(e, s))
     step.require("a quorum promised", forall(n, member(n, q) >> promised(n, e, s)))
@@ -143,7 +142,7 @@ def newleader(step: TransitionBuilder, s: Term, e: Term, q: Term, n0: Term, c: T
 
 
 def start_epoch(step: TransitionBuilder, s: Term, e: Term, n0: Term) -> None:
-    """Start an epoch with the history that a server reported."""
+    """Start epoch ``e`` with the history that ``n0`` reported, and update the ghost relations."""
     step.insert(leads, e, s)
     step.insert(started, e)
     step.assign(history, e, t, value=reported(n0, e, t))
@@ -161,14 +160,14 @@ def start_epoch(step: TransitionBuilder, s: Term, e: Term, n0: Term) -> None:
 
 
 def require_accepted_epoch(step: TransitionBuilder, n: Term, e: Term) -> None:
-    """A server hears the leader of an epoch while it is the one that it accepted last."""
+    """Add the guard that ``e`` is exactly the acceptedEpoch of server ``n``."""
     step.require("promised to this epoch", accepted(n, e) & ~left(n, e))
 
 
 def write_log(step: TransitionBuilder, n: Term, e: Term, z: Term) -> None:
-    """A follower replaces its log by the leader's history up to a zxid, the initial history at least.
+    """A follower replaces its log with the leader's history up to a zxid that covers the initial history.
 
-    Where the log was completed piece by piece, nothing changes: the follower knows that it is complete.
+    After an incremental synchronization the log does not change; the step only marks the log as complete.
     """
     require_accepted_epoch(step, n, e)
     step.require("was sent NEWLEADER", started(e))
@@ -194,7 +193,7 @@ def enter_epoch(step: TransitionBuilder, n: Term, e: Term) -> None:
 
 
 def acknowledge_newleader(step: TransitionBuilder, n: Term, e: Term) -> None:
-    """A follower that has written both acknowledges NEWLEADER, and with it all that is in its log."""
+    """A follower that has written log and currentEpoch acknowledges NEWLEADER, and thereby its whole log."""
     require_accepted_epoch(step, n, e)
     step.require("the log was written", written(n, e))
     step.require("currentEpoch was written", entered(n, e))
@@ -209,13 +208,13 @@ def establish(step: TransitionBuilder, e: Term, q: Term) -> None:
 
 
 def propose(step: TransitionBuilder, e: Term, t: Term) -> None:
-    """The leader of an epoch proposes a transaction, with a zxid above all of its history."""
+    """The leader proposes a transaction whose zxid is greater than all in its history."""
     step.require("the epoch is established", established(e))
     extend_history(step, e, t)
 
 
 def extend_history(step: TransitionBuilder, e: Term, t: Term) -> None:
-    """Put a transaction of its epoch at the end of a history."""
+    """Append a new transaction of epoch ``e`` to that epoch's history."""
     step.require("somebody leads", started(e))
     step.require("a zxid of the epoch", equal(ep(t), e))
     step.require("above all of the history", forall(u, history(e, u) >> (u < t)))
@@ -228,7 +227,7 @@ def extend_history(step: TransitionBuilder, e: Term, t: Term) -> None:
 
 
 def log_next(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """Put the next transaction of a history at the end of a log."""
+    """Append the next transaction of epoch ``e``'s history to the log of server ``n``."""
     step.require("without a gap", forall(u, (history(e, u) & (u < t)) >> log(n, u)))
     step.ensure(
         "AppendsAtTheEnd",
@@ -239,7 +238,7 @@ def log_next(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
 
 
 def append(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """A follower logs the next transaction of the history, of the initial one too: a DIFF is written piece by piece."""
+    """A follower logs the next transaction of the history, either from a DIFF or from a proposal."""
     require_accepted_epoch(step, n, e)
     step.require("was proposed", history(e, t))
     step.require("nothing but the history", forall(u, log(n, u) >> history(e, u)))
@@ -264,7 +263,7 @@ def commit(step: TransitionBuilder, e: Term, t: Term, q: Term) -> None:
 
 
 def deliver(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """A follower delivers its log up to a transaction that the leader says is committed."""
+    """A follower delivers its log up to a committed transaction."""
     require_accepted_epoch(step, n, e)
     step.require("in the epoch", entered(n, e) & written(n, e))
     step.require("committed and logged", committed(e, t) & log(n, t))
@@ -276,7 +275,7 @@ def deliver(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
 
 
 def inform(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """An observer hears of a transaction when it is committed: it logs and delivers it, and acknowledges nothing."""
+    """An observer logs and delivers a committed transaction, without acknowledging it."""
     step.require("observes", observer(n))
     require_accepted_epoch(step, n, e)
     step.require("in the epoch", entered(n, e) & written(n, e))
@@ -293,9 +292,9 @@ def forget(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
 
 
 def truncate(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
-    """A follower gives up its log from ``t`` on: transactions that the epoch has not, or that are sent again.
+    """A follower truncates its log from ``t`` on; the epoch lacks these transactions or will resend them.
 
-    Others may have it committed since the leader said so; the follower has not heard of that.
+    They may have been committed since the leader sent TRUNC, but this follower has not delivered them.
     """
     require_accepted_epoch(step, n, e)
     step.require("was sent NEWLEADER", started(e))
@@ -311,9 +310,10 @@ def truncate(step: TransitionBuilder, n: Term, e: Term, t: Term) -> None:
 
 
 def recover(step: TransitionBuilder, n: Term, e: Term) -> None:
-    """A server that starts finds the history of an epoch in its log, and writes currentEpoch if that is earlier.
+    """A restarting server whose log holds a later epoch's history advances currentEpoch to that epoch.
 
-    It crashed between the two writes (``QuorumPeer.loadDataBase``, ZOOKEEPER-1653), and may have left the epoch since.
+    The server crashed between the two writes (``QuorumPeer.loadDataBase``, ZOOKEEPER-1653), and may have accepted a
+    still later epoch.
     """
     step.require("accepted", accepted(n, e))
     step.require("not entered", ~entered(n, e))
@@ -325,7 +325,7 @@ def recover(step: TransitionBuilder, n: Term, e: Term) -> None:
 
 
 def crash(step: TransitionBuilder, n: Term) -> None:
-    """A server crashes and starts again: the disk is what it was, the memory is empty."""
+    """A server crashes and restarts, losing its volatile state."""
     step.assign(written, n, a, value=FALSE)
     step.assign(delivered, n, a, t, value=FALSE)
 

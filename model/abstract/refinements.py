@@ -1,4 +1,4 @@
-"""The executable models that are mapped to abstract Zab, by their names."""
+"""The refinement mapping of each executable model, by model name."""
 
 from zabcheck.model.abstract.zab_refinement import ZabRefinement
 from zabcheck.model.abstract.zookeeper_refinement import ZooKeeperRefinement

@@ -1,7 +1,7 @@
-"""The guarantees of the protocol, which the invariant implies in states of any size.
+"""The safety properties that the inductive invariant implies, for ensembles of any size.
 
-Properties of single steps are stated where the step is (`ensure` in `protocol`): a started epoch has no leader yet, a
-zxid was never used before, an append goes to the end, deliveries come in order, nothing delivered is truncated.
+Step properties are stated with `ensure` in `protocol`: an epoch gets one leader, a zxid is used once, appends go to
+the end of the log, deliveries are in order, and no delivered transaction is truncated.
 """
 
 from __future__ import annotations

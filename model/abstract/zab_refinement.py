@@ -1,8 +1,8 @@
-"""Model `zab` as abstract Zab: the abstract steps that each of its steps is, and the comparison of the two states.
+"""The refinement mapping from the model `zab` to abstract Zab.
 
-Promises, histories of epochs and acknowledgements outlive, in the abstract protocol, the connections and roles of those
-who took part. The model keeps less; what it does keep must be the same: acceptedEpoch, currentEpoch, log and deliveries
-of every server.
+Each function that is named after a transition of `zab` yields the abstract steps that the transition performs. The
+abstract state remembers promises, histories and acknowledgements that the model forgets with a connection, so only
+each server's acceptedEpoch, currentEpoch, log and deliveries are compared.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 
 def _strip_server_prefix(argument: object) -> str:
-    """An argument of an abstract step: server s1 is 1 there and a quorum 12, as in model `zookeeper`."""
+    """Convert ``s1`` to ``1`` and the quorum ``s1s2`` to ``12``, the names in the abstract ensemble."""
     return str(argument).replace("s", "")
 
 
@@ -57,20 +57,21 @@ def _choose_quorum(state: State, members: set[Id]) -> str:
 
 
 def _map_promise(before: State, after: State, server: Id, leader: Id) -> Iterator[AbstractStep]:
+    """Yield a ``promise`` step if the server's acceptedEpoch changed."""
     epoch = after.servers[server].accepted_epoch
     if epoch != before.servers[server].accepted_epoch:
         yield "promise", server, str(epoch), leader
 
 
 def leader_process_cepoch(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
-    """A leader that has heard a quorum promises itself to its epoch."""
+    """Yield the leader's promise to itself, once a quorum has sent CEPOCH."""
     yield from _map_promise(before, after, leader, leader)
 
 
 def follower_process_newepoch(
     before: State, after: State, follower: Id, leader: Id
 ) -> Iterator[AbstractStep]:
-    """A follower promises itself; one that has done so before renews that, or repeats what it reported."""
+    """Yield the follower's promise, or ``renew`` if it accepted the epoch before and discovery is still running."""
     promise = tuple(_map_promise(before, after, follower, leader))
     yield from promise
     epoch = after.servers[follower].accepted_epoch
@@ -80,11 +81,11 @@ def follower_process_newepoch(
 
 
 def leader_process_ackepoch(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
-    """With a quorum of reports a leader starts its epoch, and is the first to adopt its history."""
+    """Yield ``newleader`` and the leader's adoption of that history, once a quorum has sent ACKEPOCH."""
     me = after.servers[leader]
     if me.phase is before.servers[leader].phase:
         return
-    reports = {peer: known.acke for peer, known in me.peers.items() if known.acke.present}
+    reports = {peer: info.acke for peer, info in me.peers.items() if info.acke.present}
     chosen = [peer for peer, report in reports.items() if report.txns == me.history.txns]
     source = max(chosen or reports, key=lambda peer: reports[peer].summary)
     entered = str(reports[source].summary[0])
@@ -96,20 +97,20 @@ def leader_process_ackepoch(before: State, after: State, leader: Id, _follower: 
 def follower_process_newleader(
     _before: State, after: State, follower: Id, _leader: Id
 ) -> Iterator[AbstractStep]:
-    """A follower that stays adopts history and epoch in one step."""
+    """Yield the adoption of history and epoch, unless the follower rejected NEWLEADER."""
     me = after.servers[follower]
     if me.role is Role.FOLLOWING:
         yield from _adopt_history(follower, me)
 
 
 def leader_process_ackld(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
-    """With a quorum of acknowledgements the epoch is established, its initial history committed and delivered."""
+    """Once a quorum has sent ACKLD, yield the steps that establish the epoch and deliver its initial history."""
     me = after.servers[leader]
     if me.phase is before.servers[leader].phase:
         return
     epoch, quorum = (
         str(me.current_epoch),
-        _choose_quorum(after, {p for p, known in me.peers.items() if known.ackld.present}),
+        _choose_quorum(after, {p for p, info in me.peers.items() if info.ackld.present}),
     )
     yield "establish", epoch, quorum
     for txn in me.history.txns:
@@ -118,14 +119,14 @@ def leader_process_ackld(before: State, after: State, leader: Id, _follower: Id)
 
 
 def deliver(before: State, after: State, server: Id, _leader: Id | None = None) -> Iterator[AbstractStep]:
-    """A server delivers up to the transaction that it is told, if that is a new one."""
-    now = get_delivered(after.servers[server])
-    if now and now != get_delivered(before.servers[server]):
-        yield "deliver", server, str(after.servers[server].current_epoch), str(now[-1].zxid)
+    """Yield a ``deliver`` step if the server delivered new transactions."""
+    txns = get_delivered(after.servers[server])
+    if txns and txns != get_delivered(before.servers[server]):
+        yield "deliver", server, str(after.servers[server].current_epoch), str(txns[-1].zxid)
 
 
 def leader_process_request(_before: State, after: State, leader: Id) -> Iterator[AbstractStep]:
-    """A leader proposes a transaction, and is the first to log and acknowledge it."""
+    """Yield the proposal, and the leader's own append and acknowledgement."""
     me = after.servers[leader]
     epoch, zxid = str(me.current_epoch), _format_last_zxid(me)
     yield "propose", epoch, zxid
@@ -134,7 +135,7 @@ def leader_process_request(_before: State, after: State, leader: Id) -> Iterator
 
 
 def follower_process_propose(before: State, after: State, follower: Id, leader: Id) -> Iterator[AbstractStep]:
-    """A follower logs a proposal, and acknowledges it; perhaps it does only one of both, or neither."""
+    """Yield ``append`` if the follower logged the proposal, and ``acknowledge`` if it sent ACK."""
     me, epoch = after.servers[follower], str(after.servers[follower].current_epoch)
     if me.history.length > before.servers[follower].history.length:
         yield "append", follower, epoch, _format_last_zxid(me)
@@ -144,7 +145,7 @@ def follower_process_propose(before: State, after: State, follower: Id, leader: 
 
 
 def leader_process_ack(before: State, after: State, leader: Id, _follower: Id) -> Iterator[AbstractStep]:
-    """A leader commits a transaction that a quorum has, and delivers it."""
+    """Yield the commit and the leader's delivery, if this ACK completed a quorum."""
     me = after.servers[leader]
     if me.last_committed != before.servers[leader].last_committed:
         quorum = _choose_quorum(after, set(me.history.acks_at(me.last_committed.index)))
@@ -153,10 +154,11 @@ def leader_process_ack(before: State, after: State, leader: Id, _follower: Id) -
 
 
 def restart(_before: State, _after: State, server: Id) -> Iterator[AbstractStep]:
-    """A crash."""
+    """Map a restart to the abstract ``crash`` step."""
     yield "crash", server
 
 
+# All other transitions are stuttering steps: they change only roles, connections and messages in flight.
 STEP_MAPPINGS: dict[str, Callable[..., Iterator[AbstractStep]]] = {
     f.__name__: f
     for f in (
@@ -171,14 +173,13 @@ STEP_MAPPINGS: dict[str, Callable[..., Iterator[AbstractStep]]] = {
         restart,
     )
 } | dict.fromkeys(("follower_process_commitld", "follower_process_commit"), deliver)
-"""Every other step changes nothing abstract: roles, connections, messages on their way."""
 
 
 class ZabRefinement:
-    """Model `zab` as abstract Zab."""
+    """The refinement mapping from the model `zab` to abstract Zab."""
 
     def start(self, theory: Theory, scope: Scope) -> Structure:
-        """No server has done anything."""
+        """Return the abstract initial state for a scope."""
         return ensemble(
             theory,
             tuple(map(_strip_server_prefix, server_ids(scope))),
@@ -187,17 +188,17 @@ class ZabRefinement:
         )
 
     def initial_steps(self, _state: State) -> tuple[()]:
-        """No steps: the one initial state corresponds to `start`."""
+        """Return no steps, because the only initial state corresponds to the abstract initial state."""
         return ()
 
     def steps(self, before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
-        """The abstract steps that a step of the model is."""
-        mapped = STEP_MAPPINGS.get(instance.name)
-        for name, *arguments in mapped(before, after, *instance.arguments) if mapped else ():
+        """Yield the abstract steps that one step of the model performs."""
+        mapping = STEP_MAPPINGS.get(instance.name)
+        for name, *arguments in mapping(before, after, *instance.arguments) if mapping else ():
             yield str(name), *map(_strip_server_prefix, arguments)
 
     def differences(self, state: State, structure: Structure) -> list[str]:
-        """Servers whose epochs, log or deliveries are not the abstract ones."""
+        """Describe where a server's epochs, log or deliveries differ from the abstract state."""
         return [
             difference
             for number, (name, server) in enumerate(state.servers.items())
@@ -213,4 +214,5 @@ class ZabRefinement:
 
 
 def _read_disk(server: Server) -> tuple[int, int, tuple[str, ...]]:
+    """Return a server's acceptedEpoch, currentEpoch and logged zxids."""
     return server.accepted_epoch, server.current_epoch, format_zxids(server.history.txns)

@@ -1,9 +1,10 @@
-"""Model `zookeeper` as abstract Zab: the changes of a step on disks, in roles and on the wire, as abstract steps.
+"""The refinement mapping from the model `zookeeper` to abstract Zab.
 
-The functions of a server do several things in one step, more of them at coarse grains. So a step is read off the
-states before and after it, server by server, in the order in which the protocol has its parts.
+One transition can perform several protocol steps, especially at a coarse grain. The abstract steps are therefore
+derived by comparing the states before and after it, in protocol order.
 
-A server has delivered what it has applied *and* has on disk: the commit thread may be ahead of the log thread.
+A transaction counts as delivered once it is both applied and on disk, because the commit thread may run ahead of
+the log thread.
 """
 
 from __future__ import annotations
@@ -42,37 +43,35 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
 EPOCH_STARTED_PHASES = frozenset({Phase.SYNCHRONIZATION, Phase.BROADCAST})
-"""the phases in which a leader has an epoch"""
 NEWLEADER_TRANSITIONS = frozenset({"learner_process_newleader", "learner_continue_sync"})
-"""the steps that answer NEWLEADER"""
 
 
 def list_minimal_quorums(scope: Scope) -> list[tuple[int, ...]]:
-    """The smallest quorums."""
     if scope.reconfigurations:
         raise UsageError(
             "the proof is of quorums that never change (docs/proof.md): leave out --reconfigurations"
         )
-    found: list[tuple[int, ...]] = []
+    minimal: list[tuple[int, ...]] = []
     for subset in nonempty_subsets(scope.voters):
-        if scope.is_quorum(frozenset(subset)) and not any(set(one) <= set(subset) for one in found):
-            found.append(subset)
-    return found
+        if scope.is_quorum(frozenset(subset)) and not any(set(quorum) <= set(subset) for quorum in minimal):
+            minimal.append(subset)
+    return minimal
 
 
 class _StepMapper:
-    """One step of the model, to be read."""
+    """Derives the abstract steps of one model step from the states before and after it."""
 
     def __init__(self, before: State, after: State, instance: Instance) -> None:
         self._before, self._after, self._transition = before, after, instance.name
         self._first_argument: object = instance.arguments[0]
-        self._ack_sender: object = instance.arguments[-1]
-        """the server whose acknowledgement came, if one did"""
+        self._ack_sender: object = instance.arguments[-1]  # meaningful only if the step processes an ACK
 
     def map_steps(self) -> Iterator[AbstractStep]:
-        """The abstract steps: first the promises of servers, then the steps that need them."""
-        servers = [(sid, had, self._after.servers[sid]) for sid, had in self._before.servers.items()]
-        for part in (
+        """Yield the abstract steps of all servers, ordered so that each step's guards are already established."""
+        servers = [
+            (sid, old_server, self._after.servers[sid]) for sid, old_server in self._before.servers.items()
+        ]
+        for mapper in (
             self._map_restart_and_promise,
             self._map_leadership,
             self._map_trunc,
@@ -81,39 +80,62 @@ class _StepMapper:
             self._map_commits,
             self._map_deliveries,
         ):
-            for sid, had, has in servers:
-                yield from part(sid, had, has)
+            for sid, old_server, new_server in servers:
+                yield from mapper(sid, old_server, new_server)
 
-    def _map_restart_and_promise(self, sid: int, had: Server, has: Server) -> Iterator[AbstractStep]:
-        """A server crashes, starts, or promises an epoch."""
-        if has.role is Role.DOWN and had.role is not Role.DOWN:
+    def _map_restart_and_promise(
+        self, sid: int, old_server: Server, new_server: Server
+    ) -> Iterator[AbstractStep]:
+        """Yield a server's ``crash``, ``recover`` and ``promise`` steps."""
+        if new_server.role is Role.DOWN and old_server.role is not Role.DOWN:
             yield "crash", sid
-        if had.role is Role.DOWN and has.current_epoch > had.current_epoch:
-            yield "recover", sid, has.current_epoch
-        if has.accepted_epoch > had.accepted_epoch:
-            yield "promise", sid, has.accepted_epoch, sid if has.leader is None else has.leader
+        if old_server.role is Role.DOWN and new_server.current_epoch > old_server.current_epoch:
+            yield "recover", sid, new_server.current_epoch
+        if new_server.accepted_epoch > old_server.accepted_epoch:
+            yield (
+                "promise",
+                sid,
+                new_server.accepted_epoch,
+                sid if new_server.leader is None else new_server.leader,
+            )
 
-    def _map_leadership(self, sid: int, had: Server, has: Server) -> Iterator[AbstractStep]:
-        """A leader starts its epoch with its own history, and is the first to adopt it; or it proposes."""
-        if has.is_leading and has.phase in EPOCH_STARTED_PHASES and had.phase not in EPOCH_STARTED_PHASES:
-            last = format_last_zxid(has.tree.log.txns)
-            yield "newleader", sid, has.epoch, self._choose_quorum(has.electing), sid, had.current_epoch, last
-            yield from adopt_history(sid, has.epoch, last)
-        if _is_serving_leader(had) and _is_serving_leader(has) and has.last_proposed != had.last_proposed:
-            yield "propose", has.epoch, has.last_proposed
+    def _map_leadership(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+        """Yield the steps of a leader that starts its epoch with its own history, or that proposes."""
+        if (
+            new_server.is_leading
+            and new_server.phase in EPOCH_STARTED_PHASES
+            and old_server.phase not in EPOCH_STARTED_PHASES
+        ):
+            last = format_last_zxid(new_server.tree.log.txns)
+            yield (
+                "newleader",
+                sid,
+                new_server.epoch,
+                self._choose_quorum(new_server.electing),
+                sid,
+                old_server.current_epoch,
+                last,
+            )
+            yield from adopt_history(sid, new_server.epoch, last)
+        if (
+            _is_serving_leader(old_server)
+            and _is_serving_leader(new_server)
+            and new_server.last_proposed != old_server.last_proposed
+        ):
+            yield "propose", new_server.epoch, new_server.last_proposed
 
-    def _map_trunc(self, sid: int, _had: Server, has: Server) -> Iterator[AbstractStep]:
-        """A leader tells a learner of its epoch to cut its log, and forgets its acknowledgements from there on."""
-        for learner in has.handlers:
+    def _map_trunc(self, sid: int, _had: Server, new_server: Server) -> Iterator[AbstractStep]:
+        """Yield ``forget`` for each learner of the current epoch to which the leader sent TRUNC."""
+        for learner in new_server.handlers:
             me = self._after.servers[learner]
             for packet in self._list_sent_packets(sid, learner):
-                if isinstance(packet, Trunc) and me.current_epoch == has.epoch:
+                if isinstance(packet, Trunc) and me.current_epoch == new_server.epoch:
                     for txn in me.disk.log.after(packet.zxid)[:1]:
-                        yield "forget", learner, has.epoch, txn.zxid
+                        yield "forget", learner, new_server.epoch, txn.zxid
 
-    def _map_log_changes(self, sid: int, had: Server, has: Server) -> Iterator[AbstractStep]:
-        """The changes of a server's log, and the acknowledgements that it sent for it."""
-        old, new, epoch = had.disk.log, has.disk.log, has.accepted_epoch
+    def _map_log_changes(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+        """Yield a server's appends, truncations and log replacements, and its acknowledgements of proposals."""
+        old, new, epoch = old_server.disk.log, new_server.disk.log, new_server.accepted_epoch
         added = new.txns[old.length :] if old.is_prefix_of(new) else ()
         if old.is_prefix_of(new):
             for txn in added:
@@ -122,51 +144,64 @@ class _StepMapper:
             yield "truncate", sid, epoch, old.txns[new.length].zxid
         else:
             yield "write_log", sid, epoch, format_last_zxid(new.txns)
-        if _is_serving_leader(had) and _is_serving_leader(has):
+        if _is_serving_leader(old_server) and _is_serving_leader(new_server):
             for txn in added:
                 yield "acknowledge", sid, epoch, txn.zxid
-        for packet in self._list_sent_packets(sid, has.leader):
+        for packet in self._list_sent_packets(sid, new_server.leader):
             if isinstance(packet, Ack) and packet.zxid.counter:
                 yield "acknowledge", sid, epoch, packet.zxid
 
-    def _map_newleader_ack(self, sid: int, had: Server, has: Server) -> Iterator[AbstractStep]:
-        """A learner writes currentEpoch, and acknowledges NEWLEADER; its log is as it should be by then."""
-        if self._transition not in NEWLEADER_TRANSITIONS or sid != self._first_argument or not has.is_learner:
+    def _map_newleader_ack(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+        """Yield the steps of a learner that writes currentEpoch or acknowledges NEWLEADER."""
+        if (
+            self._transition not in NEWLEADER_TRANSITIONS
+            or sid != self._first_argument
+            or not new_server.is_learner
+        ):
             return
-        todo = has.scope.switches.newleader if self._transition == "learner_process_newleader" else had.steps
-        for step in todo[: len(todo) - len(has.steps)]:
+        pending = (
+            new_server.scope.switches.newleader
+            if self._transition == "learner_process_newleader"
+            else old_server.steps
+        )
+        for step in pending[: len(pending) - len(new_server.steps)]:
             if step is Sync.EPOCH:
-                yield "write_log", sid, has.accepted_epoch, format_last_zxid(has.disk.log.txns)
-                yield "enter_epoch", sid, has.accepted_epoch
+                yield "write_log", sid, new_server.accepted_epoch, format_last_zxid(new_server.disk.log.txns)
+                yield "enter_epoch", sid, new_server.accepted_epoch
             elif step is Sync.ACK_NEWLEADER:
-                yield "acknowledge_newleader", sid, has.accepted_epoch
+                yield "acknowledge_newleader", sid, new_server.accepted_epoch
 
-    def _map_commits(self, _sid: int, had: Server, has: Server) -> Iterator[AbstractStep]:
-        """A leader establishes its epoch, and commits."""
-        if not _is_serving_leader(has):
+    def _map_commits(self, _sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+        """Yield the steps of a leader that establishes its epoch or commits proposals."""
+        if not _is_serving_leader(new_server):
             return
-        if not _is_serving_leader(had):
-            quorum = self._choose_quorum(had.supporting | has.supporting | {self._ack_sender})
-            yield "establish", has.epoch, quorum
-            for txn in has.tree.log:
-                yield "commit", has.epoch, txn.zxid, quorum
-        waiting = {each.txn for each in has.outstanding.value}
-        for each in had.outstanding.value:
-            if each.txn not in waiting:
-                yield "commit", has.epoch, each.txn.zxid, self._choose_quorum(each.acks | {self._ack_sender})
+        if not _is_serving_leader(old_server):
+            quorum = self._choose_quorum(old_server.supporting | new_server.supporting | {self._ack_sender})
+            yield "establish", new_server.epoch, quorum
+            for txn in new_server.tree.log:
+                yield "commit", new_server.epoch, txn.zxid, quorum
+        waiting = {proposal.txn for proposal in new_server.outstanding.value}
+        for proposal in old_server.outstanding.value:
+            if proposal.txn not in waiting:
+                yield (
+                    "commit",
+                    new_server.epoch,
+                    proposal.txn.zxid,
+                    self._choose_quorum(proposal.acks | {self._ack_sender}),
+                )
 
-    def _map_deliveries(self, sid: int, had: Server, has: Server) -> Iterator[AbstractStep]:
-        """A server delivers committed transactions."""
-        now = list_delivered(has)
-        if now and now != list_delivered(had):
-            yield "deliver", sid, has.current_epoch, format_last_zxid(now)
+    def _map_deliveries(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
+        """Yield ``deliver`` if the server delivered new transactions."""
+        txns = list_delivered(new_server)
+        if txns and txns != list_delivered(old_server):
+            yield "deliver", sid, new_server.current_epoch, format_last_zxid(txns)
 
     def _list_sent_packets(self, sender: int, to: int | None) -> tuple[Packet | End, ...]:
-        """The packets that this step put on a link and left there."""
+        """Return the packets that this step appended to the link from ``sender`` to ``to``."""
         if to is None:
             return ()
         old, new = self._before.links[to][sender].value, self._after.links[to][sender].value
-        kept = () if old == CLOSED_LINK else old  # a new connection begins with nothing
+        kept = () if old == CLOSED_LINK else old  # a new connection starts empty
         return new[len(kept) :] if new[: len(kept)] == kept else ()
 
     def _choose_quorum(self, members: frozenset[object]) -> str:
@@ -174,20 +209,19 @@ class _StepMapper:
 
 
 def _is_serving_leader(me: Server) -> bool:
-    """True if a server leads an established epoch."""
     return me.is_leading and me.phase is Phase.BROADCAST
 
 
 def list_delivered(me: Server) -> tuple[Txn, ...]:
-    """The transactions that a serving server has both applied and written to its disk."""
+    """Return the transactions that a serving server has both applied and logged."""
     return tuple(txn for txn in me.tree.log if txn in me.disk.log) if me.phase is Phase.BROADCAST else ()
 
 
 class ZooKeeperRefinement:
-    """Model `zookeeper` as abstract Zab."""
+    """The refinement mapping from the model `zookeeper` to abstract Zab."""
 
     def start(self, theory: Theory, scope: Scope) -> Structure:
-        """Every server has just started, with the history of an epoch 1 that all took part in."""
+        """Return the abstract state of a cold start: all servers restarted after committing epoch 1's history."""
         if scope.start == "divergent":
             raise UsageError(
                 "divergent disks are not mapped to the proved protocol: use --start cold or serving"
@@ -204,28 +238,28 @@ class ZooKeeperRefinement:
         return run[-1].structure if run else empty
 
     def initial_steps(self, state: State) -> Iterator[tuple[str, ...]]:
-        """The abstract steps from `start` to a serving ensemble; none for a cold start."""
+        """Yield the abstract steps from a cold start to ``state``, if that state has a serving leader."""
         for me in state.servers.values():
             if _is_serving_leader(me):
                 yield from (tuple(map(str, step)) for step in _script_serving_start(state, me))
 
     def steps(self, before: State, after: State, instance: Instance) -> Iterator[tuple[str, ...]]:
-        """The abstract steps that a step of the model is."""
+        """Yield the abstract steps that one step of the model performs."""
         for step in _StepMapper(before, after, instance).map_steps():
             yield tuple(map(str, step))
 
     def differences(self, state: State, structure: Structure) -> list[str]:
-        """Servers whose disk, deliveries, history or acknowledgements are not the abstract ones."""
-        everyone = structure.domain.names["server"]
+        """Describe where disks, deliveries, histories or counted ACKs differ from the abstract state."""
+        server_names = structure.domain.names["server"]
         return [
             difference
             for sid, me in state.servers.items()
-            for difference in _compare_server(me, everyone.index(str(sid)), structure)
+            for difference in _compare_server(me, server_names.index(str(sid)), structure)
         ]
 
 
 def _script_first_epoch(scope: Scope) -> Iterator[tuple[str, ...]]:
-    """The first server leads epoch 1, everybody logs its transactions, all is committed, and all stop."""
+    """Yield abstract steps in which the first voter leads epoch 1, commits the history, and all servers crash."""
     sids, leader, quorum = (
         tuple(map(str, scope.sids)),
         str(scope.voters[0]),
@@ -249,11 +283,11 @@ def _script_first_epoch(scope: Scope) -> Iterator[tuple[str, ...]]:
 
 
 def _script_serving_start(state: State, leader: Server) -> Iterator[AbstractStep]:
-    """The running servers adopt the leader's epoch and log, and deliver that log."""
+    """Yield abstract steps in which the running servers adopt the leader's epoch and log, and deliver that log."""
     epoch, last = leader.epoch, format_last_zxid(leader.tree.log.txns)
     running = [sid for sid, me in state.servers.items() if me.phase is Phase.BROADCAST]
     quorum = choose_quorum(
-        (each for each in list_minimal_quorums(state.scope) if leader.sid in each), running
+        (candidate for candidate in list_minimal_quorums(state.scope) if leader.sid in candidate), running
     )
     for sid in running:
         yield "promise", sid, epoch, leader.sid
@@ -268,6 +302,7 @@ def _script_serving_start(state: State, leader: Server) -> Iterator[AbstractStep
 
 
 def _compare_server(me: Server, number: int, structure: Structure) -> Iterator[str]:
+    """Describe each difference between one server and the abstract state."""
     sid = me.sid
     yield from compare_disk(
         structure, number, sid, (me.accepted_epoch, me.current_epoch, format_zxids(me.disk.log))
@@ -279,7 +314,7 @@ def _compare_server(me: Server, number: int, structure: Structure) -> Iterator[s
             list_related_zxids(structure, "delivered", number),
         )
     if me.is_leading and me.phase in EPOCH_STARTED_PHASES:
-        txns = (*me.tree.log, *me.to_apply.value, *(each.txn for each in me.outstanding.value))
+        txns = (*me.tree.log, *me.to_apply.value, *(proposal.txn for proposal in me.outstanding.value))
         yield from describe_mismatch(
             f"history of epoch {me.epoch}",
             format_zxids(txns),
@@ -289,13 +324,13 @@ def _compare_server(me: Server, number: int, structure: Structure) -> Iterator[s
 
 
 def _find_miscounted_acks(me: Server, structure: Structure) -> Iterator[str]:
-    """Acknowledgements that a leader counts and that there are not."""
+    """Describe each ACK that the leader counts but the abstract state does not contain."""
     names = structure.domain.names
     for sid in me.supporting:
         if (names["server"].index(str(sid)), me.epoch) not in structure.relations["adopted"]:
             yield f"server {me.sid} counts an ACK of NEWLEADER that server {sid} did not give"
-    for each in me.outstanding.value:
-        zxid = names["txn"].index(str(each.txn.zxid))
-        for sid in each.acks:
+    for proposal in me.outstanding.value:
+        zxid = names["txn"].index(str(proposal.txn.zxid))
+        for sid in proposal.acks:
             if (names["server"].index(str(sid)), me.epoch, zxid) not in structure.relations["acked"]:
-                yield f"server {me.sid} counts the ACK of {each.txn.zxid} by server {sid}, which was told to cut that"
+                yield f"server {me.sid} counts the ACK of {proposal.txn.zxid} by server {sid}, which was told to cut that"

@@ -1,5 +1,6 @@
-"""Protocols that others published, from a puzzle to Raft, each with the number of states that others counted.
+"""Textbook protocols, from a puzzle to Raft, each with a state count published or measured independently.
 
-`docs/examples.md` goes through them in this order. Each is one file that needs nothing but `zabcheck.checker`, to be
-copied as the beginning of a model of one's own.
+``docs/examples.md`` introduces them in order of difficulty. Each is one file that users can copy as a starting point.
+
+May import only `zabcheck.checker`.
 """

@@ -1,4 +1,4 @@
-"""Election on a ring: every candidate sends its number around, and the smallest one comes back.
+"""Leader election on a ring: every candidate forwards its id, and only the smallest id completes the circle.
 
 - Paper: E. Chang and R. Roberts, An improved algorithm for decentralized extrema-finding in circular configurations of
   processes, 1979.
@@ -27,7 +27,7 @@ class Scope:
 
 @dataclass
 class Node:
-    """A node, and the numbers that have arrived and were not looked at, in any order."""
+    """A node. ``stands`` marks a candidate, and ``inbox`` holds the unprocessed ids in no particular order."""
 
     stands: bool
     result: str
@@ -37,7 +37,7 @@ class Node:
 
 @dataclass
 class State:
-    """The ring, by the numbers of its nodes: each sends to the next one."""
+    """The nodes by id. Each node sends to its successor."""
 
     nodes: dict[int, Node]
 
@@ -46,25 +46,24 @@ model = Model("chang-roberts", "Chang and Roberts' election of a leader on a rin
 
 
 def nodes(scope: Scope) -> range:
-    """The nodes in the order of the ring."""
     return range(scope.nodes)
 
 
 def arrivals(scope: Scope) -> list[tuple[int, int]]:
-    """Every node with every number that may arrive there."""
+    """Return every pair of a node and an id that it may receive."""
     return list(product(nodes(scope), nodes(scope)))
 
 
 @model.initial
 def initial(scope: Scope) -> Iterator[State]:
-    """Any of the nodes may stand for election: that makes several initial states."""
+    """Any subset of the nodes may be candidates, so there are several initial states."""
     for standing in product((False, True), repeat=scope.nodes):
         yield State({i: Node(stands, "open" if stands else "lost") for i, stands in enumerate(standing)})
 
 
 @model.transition(over=nodes)
 def start(s: State, me: int) -> None:
-    """A node begins. If it stands for election, it sends its number."""
+    """A node starts, and sends its id if it is a candidate."""
     require(not s.nodes[me].started)
     s.nodes[me].started = True
     if s.nodes[me].stands:
@@ -73,7 +72,7 @@ def start(s: State, me: int) -> None:
 
 @model.transition(over=arrivals)
 def receive(s: State, me: int, number: int) -> None:
-    """A node that gets its own number has won. Larger ones go no further, as long as it has not lost."""
+    """A node wins on receiving its own id. It forwards smaller ids, and all ids once it has lost."""
     mine = s.nodes[me]
     require(mine.started)
     require(number in mine.inbox)
@@ -87,7 +86,7 @@ def receive(s: State, me: int, number: int) -> None:
 
 @model.invariant(over=nodes)
 def smallest(s: State, me: int) -> bool:
-    """The winner stood for election with the smallest number, and all others have lost."""
+    """The winner is the candidate with the smallest id, and all other nodes have lost."""
     return s.nodes[me].result != "won" or all(
         node.result == "lost" and not (node.stands and other < me)
         for other, node in s.nodes.items()
@@ -96,11 +95,11 @@ def smallest(s: State, me: int) -> bool:
 
 
 def is_open(s: State) -> bool:
-    """True while some node can still win."""
+    """Return whether some node can still win."""
     return any(node.result == "open" for node in s.nodes.values())
 
 
 @model.eventually(when=is_open)
 def elected(s: State) -> bool:
-    """If anybody stands for election, somebody wins."""
+    """If there is a candidate, some node eventually wins."""
     return any(node.result == "won" for node in s.nodes.values())

@@ -1,4 +1,4 @@
-"""Detecting that all nodes of a ring are done, although they wake each other: a token goes round and collects colours.
+"""Termination detection on a ring whose nodes can reactivate each other, with a circulating coloured token.
 
 - Paper: E. W. Dijkstra, W. H. J. Feijen and A. J. M. van Gasteren, Derivation of a termination detection algorithm for
   distributed computations (EWD 840), 1983.
@@ -27,7 +27,7 @@ class Scope:
 
 @dataclass
 class Node:
-    """A node works or not. It is black if it has woken somebody whom the token had already passed."""
+    """A node. It turns black when it activates a node that the token may already have passed."""
 
     active: bool
     black: bool
@@ -46,13 +46,12 @@ model = Model("ewd840", "Dijkstra's detection of termination on a ring", Scope)
 
 
 def nodes(scope: Scope) -> range:
-    """The nodes in the order of the ring."""
     return range(scope.nodes)
 
 
 @model.initial
 def initial(scope: Scope) -> Iterator[State]:
-    """Anything may be the case, but for the token: it is black, so nothing is concluded from it."""
+    """The initial state is arbitrary, except that the token is black, so that the first round is inconclusive."""
     for token in nodes(scope):
         for colours in product(product((False, True), repeat=2), repeat=scope.nodes):
             yield State({i: Node(*colour) for i, colour in enumerate(colours)}, token)
@@ -60,7 +59,7 @@ def initial(scope: Scope) -> Iterator[State]:
 
 @model.transition()
 def begin_round(s: State) -> None:
-    """Node 0 has the token back and has learned nothing: it sends a white one."""
+    """After an inconclusive round, node 0 sends a white token."""
     require(s.token == 0)
     require(s.token_black or s.nodes[0].black)
     s.token = len(s.nodes) - 1
@@ -70,7 +69,7 @@ def begin_round(s: State) -> None:
 
 @model.transition(over=nodes)
 def pass_token(s: State, me: int) -> None:
-    """A node that is done passes the token on, and its colour with it. In a round that is lost, all do."""
+    """A node passes the token on once it is passive or the round is inconclusive. A black node blackens the token."""
     require(me > 0)
     require(s.token == me)
     require(not s.nodes[me].active or s.nodes[me].black or s.token_black)
@@ -82,7 +81,7 @@ def pass_token(s: State, me: int) -> None:
 
 @model.transition(over=nodes, fair=False)
 def wake(s: State, me: int) -> None:
-    """A node that works gives work to any other."""
+    """An active node activates another node."""
     require(s.nodes[me].active)
     other = choose(other for other in s.nodes if other != me)
     s.nodes[other].active = True
@@ -92,27 +91,27 @@ def wake(s: State, me: int) -> None:
 
 @model.transition(over=nodes, fair=False)
 def finish(s: State, me: int) -> None:
-    """A node is done, for now."""
+    """A node becomes passive."""
     s.nodes[me].active = False
 
 
 def all_done(s: State) -> bool:
-    """True if nobody works."""
+    """Return whether all nodes are passive."""
     return not any(node.active for node in s.nodes.values())
 
 
 def is_detected(s: State) -> bool:
-    """True if node 0 may conclude that nobody works."""
+    """Return whether node 0 may conclude that all nodes are passive."""
     return s.token == 0 and not s.token_black and not s.nodes[0].black and not s.nodes[0].active
 
 
 @model.invariant()
 def sound(s: State) -> bool:
-    """Termination is detected only when all are done."""
+    """Termination is detected only when all nodes are passive."""
     return not is_detected(s) or all_done(s)
 
 
 @model.eventually(when=all_done)
 def detected(s: State) -> bool:
-    """Termination is detected once all are done."""
+    """Termination is eventually detected once all nodes are passive."""
     return is_detected(s)

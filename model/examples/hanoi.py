@@ -22,7 +22,7 @@ class Scope:
 
 @dataclass
 class State:
-    """The peg of every disk. That is all: on a peg, disks can lie in one order only."""
+    """The peg of every disk. The order on a peg follows from the sizes."""
 
     peg: dict[int, str]
 
@@ -31,12 +31,12 @@ model = Model("hanoi", "The Tower of Hanoi, a first model", Scope)
 
 
 def disks(scope: Scope) -> range:
-    """The disks by size."""
+    """Return the disks, numbered by size."""
     return range(1, scope.disks + 1)
 
 
 def moves(scope: Scope) -> list[tuple[int, str]]:
-    """Every disk with every peg that it may go to."""
+    """Return every pair of a disk and a target peg."""
     return [(disk, peg) for disk in disks(scope) for peg in PEGS]
 
 
@@ -48,7 +48,7 @@ def initial(scope: Scope) -> State:
 
 @model.transition(over=moves)
 def move(s: State, disk: int, to: str) -> None:
-    """A disk moves, if no smaller one lies on it or where it goes."""
+    """A disk moves if no smaller disk is on its peg or on the target peg."""
     require(all(s.peg[smaller] not in (s.peg[disk], to) for smaller in range(1, disk)))
     s.peg[disk] = to
 

@@ -1,4 +1,4 @@
-"""Mutual exclusion without a referee: processes order their requests by logical clocks.
+"""Distributed mutual exclusion without a coordinator: processes order their requests by logical clocks.
 
 - Paper: L. Lamport, Time, clocks, and the ordering of events in a distributed system, 1978.
 - Specification: LamportMutex in the TLA+ examples.
@@ -15,7 +15,7 @@ from zabcheck.checker import Channel, Model, SetOf, option, require
 
 @dataclass(frozen=True)
 class Scope:
-    """The bounds."""
+    """The number of processes and the clock bound."""
 
     processes: int = option(3, "processes", minimum=1)
     clock: int = option(6, "the latest time that a clock shows", minimum=1)
@@ -23,24 +23,24 @@ class Scope:
 
 @dataclass(frozen=True)
 class Request:
-    """Somebody wants to enter since this time."""
+    """A request to enter the critical section, with the sender's timestamp."""
 
     time: int
 
 
 @dataclass(frozen=True)
 class Acknowledgement:
-    """The request has arrived."""
+    """The reply to a `Request`."""
 
 
 @dataclass(frozen=True)
 class Release:
-    """Somebody has left."""
+    """The sender has left the critical section."""
 
 
 @dataclass
 class Process:
-    """A process, with the time of everybody's request as far as it knows; 0 is no request."""
+    """A process. ``requests`` holds the timestamp of each known request, or 0 for none."""
 
     requests: dict[int, int]
     inbox: dict[int, Channel[Request | Acknowledgement | Release]]
@@ -51,7 +51,7 @@ class Process:
 
 @dataclass
 class State:
-    """The processes. Between any two of them, messages arrive in the order in which they were sent."""
+    """The processes, connected pairwise by FIFO channels."""
 
     scope: Scope
     processes: dict[int, Process]
@@ -61,18 +61,18 @@ model = Model("lamport-mutex", "Lamport's mutual exclusion with logical clocks",
 
 
 def processes(scope: Scope) -> range:
-    """The processes. They are numbers, not ids, since the smaller one goes first if times are equal."""
+    """Return the processes as integers, not `Id` values, because their order breaks timestamp ties."""
     return range(scope.processes)
 
 
 def links(scope: Scope) -> list[tuple[int, int]]:
-    """Every process with every other."""
+    """Return every ordered pair of processes."""
     return list(permutations(processes(scope), 2))
 
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """Nobody has asked for anything."""
+    """No process has made a request."""
     everybody = processes(scope)
     requests = dict.fromkeys(everybody, 0)
     return State(
@@ -81,7 +81,7 @@ def initial(scope: Scope) -> State:
 
 
 def broadcast(s: State, me: int, message: Request | Release) -> None:
-    """Send a message to all others."""
+    """Send a message to all other processes."""
     for other, process in s.processes.items():
         if other != me:
             process.inbox[me].send(message)
@@ -89,7 +89,7 @@ def broadcast(s: State, me: int, message: Request | Release) -> None:
 
 @model.transition(over=processes)
 def ask(s: State, me: int) -> None:
-    """A process asks all others to let it in."""
+    """A process broadcasts a request to enter."""
     mine = s.processes[me]
     require(mine.requests[me] == 0)
     mine.requests[me] = mine.clock
@@ -99,7 +99,7 @@ def ask(s: State, me: int) -> None:
 
 @model.transition(over=links)
 def hear_request(s: State, me: int, other: int) -> None:
-    """A process notes a request, and moves its clock past it."""
+    """A process records and acknowledges a request, and advances its clock past the timestamp."""
     mine = s.processes[me]
     request = mine.inbox[other].take(Request)
     mine.requests[other] = request.time
@@ -110,14 +110,14 @@ def hear_request(s: State, me: int, other: int) -> None:
 
 @model.transition(over=links)
 def hear_acknowledgement(s: State, me: int, other: int) -> None:
-    """A process learns that its request has arrived."""
+    """A process receives an acknowledgement of its request."""
     s.processes[me].inbox[other].take(Acknowledgement)
     s.processes[me].acknowledged.add(other)
 
 
 @model.transition(over=processes)
 def enter(s: State, me: int) -> None:
-    """A process enters when all know of its request, and it knows of no earlier one."""
+    """A process enters once all have acknowledged its request and it knows of no earlier request."""
     mine = s.processes[me]
     require(all(other in mine.acknowledged for other in s.processes))
     for other, time in mine.requests.items():
@@ -127,7 +127,7 @@ def enter(s: State, me: int) -> None:
 
 @model.transition(over=processes)
 def leave(s: State, me: int) -> None:
-    """A process leaves, and says so."""
+    """A process leaves the critical section and broadcasts a release."""
     mine = s.processes[me]
     require(mine.inside)
     mine.inside = False
@@ -138,12 +138,12 @@ def leave(s: State, me: int) -> None:
 
 @model.transition(over=links)
 def hear_release(s: State, me: int, other: int) -> None:
-    """A process crosses out a request."""
+    """A process removes a released request."""
     s.processes[me].inbox[other].take(Release)
     s.processes[me].requests[other] = 0
 
 
 @model.invariant(over=lambda scope: combinations(processes(scope), 2))
 def exclusive(s: State, one: int, other: int) -> bool:
-    """No two processes are inside."""
+    """No two processes are in the critical section."""
     return not (s.processes[one].inside and s.processes[other].inside)

@@ -1,4 +1,4 @@
-"""Paxos: acceptors agree on one value, although messages get lost, ballots overlap, and nobody is in charge.
+"""Single-decree Paxos: acceptors agree on one value despite lost messages and competing ballots.
 
 - Paper: L. Lamport, The part-time parliament, 1998; Paxos made simple, 2001.
 - Specification: Paxos in the TLA+ examples (PaxosHowToWinATuringAward).
@@ -16,7 +16,7 @@ from zabcheck.checker import Id, Model, SetOf, because, option, require
 
 @dataclass(frozen=True)
 class Scope:
-    """The bounds, and one mistake."""
+    """The bounds, and the flag of the ``forgetful`` variant."""
 
     acceptors: int = option(3, "acceptors", minimum=1)
     values: int = option(2, "values that may be proposed", minimum=1)
@@ -26,14 +26,14 @@ class Scope:
 
 @dataclass(frozen=True)
 class Prepare:
-    """Phase 1a: a ballot begins. Everybody is asked to take part in no earlier one."""
+    """Phase 1a: a leader asks the acceptors to ignore all earlier ballots."""
 
     ballot: int
 
 
 @dataclass(frozen=True)
 class Promise:
-    """Phase 1b: an acceptor will not, and says for what it voted last, and in which ballot."""
+    """Phase 1b: an acceptor joins a ballot, and reports the ballot and value of its last vote."""
 
     acceptor: Id
     ballot: int
@@ -43,7 +43,7 @@ class Promise:
 
 @dataclass(frozen=True)
 class Accept:
-    """Phase 2a: everybody is asked to vote for a value."""
+    """Phase 2a: a leader asks the acceptors to vote for a value."""
 
     ballot: int
     value: Id
@@ -51,7 +51,7 @@ class Accept:
 
 @dataclass(frozen=True)
 class Accepted:
-    """Phase 2b: an acceptor has voted for it."""
+    """Phase 2b: an acceptor has voted for a value."""
 
     acceptor: Id
     ballot: int
@@ -60,7 +60,7 @@ class Accepted:
 
 @dataclass
 class Acceptor:
-    """An acceptor: the latest ballot that it takes part in, and its latest vote. There is no ballot -1."""
+    """An acceptor's highest promised ballot and its last vote; -1 means none."""
 
     promised: int = -1
     voted: int = -1
@@ -69,7 +69,7 @@ class Acceptor:
 
 @dataclass
 class State:
-    """The acceptors, and all messages ever sent: one that stays may arrive late, twice or never."""
+    """The acceptors and all messages ever sent. Messages are never removed, so they may be delayed or duplicated."""
 
     scope: Scope
     acceptors: dict[Id, Acceptor]
@@ -81,41 +81,41 @@ model = Model("paxos", "Lamport's Paxos: agreement on a single value", Scope)
 
 @model.identities
 def acceptors(scope: Scope) -> tuple[Id, ...]:
-    """The acceptors, none of which is special."""
+    """Return the acceptors, which are symmetric."""
     return tuple(Id(f"a{i + 1}") for i in range(scope.acceptors))
 
 
 @model.identities
 def values(scope: Scope) -> tuple[Id, ...]:
-    """The values, none of which is special either."""
+    """Return the values, which are symmetric."""
     return tuple(Id(f"v{i + 1}") for i in range(scope.values))
 
 
 def ballots(scope: Scope) -> range:
-    """The ballots, each with a leader of its own."""
+    """Return the ballots. Each has its own leader."""
     return range(scope.ballots)
 
 
 def quorums(scope: Scope) -> list[frozenset[Id]]:
-    """The smallest majorities: any two of them have an acceptor in common."""
+    """Return the minimal majorities."""
     return [frozenset(quorum) for quorum in combinations(acceptors(scope), scope.acceptors // 2 + 1)]
 
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """Nobody has said anything."""
+    """No message has been sent."""
     return State(scope, {acceptor: Acceptor() for acceptor in acceptors(scope)})
 
 
 @model.transition(over=ballots)
 def prepare(s: State, ballot: int) -> None:
-    """The leader of a ballot begins it."""
+    """The leader of a ballot starts phase 1."""
     s.sent.add(Prepare(ballot))
 
 
 @model.transition(over=lambda scope: product(acceptors(scope), ballots(scope)))
 def promise(s: State, me: Id, ballot: int) -> None:
-    """An acceptor joins a later ballot, and tells of its vote."""
+    """An acceptor joins a later ballot and reports its last vote."""
     mine = s.acceptors[me]
     require(Prepare(ballot) in s.sent)
     require(ballot > mine.promised)
@@ -125,21 +125,21 @@ def promise(s: State, me: Id, ballot: int) -> None:
 
 @model.transition(over=lambda scope: product(ballots(scope), values(scope), quorums(scope)))
 def accept(s: State, ballot: int, value: Id, quorum: frozenset[Id]) -> None:
-    """The leader proposes one value, after a quorum has joined: that of the latest vote, or any if there is none."""
+    """After a quorum's promises, the leader proposes the value of the latest vote, or any value if there is none."""
     require(not any(Accept(ballot, other) in s.sent for other in values(s.scope)))
     votes = [(-1, None), *product(range(ballot), values(s.scope))]
     promises = [Promise(acceptor, ballot, *vote) for acceptor in quorum for vote in votes]
-    heard = [promise for promise in promises if promise in s.sent]
-    require(len(heard) == len(quorum))
-    latest = max(promise.voted for promise in heard)
+    received = [promise for promise in promises if promise in s.sent]
+    require(len(received) == len(quorum))
+    latest = max(promise.voted for promise in received)
     if latest >= 0 and not s.scope.forgetful:
-        require(any((promise.voted, promise.value) == (latest, value) for promise in heard))
+        require(any((promise.voted, promise.value) == (latest, value) for promise in received))
     s.sent.add(Accept(ballot, value))
 
 
 @model.transition(over=lambda scope: product(acceptors(scope), ballots(scope), values(scope)))
 def vote(s: State, me: Id, ballot: int, value: Id) -> None:
-    """An acceptor votes for what is proposed, unless it has joined a later ballot."""
+    """An acceptor votes for a proposal, unless it has joined a later ballot."""
     mine = s.acceptors[me]
     require(Accept(ballot, value) in s.sent)
     require(ballot >= mine.promised)
@@ -149,7 +149,7 @@ def vote(s: State, me: Id, ballot: int, value: Id) -> None:
 
 
 def is_chosen(s: State, value: Id) -> bool:
-    """True if a quorum has voted for the value in one ballot."""
+    """Return whether a quorum has voted for the value in one ballot."""
     return any(
         all(Accepted(acceptor, ballot, value) in s.sent for acceptor in quorum)
         for ballot in ballots(s.scope)
@@ -171,5 +171,5 @@ def chosen(s: State, value: Id) -> bool:
 
 @model.variant("forgetful", "a leader proposes what it likes, in spite of votes", caught_by=("agreement",))
 def forgetful(scope: Scope) -> Scope:
-    """Leave out the condition that makes Paxos what it is."""
+    """Let a leader ignore the votes that the promises report."""
     return dataclasses.replace(scope, forgetful=True)

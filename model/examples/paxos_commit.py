@@ -1,4 +1,4 @@
-"""Paxos Commit: two-phase commit that does not wait for one machine. Each manager's answer is agreed on with Paxos.
+"""Paxos Commit: non-blocking two-phase commit, with one Paxos instance for each resource manager's answer.
 
 - Paper: J. Gray and L. Lamport, Consensus on transaction commit, 2006.
 - Specification: PaxosCommit in the TLA+ examples (transaction_commit).
@@ -15,7 +15,7 @@ from zabcheck.checker import Id, Model, SetOf, because, option, require
 
 @dataclass(frozen=True)
 class Scope:
-    """The bounds."""
+    """The numbers of resource managers, acceptors and ballots."""
 
     rms: int = option(2, "resource managers", minimum=1)
     acceptors: int = option(3, "acceptors", minimum=1)
@@ -24,7 +24,7 @@ class Scope:
 
 @dataclass(frozen=True)
 class Prepare:
-    """Phase 1a, for the answer of one manager. Ballot 0 has none: it belongs to the manager itself."""
+    """Phase 1a of one manager's instance. Ballot 0 belongs to the manager and skips phase 1."""
 
     rm: Id
     ballot: int
@@ -32,7 +32,7 @@ class Prepare:
 
 @dataclass(frozen=True)
 class Promise:
-    """Phase 1b: an acceptor joins a ballot, and tells of its latest vote."""
+    """Phase 1b: an acceptor joins a ballot and reports its last vote."""
 
     rm: Id
     ballot: int
@@ -52,7 +52,7 @@ class Accept:
 
 @dataclass(frozen=True)
 class Accepted:
-    """Phase 2b: an acceptor has voted for it."""
+    """Phase 2b: an acceptor has voted for an answer."""
 
     rm: Id
     ballot: int
@@ -62,7 +62,7 @@ class Accepted:
 
 @dataclass
 class Vote:
-    """An acceptor's part in the ballots for one manager."""
+    """An acceptor's state in one manager's Paxos instance."""
 
     promised: int = 0
     voted: int = -1
@@ -86,33 +86,33 @@ ANSWERS = ("prepared", "aborted")
 
 @model.identities
 def managers(scope: Scope) -> tuple[Id, ...]:
-    """The resource managers."""
+    """Return the resource managers, which are symmetric."""
     return tuple(Id(f"rm{i + 1}") for i in range(scope.rms))
 
 
 @model.identities
 def acceptors(scope: Scope) -> tuple[Id, ...]:
-    """The acceptors."""
+    """Return the acceptors, which are symmetric."""
     return tuple(Id(f"a{i + 1}") for i in range(scope.acceptors))
 
 
 def quorums(scope: Scope) -> list[frozenset[Id]]:
-    """The smallest majorities of acceptors."""
+    """Return the minimal majorities of acceptors."""
     return [frozenset(quorum) for quorum in combinations(acceptors(scope), scope.acceptors // 2 + 1)]
 
 
 def later_ballots(scope: Scope) -> list[tuple[Id, int]]:
-    """Every manager with the ballots that others may begin for it."""
+    """Return every pair of a manager and a ballot above 0."""
     return list(product(managers(scope), range(1, scope.ballots)))
 
 
 def polls(scope: Scope) -> list[tuple[tuple[Id, int], frozenset[Id]]]:
-    """These ballots with the quorums that may have joined them."""
+    """Return every pair of a later ballot and a quorum that may join it."""
     return list(product(later_ballots(scope), quorums(scope)))
 
 
 def proposals(scope: Scope) -> list[tuple[Id, int, str]]:
-    """Every answer that may be proposed in a ballot."""
+    """Return every combination of a manager, a ballot and an answer."""
     return list(product(managers(scope), range(scope.ballots), ANSWERS))
 
 
@@ -133,7 +133,7 @@ def answer(s: State, rm: Id, own: str) -> None:
 
 @model.transition(over=later_ballots)
 def prepare(s: State, rm: Id, ballot: int) -> None:
-    """Somebody loses patience with a manager, and begins another ballot for it."""
+    """A leader times out on a manager and starts a later ballot for it."""
     s.sent.add(Prepare(rm, ballot))
 
 
@@ -150,20 +150,20 @@ def promise(s: State, me: Id, later: tuple[Id, int]) -> None:
 
 @model.transition(over=polls)
 def accept(s: State, later: tuple[Id, int], quorum: frozenset[Id]) -> None:
-    """The answer of the latest vote in a quorum is proposed again; if there is none, the manager has to abort."""
+    """The leader proposes the answer of a quorum's latest vote, or abort if there is no vote."""
     rm, ballot = later
     require(not any(Accept(rm, ballot, own) in s.sent for own in ANSWERS))
     votes = [(-1, "none"), *product(range(ballot), ANSWERS)]
     promises = [Promise(rm, ballot, acceptor, *vote) for acceptor in quorum for vote in votes]
-    heard = [promise for promise in promises if promise in s.sent]
-    require(len(heard) == len(quorum))
-    latest = max(heard, key=lambda promise: promise.voted)
+    received = [promise for promise in promises if promise in s.sent]
+    require(len(received) == len(quorum))
+    latest = max(received, key=lambda promise: promise.voted)
     s.sent.add(Accept(rm, ballot, "aborted" if latest.voted < 0 else latest.answer))
 
 
 @model.transition(over=lambda scope: product(acceptors(scope), proposals(scope)))
 def vote(s: State, me: Id, proposal: tuple[Id, int, str]) -> None:
-    """An acceptor votes for what is proposed, unless it has joined a later ballot."""
+    """An acceptor votes for a proposal, unless it has joined a later ballot."""
     rm, ballot, proposed = proposal
     mine = s.votes[rm][me]
     require(Accept(rm, ballot, proposed) in s.sent)
@@ -174,7 +174,7 @@ def vote(s: State, me: Id, proposal: tuple[Id, int, str]) -> None:
 
 
 def is_chosen(s: State, rm: Id, own: str) -> bool:
-    """True if a quorum has voted for this answer of a manager in one ballot."""
+    """Return whether a quorum has voted for the answer ``own`` of manager ``rm`` in one ballot."""
     return any(
         all(Accepted(rm, ballot, acceptor, own) in s.sent for acceptor in quorum)
         for ballot in range(s.scope.ballots)
@@ -184,14 +184,14 @@ def is_chosen(s: State, rm: Id, own: str) -> bool:
 
 @model.transition()
 def decide_commit(s: State) -> None:
-    """All managers are prepared: they can commit."""
+    """The leader announces commit once every instance has chosen prepared."""
     require(all(is_chosen(s, rm, "prepared") for rm in s.managers))
     s.sent.add("commit")
 
 
 @model.transition(over=managers)
 def decide_abort(s: State, rm: Id) -> None:
-    """A manager has aborted: all must."""
+    """The leader announces abort once some instance has chosen aborted."""
     require(is_chosen(s, rm, "aborted"))
     s.sent.add("abort")
 

@@ -15,14 +15,14 @@ from zabcheck.checker import Model, require
 
 @dataclass(frozen=True)
 class Scope:
-    """There are always two processes; one of them may be impolite."""
+    """The flag of the ``impolite`` variant. There are always two processes."""
 
     impolite: bool = False
 
 
 @dataclass
 class Process:
-    """One process: the next thing that it does, and the flag that the other one sees."""
+    """A process's program counter and its shared flag."""
 
     next: str = "rest"
     interested: bool = False
@@ -41,26 +41,26 @@ model = Model("peterson", "Peterson's mutual exclusion of two processes", Scope)
 
 
 def processes(_scope: Scope) -> tuple[int, int]:
-    """Their numbers; the other one of ``me`` is ``3 - me``."""
+    """Return the process numbers. The peer of ``me`` is ``3 - me``."""
     return 1, 2
 
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """Both rest."""
+    """Both processes are idle."""
     return State(scope, {me: Process() for me in processes(scope)})
 
 
 @model.transition(over=processes, fair=False)
 def rest(s: State, me: int) -> None:
-    """A process has rested enough. It need not: this step is not fair."""
+    """A process leaves its non-critical section. The step is not fair, so it may never happen."""
     require(s.processes[me].next == "rest")
     s.processes[me].next = "ask"
 
 
 @model.transition(over=processes)
 def ask(s: State, me: int) -> None:
-    """It shows its interest."""
+    """A process sets its flag."""
     require(s.processes[me].next == "ask")
     s.processes[me].interested = True
     s.processes[me].next = "give way"
@@ -68,7 +68,7 @@ def ask(s: State, me: int) -> None:
 
 @model.transition(over=processes)
 def give_way(s: State, me: int) -> None:
-    """It lets the other one go first."""
+    """A process gives the turn to its peer."""
     require(s.processes[me].next == "give way")
     s.turn = me if s.scope.impolite else 3 - me
     s.processes[me].next = "wait"
@@ -76,7 +76,7 @@ def give_way(s: State, me: int) -> None:
 
 @model.transition(over=processes)
 def wait(s: State, me: int) -> None:
-    """It enters when the other one is not interested, or has given way."""
+    """A process enters when its peer's flag is clear or the turn is its own."""
     require(s.processes[me].next == "wait")
     require(not s.processes[3 - me].interested or s.turn == me)
     s.processes[me].next = "work"
@@ -84,14 +84,14 @@ def wait(s: State, me: int) -> None:
 
 @model.transition(over=processes)
 def work(s: State, me: int) -> None:
-    """It does what it came for."""
+    """A process executes its critical section."""
     require(s.processes[me].next == "work")
     s.processes[me].next = "leave"
 
 
 @model.transition(over=processes)
 def leave(s: State, me: int) -> None:
-    """It leaves."""
+    """A process clears its flag."""
     require(s.processes[me].next == "leave")
     s.processes[me].interested = False
     s.processes[me].next = "rest"
@@ -104,17 +104,17 @@ def exclusive(s: State) -> bool:
 
 
 def is_interested(s: State, me: int) -> bool:
-    """True of a process that has shown its interest."""
+    """Return whether the process has set its flag."""
     return s.processes[me].interested
 
 
 @model.eventually(over=processes, when=is_interested)
 def enters(s: State, me: int) -> bool:
-    """A process that is interested gets in."""
+    """A process that has set its flag eventually enters."""
     return s.processes[me].next in ("work", "leave")
 
 
 @model.variant("impolite", "each process takes the turn for itself", caught_by=("exclusive",))
 def impolite(scope: Scope) -> Scope:
-    """Turn give_way around."""
+    """Make `give_way` keep the turn."""
     return dataclasses.replace(scope, impolite=True)

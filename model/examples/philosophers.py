@@ -1,4 +1,4 @@
-"""Dining philosophers who ask for nothing: a fork that was used is cleaned and handed to the neighbour.
+"""Dining philosophers without requests: a philosopher cleans each used fork and hands it to the neighbour.
 
 - Paper: K. M. Chandy and J. Misra, The drinking philosophers problem, 1984, whose first half is about dining.
 - Specification: DiningPhilosophers in the TLA+ examples.
@@ -29,7 +29,7 @@ class Fork:
 
 @dataclass
 class Philosopher:
-    """A philosopher looks at the forks, and then eats or thinks."""
+    """A philosopher's next action and hunger."""
 
     does: str = "look"
     hungry: bool = True
@@ -47,13 +47,13 @@ model = Model("philosophers", "Chandy and Misra's dining philosophers: nobody st
 
 
 def seats(scope: Scope) -> range:
-    """The philosophers around the table."""
+    """Return the seat numbers."""
     return range(scope.philosophers)
 
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """All are hungry and all forks dirty. One philosopher has two forks: otherwise all would wait in a circle."""
+    """All are hungry and all forks are dirty. One philosopher holds two forks, which prevents a circular wait."""
     holders = {seat: 0 if seat == 1 else seat for seat in seats(scope)}
     return State(
         {seat: Fork(holder) for seat, holder in holders.items()},
@@ -63,7 +63,7 @@ def initial(scope: Scope) -> State:
 
 @model.transition(over=seats)
 def look(s: State, me: int) -> None:
-    """A philosopher hands over one dirty fork, if there is one, and eats if both are there and clean."""
+    """A philosopher hands over one dirty fork, if any, and proceeds to eat when holding two clean forks."""
     count = len(s.philosophers)
     mine = s.philosophers[me]
     left, right = s.forks[me], s.forks[(me + 1) % count]
@@ -91,7 +91,7 @@ def eat(s: State, me: int) -> None:
 
 @model.transition(over=seats)
 def think(s: State, me: int) -> None:
-    """Thinking makes hungry."""
+    """A philosopher thinks and becomes hungry."""
     require(s.philosophers[me].does == "think")
     s.philosophers[me].hungry = True
     s.philosophers[me].does = "look"
@@ -106,5 +106,5 @@ def own_forks(s: State, me: int) -> bool:
 
 @model.eventually(over=seats)
 def fed(s: State, me: int) -> bool:
-    """Every philosopher gets to eat, again and again."""
+    """Every philosopher eats infinitely often."""
     return not s.philosophers[me].hungry

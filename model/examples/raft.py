@@ -1,6 +1,6 @@
-"""Raft: servers elect a leader for each term, and copy its log.
+"""Raft: servers elect a leader for each term, and replicate its log.
 
-Votes and entries pass between two servers in one step here, not in messages: what Raft is about is easier to see.
+For brevity, votes and entries pass between servers atomically instead of in messages.
 
 - Paper: D. Ongaro and J. Ousterhout, In search of an understandable consensus algorithm, 2014.
 - Specification: MongoStaticRaft, in W. Schultz, I. Dardik and S. Tripakis, Design and verification of a logless dynamic
@@ -19,7 +19,7 @@ from zabcheck.checker import Id, Model, SetOf, option, require
 
 @dataclass(frozen=True)
 class Scope:
-    """The bounds, and one mistake."""
+    """The bounds, and the flag of the ``gullible`` variant."""
 
     servers: int = option(3, "servers", minimum=1)
     terms: int = option(3, "terms", minimum=1)
@@ -29,7 +29,7 @@ class Scope:
 
 @dataclass
 class Server:
-    """A server. Its log has the terms in which its entries were written; what else they say does not matter."""
+    """A server. Its log holds only the term of each entry, because payloads do not affect safety."""
 
     term: int = 0
     leads: bool = False
@@ -50,36 +50,36 @@ model = Model("raft", "Ongaro and Ousterhout's Raft: a leader for each term, and
 
 @model.identities
 def servers(scope: Scope) -> tuple[Id, ...]:
-    """The servers."""
+    """Return the servers, which are symmetric."""
     return tuple(Id(f"s{i + 1}") for i in range(scope.servers))
 
 
 def pairs(scope: Scope) -> list[tuple[Id, Id]]:
-    """Every server with every other."""
+    """Return every ordered pair of servers."""
     return list(permutations(servers(scope), 2))
 
 
 def quorums(scope: Scope) -> list[tuple[Id, frozenset[Id]]]:
-    """Every server with every majority that it is in."""
+    """Return every pair of a server and a majority that contains it."""
     sizes = range(scope.servers // 2 + 1, scope.servers + 1)
     majorities = [frozenset(some) for size in sizes for some in combinations(servers(scope), size)]
     return [(server, majority) for majority in majorities for server in majority]
 
 
 def last_term(log: tuple[int, ...]) -> int:
-    """The term of the last entry."""
+    """Return the term of the last entry, or 0 for an empty log."""
     return log[-1] if log else 0
 
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """Nobody leads, and nothing was written."""
+    """There is no leader, and all logs are empty."""
     return State(scope, {server: Server() for server in servers(scope)})
 
 
 @model.transition(over=quorums)
 def become_leader(s: State, me: Id, voters: frozenset[Id]) -> None:
-    """A majority votes for a server in its next term: nobody there knows of that term, or has a better log."""
+    """A server wins its next term with a majority in which no voter has reached that term or has a newer log."""
     term = s.servers[me].term + 1
     log = s.servers[me].log
     require(term <= s.scope.terms)
@@ -93,7 +93,7 @@ def become_leader(s: State, me: Id, voters: frozenset[Id]) -> None:
 
 @model.transition(over=servers)
 def write(s: State, me: Id) -> None:
-    """The leader adds what a client asks for to its log."""
+    """The leader appends a client request to its log."""
     mine = s.servers[me]
     require(mine.leads)
     require(len(mine.log) < s.scope.entries)
@@ -113,7 +113,7 @@ def copy(s: State, me: Id, other: Id) -> None:
 
 @model.transition(over=pairs)
 def roll_back(s: State, me: Id, other: Id) -> None:
-    """A follower drops its last entry, if a better log does not go on from there."""
+    """A follower truncates its last entry if a newer log diverges from its own."""
     mine, theirs = s.servers[me], s.servers[other]
     require(not mine.leads)
     require(last_term(mine.log) < last_term(theirs.log))
@@ -123,7 +123,7 @@ def roll_back(s: State, me: Id, other: Id) -> None:
 
 @model.transition(over=quorums)
 def commit(s: State, me: Id, quorum: frozenset[Id]) -> None:
-    """The leader commits its last entry: it is of this term, and a majority has it and is in this term."""
+    """The leader commits its last entry once a majority in the current term has that entry of the current term."""
     mine = s.servers[me]
     index = len(mine.log)
     require(mine.leads)
@@ -136,7 +136,7 @@ def commit(s: State, me: Id, quorum: frozenset[Id]) -> None:
 
 @model.transition(over=pairs)
 def hear_of_term(s: State, me: Id, other: Id) -> None:
-    """A server hears of a later term; if it was a leader, that is over."""
+    """A server learns of a later term and steps down."""
     require(s.servers[other].term > s.servers[me].term)
     s.servers[me].term = s.servers[other].term
     s.servers[me].leads = False
@@ -150,7 +150,7 @@ def one_leader(s: State, one: Id, other: Id) -> bool:
 
 
 def entries(scope: Scope) -> list[tuple[int, int]]:
-    """Every entry that there can be."""
+    """Return every possible pair of an index and a term."""
     return list(product(range(1, scope.entries + 1), range(1, scope.terms + 1)))
 
 
@@ -166,11 +166,11 @@ def complete(s: State, leader: Id, entry: tuple[int, int]) -> bool:
 
 @model.invariant(over=lambda scope: combinations(entries(scope), 2))
 def safe(s: State, one: tuple[int, int], other: tuple[int, int]) -> bool:
-    """No two entries are committed in the same place."""
+    """No two entries are committed at the same index."""
     return one[0] != other[0] or one not in s.committed or other not in s.committed
 
 
 @model.variant("gullible", "servers vote for anybody, whatever the log", caught_by=("complete", "safe"))
 def gullible(scope: Scope) -> Scope:
-    """Leave out the comparison of logs."""
+    """Let servers vote without comparing logs."""
     return dataclasses.replace(scope, gullible=True)

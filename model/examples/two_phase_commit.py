@@ -11,7 +11,7 @@ from zabcheck.checker import Id, Model, SetOf, because, option, require
 
 @dataclass(frozen=True)
 class Scope:
-    """The bounds, and what may be changed on purpose."""
+    """The number of resource managers, and the flag of the ``hasty`` variant."""
 
     rms: int = option(3, "resource managers", minimum=1)
     hasty: bool = False
@@ -49,13 +49,13 @@ model = Model("two-phase-commit", "Gray and Lamport's two-phase commit with one 
 
 @model.identities
 def managers(scope: Scope) -> tuple[Id, ...]:
-    """The resource managers."""
+    """Return the resource managers, which are symmetric."""
     return tuple(Id(f"rm{i + 1}") for i in range(scope.rms))
 
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """Everybody is working, nothing has been said."""
+    """All managers are working, and no message has been sent."""
     return State(scope, {rm: Manager() for rm in managers(scope)})
 
 
@@ -102,20 +102,20 @@ def decide_abort(s: State) -> None:
 
 @model.transition(over=managers)
 def hear_commit(s: State, rm: Id) -> None:
-    """A manager does as the decision says."""
+    """A manager receives the decision and commits."""
     require("commit" in s.messages)
     s.managers[rm].state = Rm.COMMITTED
 
 
 @model.transition(over=managers)
 def hear_abort(s: State, rm: Id) -> None:
-    """A manager does as the decision says."""
+    """A manager receives the decision and aborts."""
     require("abort" in s.messages)
     s.managers[rm].state = Rm.ABORTED
 
 
 def pairs(scope: Scope) -> list[tuple[Id, Id]]:
-    """Every manager with every other."""
+    """Return every ordered pair of managers."""
     return [(a, b) for a in managers(scope) for b in managers(scope) if a != b]
 
 

@@ -1,1 +1,11 @@
-"""Recipes: the clients' half of ZooKeeper, written once, explored and run."""
+"""Client recipes (locks, elections, barriers) and the model of the ZooKeeper service that they run against.
+
+A *recipe* is a generator that yields the requests of `requests` and receives their responses. The checker explores it
+against `service`, and `zabcheck.conformance.recipes` runs the same function on real servers. A *belief* is a client's
+claim, such as "I hold the lock"; a *flaw* is a variant that reproduces a known bug.
+
+The local variables and bytecode offsets of a suspended recipe are part of the state. Renaming a local therefore
+changes fingerprints, and needs a new `Model.version`.
+
+May import the modelling API and `zabcheck.model.properties`.
+"""

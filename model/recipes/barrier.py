@@ -1,7 +1,7 @@
-"""The barrier: everybody registers, and goes on when all have.
+"""Barrier recipe: every client registers, and proceeds once all have registered.
 
-Who sees that all are there makes ``/open``, which stays: the children alone cannot tell it, since those who have passed
-leave.
+The client that sees all registrations creates the persistent node ``/open``. Counting children is not enough, because
+clients delete their nodes after passing.
 """
 
 from __future__ import annotations
@@ -39,14 +39,14 @@ PASSED = Belief("has passed", FOLDER, "NobodyPassesEarly")
 
 
 def pass_barrier(me: Id, scope: Scope) -> Generator[Any, Any, None]:
-    """Register, wait for the others, go on, and leave."""
+    """Register, wait for the other clients, pass the barrier and deregister."""
     mine = Child(FOLDER, me)
     while True:
         try:
             yield from make(mine, ephemeral=True)
             yield from wait_for_all(scope)
             break
-        except SessionExpired:  # the node went with the session
+        except SessionExpired:  # the ephemeral node was deleted with the session
             continue
     yield Say(PASSED)
     with suppress(NoNode, SessionExpired):
@@ -54,13 +54,13 @@ def pass_barrier(me: Id, scope: Scope) -> Generator[Any, Any, None]:
 
 
 def make(path: Any, *, ephemeral: bool = False) -> Generator[Any, Any, None]:
-    """Make a node, unless it is there."""
+    """Create a node unless it exists, retrying after a connection loss."""
     with suppress(NodeExists):
         yield from surely(Create(path, ephemeral=ephemeral))
 
 
 def wait_for_all(scope: Scope) -> Generator[Any, Any, None]:
-    """Return when all have registered."""
+    """Wait until all clients have registered."""
     gate = "as-taught" not in scope.flaws
     while True:
         try:
@@ -86,7 +86,7 @@ must_end(model)
 
 @model.invariant(over=clients, name="NobodyPassesEarly")
 def nobody_passes_early(s: State, c: Id) -> bool | because:
-    """Nobody passes before everybody has registered."""
+    """No client passes before all clients have registered."""
     if said(s, c, PASSED) is None:
         return True
     missing = [str(d) for d in s.clients if not s.leader.has_had(Child(FOLDER, d))]

@@ -1,8 +1,8 @@
-"""Cluster management: c1 divides log sources among the collectors that are there, which collect them.
+"""Cluster management recipe: the coordinator c1 assigns log sources to the live collectors.
 
-Each collector has a node that stays, with the list of its sources, and below it a status that goes with its session.
-When a collector is gone, others get its sources: all are divided anew, or only those that nobody has. A list is no more
-than a wish: the new collector may read it before the old one does. So a source belongs to whoever has made its node.
+Each collector has a persistent node that lists its sources, and an ephemeral child that shows it is alive. When a
+collector fails, the coordinator reassigns either all sources or only the orphaned ones. The new owner may read its
+list before the old owner does, so a collector must also lock each source by creating an ephemeral node.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Collectors(Scope):
-    """The bounds."""
+    """The scope of the collectors recipe."""
 
     clients: int = option(3, "the one that divides, and collectors", minimum=2)
     losses: int = option(0, "connections that break", minimum=0)
@@ -55,27 +55,27 @@ class Collectors(Scope):
 
 
 def list_sources(scope: Any) -> str:
-    """The sources, a letter each."""
+    """Return the log sources as a string with one letter per source."""
     return "ABCDEFGH"[: scope.sources]
 
 
 def list_collectors(scope: Any) -> tuple[Id, ...]:
-    """The clients that collect."""
+    """Return all clients except the coordinator."""
     return clients(scope)[1:]
 
 
 def make_claim(source: str) -> Belief:
-    """The belief of the collector of a source."""
+    """Return the claim that a client collects ``source``."""
     return Belief(f"collects {source}", f"/{source}", "OneCollector")
 
 
 def run_client(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
-    """The first client divides the sources, the others collect."""
+    """Run the first client as the coordinator, and the others as collectors."""
     yield from coordinate(scope) if me == clients(scope)[0] else collect(me, scope)
 
 
 def coordinate(scope: Collectors) -> Generator[Any, Any, None]:
-    """Give every source to a collector that is there, again whenever others are."""
+    """Assign the sources to the live collectors, and reassign them whenever that set changes."""
     hosts = [f"/{c}" for c in list_collectors(scope)]
     known = None
     while True:
@@ -85,7 +85,7 @@ def coordinate(scope: Collectors) -> Generator[Any, Any, None]:
                 if (yield Exists(f"{host}/status", watch=not scope.polls)):
                     there += [host]
             if there and there != known:
-                known = None  # until all is written
+                known = None  # forces a retry if the writes are interrupted
                 yield from assign(hosts, there, scope)
                 known = there
             yield Rest() if scope.polls else NextEvent()
@@ -94,7 +94,7 @@ def coordinate(scope: Collectors) -> Generator[Any, Any, None]:
 
 
 def assign(hosts: list[str], there: list[str], scope: Collectors) -> Generator[Any, Any, None]:
-    """Write the lists that change."""
+    """Compute the assignment for the live hosts ``there``, and write the source lists that changed."""
     old = {}
     for host in hosts:
         node = yield GetData(host)
@@ -106,9 +106,9 @@ def assign(hosts: list[str], there: list[str], scope: Collectors) -> Generator[A
             yield SetData(host, new.get(host, ""))
 
 
-def rebalance(lists: dict[str, str], wanted: str) -> dict[str, str]:
-    """Lists in which each source is once, and none is much longer than another; as few as possible are moved."""
-    for source in wanted:
+def rebalance(lists: dict[str, str], sources: str) -> dict[str, str]:
+    """Assign each missing source and even out the lists' lengths, moving as few sources as possible."""
+    for source in sources:
         if source not in "".join(lists.values()):
             lists[min(lists, key=lambda host: len(lists[host]))] += source
     while True:
@@ -120,7 +120,7 @@ def rebalance(lists: dict[str, str], wanted: str) -> dict[str, str]:
 
 
 def collect(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
-    """Register, and collect what the list says; when the session ends, stop and begin again."""
+    """Register and collect the assigned sources. After a session expiry, drop all claims and start over."""
     while True:
         try:
             yield from make(f"/{me}/status", ephemeral=True)
@@ -131,7 +131,7 @@ def collect(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
 
 
 def follow_assignment(host: str, scope: Collectors) -> Generator[Any, Any, None]:
-    """Take what comes onto the list, and give away what is not there any more."""
+    """Watch the host's source list, acquiring added sources and releasing removed ones."""
     while True:
         try:
             node = yield GetData(host, watch=True)
@@ -146,7 +146,7 @@ def follow_assignment(host: str, scope: Collectors) -> Generator[Any, Any, None]
 
 
 def acquire_source(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
-    """True if a source is ours now; otherwise an event tells when its owner has given it away."""
+    """Try to lock a source and return whether this session owns it. Otherwise watch for its release."""
     if "as-taught" in scope.flaws:
         return True
     session = yield MySession()
@@ -162,7 +162,7 @@ def acquire_source(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
 
 
 def release_source(source: str, scope: Collectors) -> Generator[Any, Any, None]:
-    """Stop collecting a source, and let another have it."""
+    """Stop collecting a source, and delete its lock node if this session owns it."""
     yield Unsay(make_claim(source))
     if "as-taught" in scope.flaws:
         return
@@ -183,7 +183,7 @@ model = coordination(
 
 
 def list_collector_pairs(scope: Any) -> list[tuple[str, Id, Id]]:
-    """Every source with every two collectors."""
+    """Return every combination of a source and two collectors."""
     return [
         (source, a, b) for source in list_sources(scope) for a, b in combinations(list_collectors(scope), 2)
     ]
@@ -191,18 +191,17 @@ def list_collector_pairs(scope: Any) -> list[tuple[str, Id, Id]]:
 
 @model.invariant(over=list_collector_pairs, name="OneCollector")
 def one_collector(s: State, source: str, a: Id, b: Id) -> bool | because:
-    """The sessions of both are open."""
+    """No two collectors with open sessions collect the same source."""
     return not_both(s, a, b, make_claim(source))
 
 
 def list_source_names(scope: Any) -> list[str]:
-    """Every source."""
     return list(list_sources(scope))
 
 
 @model.eventually(over=list_source_names, name="AllCollected")
 def all_collected(s: State, source: str) -> bool:
-    """It may change hands again."""
+    """Every source is eventually collected, although its owner may change again."""
     return any(believes(s, c, make_claim(source)) for c in s.clients)
 
 

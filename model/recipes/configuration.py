@@ -1,6 +1,6 @@
-"""Publish and subscribe: c1 switches a database a few times, and the others follow.
+"""Publish/subscribe recipe: c1 changes a configuration value, and the other clients track the changes.
 
-An event says that something has changed, not what: a follower reads again, and watches again with the same request.
+A watch event carries no data, so a subscriber reads the node again and sets the next watch in the same request.
 """
 
 from __future__ import annotations
@@ -37,22 +37,22 @@ USES = Belief("uses the configuration", DATABASE, "LastValue")
 
 @dataclass(frozen=True)
 class Changes(Scope):
-    """The bounds."""
+    """The scope of the configuration recipe."""
 
     changes: int = option(2, "changes that are published", minimum=1)
 
 
 def run_client(me: Id, scope: Changes) -> Generator[Any, Any, None]:
-    """The first client publishes, the others follow."""
+    """Run the first client as the publisher, and the others as subscribers."""
     yield from publish(scope) if me == clients(scope)[0] else subscribe(scope)
 
 
 def publish(scope: Changes) -> Generator[Any, Any, None]:
-    """Switch the database to 1, 2 …; what was written although the answer was lost is not written again."""
+    """Write the values 1, 2, ... Conditional writes prevent a duplicate after a lost response."""
     version = 0
     while version < scope.changes:
         try:
-            if "compares-versions" in scope.flaws:  # a node that is made again has version 0
+            if "compares-versions" in scope.flaws:  # a recreated node restarts at version 0
                 yield Multi((Delete(DATABASE), Create(DATABASE, version + 1)))
                 version += 1
             else:
@@ -64,7 +64,7 @@ def publish(scope: Changes) -> Generator[Any, Any, None]:
 
 
 def subscribe(scope: Changes) -> Generator[Any, Any, None]:
-    """Use what is configured, for ever."""
+    """Read and watch the configuration forever, and report each value in use."""
     version = -1
     while True:
         try:
@@ -94,12 +94,11 @@ model = coordination(
 
 
 def list_subscribers(scope: Any) -> tuple[Id, ...]:
-    """The clients that follow."""
     return clients(scope)[1:]
 
 
 def is_current(s: State, c: Id) -> bool | because:
-    """Everybody ends with what was published last."""
+    """Every subscriber eventually uses the last published value."""
     last = s.leader.data(DATABASE)
     used = said(s, c, USES)
     return used == last or because(f"{c} uses database {used} for ever, and {last} was published")
@@ -107,7 +106,7 @@ def is_current(s: State, c: Id) -> bool | because:
 
 @model.final
 def all_current(s: State) -> bool | because:
-    """When nothing happens any more, everybody uses what was published last."""
+    """In a terminal state, every subscriber uses the last published value."""
     return next((answer for c in list_subscribers(s.scope) if not (answer := is_current(s, c))), True)
 
 
@@ -116,7 +115,7 @@ model.eventually(over=list_subscribers, name="LastValue")(is_current)
 
 @model.step_property(over=list_subscribers, name="NoWayBack")
 def never_regresses(before: State, after: State, c: Id) -> bool:
-    """Nobody goes back to an older configuration."""
+    """No subscriber returns to an older configuration."""
     old, new = said(before, c, USES), said(after, c, USES)
     return old is None or (new is not None and new >= old)
 

@@ -1,7 +1,7 @@
-"""The double barrier: all clients begin together, and leave together.
+"""Double barrier recipe: all clients enter together and leave together.
 
-A client watches for ``/ready`` before it registers, as in ZooKeeper's own recipe: once all are there, the others may be
-through before it looks again.
+As in ZooKeeper's recipe, a client watches ``/ready`` before registering. Otherwise the other clients could pass
+between its count and its watch.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ LEFT = Belief("has left", FOLDER, "LeaveTogether")
 
 
 def enter_and_leave(me: Id, scope: Scope) -> Generator[Any, Any, None]:
-    """Enter with the others, and leave with them. A session that has ended has left."""
+    """Enter and then leave the barrier. A client whose session expires counts as having left."""
     mine = Child(FOLDER, me)
     yield from enter(mine, scope)
     yield Say(ENTERED)
@@ -51,7 +51,7 @@ def enter_and_leave(me: Id, scope: Scope) -> Generator[Any, Any, None]:
 
 
 def enter(mine: Child, scope: Scope) -> Generator[Any, Any, None]:
-    """Register, and return when all have."""
+    """Register, and wait until all clients have registered."""
     late = "watches-too-late" in scope.flaws
     while True:
         try:
@@ -66,12 +66,12 @@ def enter(mine: Child, scope: Scope) -> Generator[Any, Any, None]:
                 yield Exists(READY, watch=True)
             yield NextEvent()
             late = False
-        except (ConnectionLoss, SessionExpired):  # the watch is gone, or the node as well
+        except (ConnectionLoss, SessionExpired):  # the watch is lost, and after an expiry the node too
             continue
 
 
 def leave(mine: Child) -> Generator[Any, Any, None]:
-    """Go, and return when all have gone."""
+    """Deregister, and wait until all clients have deregistered."""
     with suppress(NoNode):
         yield from surely(Delete(mine))
     while (yield from surely(GetChildren(FOLDER, watch=True))):
@@ -93,7 +93,7 @@ must_end(model)
 
 @model.invariant(over=clients, name="NobodyPassesEarly")
 def begin_together(s: State, c: Id) -> bool | because:
-    """Nobody enters before everybody has registered."""
+    """No client enters before all clients have registered."""
     if said(s, c, ENTERED) is None:
         return True
     missing = [str(d) for d in s.clients if not s.leader.has_had(Child(FOLDER, d))]
@@ -102,7 +102,7 @@ def begin_together(s: State, c: Id) -> bool | because:
 
 @model.invariant(over=clients, name="LeaveTogether")
 def leave_together(s: State, c: Id) -> bool | because:
-    """Nobody has left before everybody has entered, but for those whose session has ended."""
+    """No client leaves before all clients have entered, except clients whose session expired."""
     if said(s, c, LEFT) is None or not is_in_first_session(s, c):
         return True
     inside = [str(d) for d in s.clients if said(s, d, ENTERED) is None and is_in_first_session(s, d)]
@@ -110,7 +110,7 @@ def leave_together(s: State, c: Id) -> bool | because:
 
 
 def is_in_first_session(s: State, c: Id) -> bool:
-    """True if no session of this client has ended."""
+    """Return whether no session of the client has ended."""
     return s.clients[c].open and s.clients[c].session.number == 1
 
 

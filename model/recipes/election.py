@@ -1,7 +1,7 @@
-"""Master election: the client that makes ``/master`` is it, and the others wait until the node is gone.
+"""Master election recipe: the client that creates ``/master`` wins, and the others watch for its deletion.
 
-A master that is paused may go on after its session has ended. So each has an epoch, the version of ``/epoch``, and what
-masters write to refuses an older one.
+A paused master may resume after its session has expired. Each master therefore uses the version of ``/epoch`` as a
+fencing token, and the protected resource rejects older tokens.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ LEADS = Belief("is the master", MASTER)
 
 
 def run_for_master(me: Id, scope: Scope) -> Generator[Any, Any, None]:
-    """Become master once, write once as master, and resign."""
+    """Become master, write once to the protected resource, and resign."""
     while True:
         try:
             mine = yield from campaign(me, scope)
@@ -65,7 +65,7 @@ def run_for_master(me: Id, scope: Scope) -> Generator[Any, Any, None]:
 
 
 def campaign(me: Id, scope: Scope) -> Generator[Any, Any, Any]:
-    """The data of the master's node when it is ours; by it we know the node, even if the answer was lost."""
+    """Wait until this client owns ``/master``. Return the node's data, which identifies it after a lost response."""
     mine = me if "knows-its-name" in scope.flaws else (yield MySession())
     while True:
         try:
@@ -80,7 +80,7 @@ def campaign(me: Id, scope: Scope) -> Generator[Any, Any, Any]:
 
 
 def await_ownership(mine: Any, scope: Scope) -> Generator[Any, Any, bool]:
-    """True if the master's node is ours; otherwise ``False`` as soon as it is gone."""
+    """Return true if this client owns ``/master``; otherwise wait for the node's deletion and return false."""
     try:
         node = yield GetData(MASTER, watch=True)
         if node.data == mine and "does-not-know-itself" not in scope.flaws:
@@ -92,7 +92,7 @@ def await_ownership(mine: Any, scope: Scope) -> Generator[Any, Any, bool]:
 
 
 def resign(mine: Any, scope: Scope) -> Generator[Any, Any, None]:
-    """Delete the master's node; once an answer was lost, only if it is not the next one's by now."""
+    """Delete ``/master``. After a lost response, retry only if the node still belongs to this client."""
     while True:
         try:
             yield Delete(MASTER)
@@ -105,7 +105,7 @@ def resign(mine: Any, scope: Scope) -> Generator[Any, Any, None]:
 
 
 def is_still_master(mine: Any) -> Generator[Any, Any, bool]:
-    """True if the master's node is still ours."""
+    """Sync, then return whether ``/master`` still holds this client's data."""
     yield from surely(Sync())
     try:
         node = yield from surely(GetData(MASTER))
@@ -123,7 +123,7 @@ model.assertion(FENCING.name)
 
 @model.invariant(over=pairs, name="MutualExclusion")
 def one_master(s: State, a: Id, b: Id) -> bool | because:
-    """No two clients are master in sessions that are open."""
+    """No two clients with open sessions are master."""
     return not_both(s, a, b, LEADS)
 
 

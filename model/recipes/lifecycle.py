@@ -1,4 +1,4 @@
-"""The first things told of a run of clients: who holds what, with which nodes, and whether its session still counts."""
+"""Per-client status lines for the summary of a recipe's counterexample."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def summarize_client(s: State, c: Id) -> Standing:
-    """The belief of a client, or the event that it waits for, and the nodes that its sessions keep."""
+    """Describe a client's claims or wait, its ephemeral nodes, and whether its session has expired."""
     client = s.clients[c]
     nodes = " and ".join(
         sorted(str(node.path) for node in s.leader.value.nodes if node.owner and node.owner.client == c)
@@ -28,13 +28,14 @@ def summarize_client(s: State, c: Id) -> Standing:
 
 
 def _describe_role(client: Client) -> str:
+    """Describe whether a client has finished, holds claims or waits for an event."""
     if client.ended:
         return "is done" if client.ended == "returned" else f"has failed: {client.ended}"
     if client.beliefs:
-        return " and ".join(sorted(_describe_claim(what) for what, _ in client.beliefs))
+        return " and ".join(sorted(_describe_claim(claim) for claim, _ in client.beliefs))
     return "waits for an event" if isinstance(client.task.request, NextEvent) else ""
 
 
-def _describe_claim(what: Any) -> str:
-    """A belief of a recipe, or the name of what a user's own code has for itself."""
-    return f"has {what}" if isinstance(what, str) else str(what)
+def _describe_claim(claim: Any) -> str:
+    """Describe a recipe's `Belief`, or the name of a resource that user code holds exclusively."""
+    return f"has {claim}" if isinstance(claim, str) else str(claim)

@@ -1,4 +1,4 @@
-"""The distributed lock without herd effect: each client waits for the one before it."""
+"""Distributed lock recipe without the herd effect: each client watches only its predecessor."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ HOLDS = Belief("holds the lock", FOLDER)
 
 
 def use_lock(me: Id, scope: Scope) -> Generator[Any, Any, None]:
-    """Take the lock, use what it protects, and release it."""
+    """Acquire the lock, use the protected resource with a fencing token, and release the lock."""
     mine = yield from acquire(me, scope)
     try:
         yield Say(HOLDS, mine.number)
@@ -58,7 +58,7 @@ def use_lock(me: Id, scope: Scope) -> Generator[Any, Any, None]:
 
 
 def is_before(node: Numbered, other: Numbered, scope: Scope) -> bool:
-    """True if a node was made before another one, as long as the folder's counter is not at its `LAST` number."""
+    """Return whether ``node`` was created before ``other``. Valid until the parent's counter reaches `LAST`."""
     if "orders-by-name" in scope.flaws:
         return str(node) < str(other)
     return node.number < other.number
@@ -67,9 +67,9 @@ def is_before(node: Numbered, other: Numbered, scope: Scope) -> bool:
 def acquire(
     me: Id, scope: Scope, kind: str = "", is_ahead: Callable[[Numbered, Numbered, Any], bool] = is_before
 ) -> Generator[Any, Any, Numbered]:
-    """Wait for one's turn. Returns the node that stands for it; a session that ends takes its node along.
+    """Wait for the lock and return the client's lock node. Start over if the session expires.
 
-    ``is_ahead`` says of another node and ours whether the other one is waited for.
+    ``is_ahead(other, mine, scope)`` returns whether this client must wait for the node ``other``.
     """
     while True:
         try:
@@ -82,7 +82,7 @@ def acquire(
 
 
 def create_lock_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]:
-    """Make a node, once, whatever the connection does; it is named after the session, to find it again."""
+    """Create exactly one sequential ephemeral node, looking for it by its label after a connection loss."""
     while True:
         try:
             made: Numbered = yield Create(path, ephemeral=True, sequential=True)
@@ -96,7 +96,7 @@ def create_lock_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]
 
 
 def find_own_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered | None]:
-    """The node that was made at ``path``, if any, even if the answer was lost."""
+    """Return the lock node with the label of ``path``, if a create whose response was lost succeeded."""
     while True:
         try:
             if "finds-without-sync" not in scope.flaws:
@@ -110,7 +110,7 @@ def find_own_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered | N
 def wait_for_turn(
     mine: Numbered, scope: Scope, is_ahead: Callable[[Numbered, Numbered, Any], bool]
 ) -> Generator[Any, Any, None]:
-    """Return when nobody is ahead of ``mine``."""
+    """Watch the immediate predecessor until no node is ahead of ``mine``."""
     while True:
         try:
             nodes = yield GetChildren(FOLDER, watch="herd" in scope.flaws)
@@ -128,7 +128,7 @@ def wait_for_turn(
 
 
 def release(mine: Numbered, scope: Scope) -> Generator[Any, Any, None]:
-    """Delete a node, whatever the connection does."""
+    """Delete the lock node, retrying after a connection loss."""
     while True:
         try:
             yield Delete(mine)
@@ -154,7 +154,7 @@ model.assertion(NO_HERD.name)
 
 @model.invariant(over=pairs, name="MutualExclusion")
 def exclusive(s: State, a: Id, b: Id) -> bool | because:
-    """No two clients hold the lock in sessions that are open."""
+    """No two clients with open sessions hold the lock."""
     return not_both(s, a, b, HOLDS)
 
 

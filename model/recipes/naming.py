@@ -1,4 +1,4 @@
-"""Naming: a sequential node gives a number that nobody else has, as long as its parent stays."""
+"""Naming recipe: sequential nodes yield unique numbers as long as their parent is never deleted."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ NAMED = Belief("has a name", FOLDER, "UniqueNames")
 
 
 def obtain_name(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
-    """Get a name. After a lost answer that is another one, and the first stays unused."""
+    """Create a sequential node and claim its number. A lost response leaves one number unused."""
     while True:
         try:
             job = yield Create(Child(FOLDER, "job"), sequential=True)
@@ -49,13 +49,13 @@ def obtain_name(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
 
 
 def create_parent() -> Generator[Any, Any, None]:
-    """Make the folder again, if nobody else does."""
+    """Recreate the parent node, ignoring failures."""
     with suppress(NodeExists, ConnectionLoss, SessionExpired):
         yield Create(FOLDER)
 
 
 def delete_job(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
-    """Delete the node, and perhaps its folder if it is empty: as the server does with a container node."""
+    """Delete the job's node. The flaw ``tidies-up`` also deletes the empty parent, like a container node."""
     with suppress(NoNode, NotEmpty, ConnectionLoss, SessionExpired):
         yield Delete(job)
         if "tidies-up" in scope.flaws and not (yield GetChildren(FOLDER)):

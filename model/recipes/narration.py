@@ -1,4 +1,4 @@
-"""Requests and their answers in words, for people who read a run."""
+"""Descriptions of client requests and responses for counterexample steps."""
 
 from __future__ import annotations
 
@@ -12,26 +12,25 @@ if TYPE_CHECKING:
     from zabcheck.model.recipes.tree import Change
 
 
-def describe_request(who: Id, request: Any) -> str:
-    """A request as what a client does."""
+def describe_request(client: Id, request: Any) -> str:
+    """Describe a request as a client's action, such as ``c1 creates /lock``."""
     verb, _, rest = str(request).partition(" ")
-    return f"{who} {verb}s {rest}".rstrip()
+    return f"{client} {verb}s {rest}".rstrip()
 
 
-def describe_write(who: Id, request: Any, change: Change) -> str:
-    """A write with what has become of it."""
+def describe_write(client: Id, request: Any, change: Change) -> str:
+    """Describe a write together with its outcome."""
     answer = change.answer
     if answer is None or answer.error:
-        return f"{describe_request(who, request)}: {answer.error if answer else change}"
+        return f"{describe_request(client, request)}: {answer.error if answer else change}"
     if isinstance(request, Create):
         request = replace(request, path=answer.value, sequential=False)
     if isinstance(request, Multi):
-        return f"{who} does all of this at once: {change}"
-    return describe_request(who, request)
+        return f"{client} does all of this at once: {change}"
+    return describe_request(client, request)
 
 
 def describe_response(answer: Answer, request: Any) -> str:
-    """The answer to a request."""
     value = answer.value
     if answer.error:
         return answer.error
@@ -44,6 +43,8 @@ def describe_response(answer: Answer, request: Any) -> str:
     return "it is not there"
 
 
-def describe_wait(who: Id, request: Any) -> str:
-    """The request, or event, at which a client is stuck."""
-    return f"{who} waits for an event" if isinstance(request, NextEvent) else f"{who} waits to {request}"
+def describe_wait(client: Id, request: Any) -> str:
+    """Describe the request or event on which a client is blocked."""
+    return (
+        f"{client} waits for an event" if isinstance(request, NextEvent) else f"{client} waits to {request}"
+    )

@@ -1,6 +1,6 @@
-"""The FIFO queue: every client makes an ephemeral sequential node, and is served when it is the first.
+"""FIFO queue recipe: each client creates a sequential ephemeral node, and is served when its node is first.
 
-The steps are those of the lock. What is new is the property: who is served was not overtaken.
+The steps are those of the lock recipe. The additional property is that no client is overtaken.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ SERVED = Belief("has been served", FOLDER, "FirstInFirstOut")
 
 
 def wait_in_queue(me: Id, scope: Scope) -> Generator[Any, Any, None]:
-    """Queue up, be served once, and go."""
+    """Join the queue, wait to be served, and leave."""
     mine = yield from acquire(me, scope)
     yield Say(SERVED, mine.number)
     with suppress(SessionExpired):
@@ -37,7 +37,7 @@ must_end(model)
 
 @model.step_property(over=clients, name="FirstInFirstOut")
 def in_order(before: State, after: State, c: Id) -> bool | because:
-    """Nobody is served after somebody who came later, while the session is open."""
+    """No client with an open session is served after a client that joined later."""
     mine = said(after, c, SERVED)
     if mine is None or said(before, c, SERVED) is not None or not after.clients[c].open:
         return True

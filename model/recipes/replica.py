@@ -1,9 +1,11 @@
-"""The server of one client: what it has applied, what has been committed since, and the watches of the client there.
+"""The possibly stale server to which one client is connected, with that client's watches.
 
-Which server that is does not matter: after a lost connection it is another one, which has at least the state of the
-client's last answer. An event, or a new session, does not count: neither tells the client a zxid that it would ask the
-next server for (``ClientCnxn.SendThread.readResponse``). A server need not apply a transaction before its client can
-notice; that saves most of the states.
+The server's identity is abstracted away. After a connection loss the client reaches any server that has at least the
+state of its last response. Watch events and new sessions do not raise that bound, because they carry no zxid for the
+client to present (``ClientCnxn.SendThread.readResponse``).
+
+Transactions are applied lazily, only when the client could observe them. This removes most interleavings and no
+observable behaviour.
 """
 
 from __future__ import annotations
@@ -20,68 +22,68 @@ from zabcheck.model.recipes.tree import Change, Nodes, changed, children, find, 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-Watch = tuple[str, Path]
-"""A watch: ``data`` (a node comes, changes or goes) or ``children``, with the path."""
+Watch = tuple[str, Path]  # the kind, "data" or "children", and the watched path
 
 
 @dataclass(frozen=True)
 class Replica:
-    """The state that a client was answered from, the transactions since then, and the client's watches."""
+    """The nodes as of the client's last response, the transactions committed since, and the client's watches."""
 
     nodes: Nodes
     later: tuple[Change, ...] = ()
-    applied: int = 0
-    """so many of the later transactions has the server of now applied"""
+    applied: int = 0  # length of the prefix of `later` that the current server has applied
     watches: frozenset[Watch] = frozenset()
 
     @property
     def unapplied(self) -> tuple[Change, ...]:
-        """The transactions that the server has not applied yet."""
+        """The committed transactions that the server has not applied."""
         return self.later[self.applied :]
 
 
 def trigger_watches(change: Change, watches: frozenset[Watch]) -> tuple[tuple[Event, ...], frozenset[Watch]]:
-    """The events of a transaction for a client with these watches, in order, and the watches that are left."""
+    """Return the watch events that a transaction triggers, in order, and the remaining watches."""
     events = []
     for path, kind in change.kinds if watches else ():
-        of_node = {("data", path)} | ({("children", path)} if kind == "deleted" else set())
-        of_folder = {("children", parent(path))} if kind != "changed" else set()
-        for event, those in ((Event(kind, path), of_node), (Event("children", parent(path)), of_folder)):
-            if watches & those:
+        node_watches = {("data", path)} | ({("children", path)} if kind == "deleted" else set())
+        parent_watches = {("children", parent(path))} if kind != "changed" else set()
+        for event, triggered in (
+            (Event(kind, path), node_watches),
+            (Event("children", parent(path)), parent_watches),
+        ):
+            if watches & triggered:
                 events.append(event)
-                watches -= those
+                watches -= triggered
     return tuple(events), watches
 
 
 def _apply_change(replica: Replica, change: Change) -> tuple[Replica, tuple[Event, ...]]:
-    """The server after one more transaction, and the events that its client is told of before it can read that."""
+    """Return the replica after one transaction, and the watch events that the transaction triggers."""
     events, watches = trigger_watches(change, replica.watches)
     return replace(replica, nodes=changed(replica.nodes, change), watches=watches), events
 
 
 def _iterate_server_states(replica: Replica, session: Any) -> Iterator[tuple[Replica, tuple[Event, ...]]]:
-    """The server after each transaction that it may apply before it closes the session, with all events up to there.
+    """Yield each state from which the server could respond, with all watch events up to that state.
 
-    In each the client is answered.
+    The sequence starts at the current state and ends before the transaction that closes ``session``.
     """
-    told: tuple[Event, ...] = ()
-    left = replica.unapplied
+    all_events: tuple[Event, ...] = ()
+    remaining = replica.unapplied
     nodes = reduce(changed, replica.later[: replica.applied], replica.nodes)
     replica = Replica(nodes, watches=replica.watches)
-    yield replace(replica, later=left), told
-    while left and (left[0].ended is None or left[0].ended != session):
-        replica, events = _apply_change(replica, left[0])
-        left = left[1:]
-        told += events
-        yield replace(replica, later=left), told
+    yield replace(replica, later=remaining), all_events
+    while remaining and (remaining[0].ended is None or remaining[0].ended != session):
+        replica, events = _apply_change(replica, remaining[0])
+        remaining = remaining[1:]
+        all_events += events
+        yield replace(replica, later=remaining), all_events
 
 
-Response = tuple[Answer, tuple[Event, ...]]
-"""An answer to a client, and the events that come before it."""
+Response = tuple[Answer, tuple[Event, ...]]  # an answer, and the watch events delivered before it
 
 
 def answer_read(nodes: Nodes, request: Any) -> Answer:
-    """The answer to a read from these nodes."""
+    """Evaluate a read request on a set of nodes."""
     node = find(nodes, request.path)
     if isinstance(request, Exists):
         return Answer(node)
@@ -91,9 +93,10 @@ def answer_read(nodes: Nodes, request: Any) -> Answer:
 
 
 def _enumerate_reads(replica: Replica, session: Any, request: Any) -> Iterator[tuple[Replica, Response]]:
-    """The possible answers to a read, each from the oldest state in which it is, with the server after it.
+    """Yield each distinct response to a read, with the replica in the oldest state that gives that response.
 
-    A transaction may leave the answer as it was and yet wake the watch: a multi that deletes a node and makes it again.
+    Equal responses are kept apart if the transaction between them would trigger the new watch, for example a multi
+    that deletes and recreates the node.
     """
     last = None
     kind = "children" if isinstance(request, GetChildren) else "data"
@@ -101,20 +104,21 @@ def _enumerate_reads(replica: Replica, session: Any, request: Any) -> Iterator[t
     for change, (server, events) in zip(
         (Change(), *replica.unapplied), _iterate_server_states(replica, session), strict=False
     ):
-        told = answer_read(server.nodes, request), events
-        if told == last and not trigger_watches(change, watches)[0]:
+        response = answer_read(server.nodes, request), events
+        if response == last and not trigger_watches(change, watches)[0]:
             continue
-        last = told
-        if isinstance(request, Exists) or not told[0].error:
+        last = response
+        if isinstance(request, Exists) or not response[0].error:
             server = replace(server, watches=server.watches | watches)  # noqa: PLW2901
-        yield server, told
+        yield server, response
 
 
 def _list_read_responses(replica: Replica, session: Any, request: Any) -> tuple[Response, ...]:
-    return tuple(told for _, told in _enumerate_reads(replica, session, request))
+    return tuple(response for _, response in _enumerate_reads(replica, session, request))
 
 
 def _list_missed_changes(replica: Replica, request: Any) -> tuple[str, ...]:
+    """Describe the unapplied transactions that affect the requested node or its children."""
     path = request.path
     return tuple(
         str(change)
@@ -123,12 +127,13 @@ def _list_missed_changes(replica: Replica, request: Any) -> tuple[str, ...]:
     )
 
 
-def _advance_to_read(replica: Replica, session: Any, request: Any, which: int) -> Replica:
-    return next(islice(_enumerate_reads(replica, session, request), which, None))[0]
+def _advance_to_read(replica: Replica, session: Any, request: Any, choice: int) -> Replica:
+    """Return the replica after the read response with index ``choice``."""
+    return next(islice(_enumerate_reads(replica, session, request), choice, None))[0]
 
 
 def _run_to_next_events(replica: Replica, session: Any) -> tuple[Replica, tuple[Event, ...]]:
-    """The server after the next transaction of which its client is told, and the events, if there are any."""
+    """Advance to the next transaction that triggers a watch. Return the replica and the events, if any."""
     for server, events in _iterate_server_states(replica, session):
         if events:
             applied = len(replica.later) - len(server.later)
@@ -145,7 +150,7 @@ def _advance_to_events(replica: Replica, session: Any) -> Replica:
 
 
 def _run_to_write_response(replica: Replica) -> tuple[Replica, Response]:
-    """The server after the write for which its client waits, and what the client is told."""
+    """Advance past the client's pending write. Return the replica and the response."""
     answer = next(change.answer for change in replica.unapplied if change.answer)
     for server, events in _iterate_server_states(replica, None):
         if not any(change.answer for change in server.unapplied):
@@ -162,6 +167,7 @@ def _advance_to_write_response(replica: Replica) -> Replica:
 
 
 def _triggers_watch(replica: Replica, change: Change) -> bool:
+    """Return whether ``change`` would trigger a watch once the server has caught up."""
     watches = replica.watches
     for earlier in replica.unapplied:
         _, watches = trigger_watches(earlier, watches)
@@ -180,13 +186,15 @@ def _apply_next_change(replica: Replica) -> Replica:
 
 
 def _disconnect(replica: Replica) -> Replica:
+    """Drop the watches and pending responses, and fall back to the state of the last response."""
     later = (replace(change, answer=None) for change in replica.later if change.matters)
     return Replica(replica.nodes, tuple(later))
 
 
 def _start_session(replica: Replica) -> Replica:
-    found = _disconnect(replica)
-    return replace(found, applied=len(found.later))
+    """Reconnect to a server that has applied every committed transaction."""
+    disconnected = _disconnect(replica)
+    return replace(disconnected, applied=len(disconnected.later))
 
 
 def _discard_replica(_replica: Replica) -> Replica:
@@ -194,39 +202,39 @@ def _discard_replica(_replica: Replica) -> Replica:
 
 
 class Server(Cell[Replica]):
-    """A replica in a state; steps depend only on what they ask it."""
+    """A state cell that holds a `Replica`. Methods read projections, so that steps are memoized by their results."""
 
     def commit(self, change: Change) -> None:
-        """A transaction is on its way to this server."""
+        """Queue a committed transaction for this server."""
         self.apply(_enqueue_change, change)
 
     def read(self, session: Any, request: Any) -> Response:
-        """Answer a read from any state that the server may have by now, and set its watch."""
-        readings = self.view(_list_read_responses, session, request)
-        which = choose(range(len(readings)))
-        self.apply(_advance_to_read, session, request, which)
-        return readings[which]
+        """Answer a read from a nondeterministically chosen server state, and set the watch."""
+        responses = self.view(_list_read_responses, session, request)
+        choice = choose(range(len(responses)))
+        self.apply(_advance_to_read, session, request, choice)
+        return responses[choice]
 
     def describe_lag(self, request: Any) -> str:
-        """The changes around what is read that this server has not applied yet, for people."""
+        """Describe the unapplied transactions that affect a read, as a suffix for the step's narration."""
         changes = self.view(_list_missed_changes, request)
         return f" (its server does not know yet: {', '.join(changes)})" if changes else ""
 
     def answer_write(self) -> Response:
-        """Answer the write on which the leader has decided."""
-        told = self.view(_peek_write_response)
+        """Apply transactions up to the client's pending write, and return its response."""
+        response = self.view(_peek_write_response)
         self.apply(_advance_to_write_response)
-        return told
+        return response
 
     def take_events(self, session: Any) -> tuple[Event, ...]:
-        """The next events for the client; not enabled if there are none."""
+        """Apply transactions until a watch fires and return the events. Disable the step if none fires."""
         events = self.view(_peek_events, session)
         require(events)
         self.apply(_advance_to_events, session)
         return events
 
     def triggers_watch(self, change: Change) -> bool:
-        """True if the client watches what a transaction that is about to be committed deletes."""
+        """Return whether a transaction that is about to be committed triggers one of the client's watches."""
         return self.view(_triggers_watch, change)
 
     def catch_up(self) -> None:
@@ -234,13 +242,13 @@ class Server(Cell[Replica]):
         self.apply(_apply_next_change)
 
     def disconnect(self) -> None:
-        """The client has lost its connection: nobody waits here for answers or events any more."""
+        """Drop the client's watches and pending responses after a connection loss."""
         self.apply(_disconnect)
 
     def start_session(self) -> None:
-        """The client begins a new session, a transaction that its server applies first (``FinalRequestProcessor``)."""
+        """Catch up, because a server applies createSession before it responds (``FinalRequestProcessor``)."""
         self.apply(_start_session)
 
     def discard(self) -> None:
-        """The client needs no server any more."""
+        """Clear the replica of a finished client, so that its contents no longer distinguish states."""
         self.apply(_discard_replica)

@@ -1,8 +1,7 @@
-"""The words between a recipe and whatever runs it: what it may ask for, and the errors that it may be told.
+"""The requests that a recipe may yield, and the errors that it may receive.
 
-A recipe is a generator function. It yields one of these requests and is sent the answer, or an error is raised where it
-waits. It never sees a client, a socket or a thread, so that the same function is explored by the checker and run on
-real servers.
+A recipe is a generator function. Each ``yield`` of a request returns the response or raises the error. A recipe never
+sees a client, socket or thread, so the same function runs in the checker and against real servers.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ class Child:
 
 @dataclass(frozen=True)
 class Numbered(Child):
-    """The path of a sequential node, to people ``/lock/c1-3`` in place of ``/lock/c1-0000000003``."""
+    """The path of a sequential node. Printed as ``/lock/c1-3`` instead of ``/lock/c1-0000000003``."""
 
     number: int
 
@@ -44,7 +43,7 @@ Path = str | Child
 
 @dataclass(frozen=True)
 class Node:
-    """A node as a server shows it; ``owner`` is the session with which an ephemeral one ends, ``None`` if it stays."""
+    """A znode. ``owner`` is the session of an ephemeral node, or ``None`` for a persistent node."""
 
     path: Path
     data: Any = ""
@@ -57,7 +56,7 @@ class Node:
 
 @dataclass(frozen=True)
 class Create:
-    """Make a node. The answer is its path."""
+    """Create a node. The response is its path."""
 
     path: Path
     data: Any = ""
@@ -70,7 +69,7 @@ class Create:
 
 @dataclass(frozen=True)
 class Delete:
-    """Delete a node without children; ``version`` -1 is any."""
+    """Delete a node that has no children. Version -1 matches any version."""
 
     path: Path
     version: int = -1
@@ -81,7 +80,7 @@ class Delete:
 
 @dataclass(frozen=True)
 class SetData:
-    """Write the data of a node; ``version`` -1 is any. The answer is the new version."""
+    """Write a node's data. Version -1 matches any version. The response is the new version."""
 
     path: Path
     data: Any
@@ -93,7 +92,7 @@ class SetData:
 
 @dataclass(frozen=True)
 class Check:
-    """Within a `Multi`: go on if the node has this version."""
+    """Fail the enclosing `Multi` unless the node has this version."""
 
     path: Path
     version: int = -1
@@ -104,7 +103,7 @@ class Check:
 
 @dataclass(frozen=True)
 class Multi:
-    """Several writes, of which all happen or none. The answer is the tuple of theirs."""
+    """Apply several writes atomically. The response is the tuple of their responses."""
 
     requests: tuple[Create | Delete | SetData | Check, ...]
 
@@ -114,7 +113,7 @@ class Multi:
 
 @dataclass(frozen=True)
 class Sync:
-    """Wait until the server of this client has all that was committed before."""
+    """Wait until the client's server has applied all previously committed transactions."""
 
     def __str__(self) -> str:
         return "sync"
@@ -122,7 +121,7 @@ class Sync:
 
 @dataclass(frozen=True)
 class GetData:
-    """Read a node. The answer is the `Node`."""
+    """Read a node. The response is the `Node`."""
 
     path: Path
     watch: bool = False
@@ -133,7 +132,7 @@ class GetData:
 
 @dataclass(frozen=True)
 class Exists:
-    """Look for a node, perhaps to be told when it comes. The answer is the `Node` without its data, or ``None``."""
+    """Test for a node; a watch also fires on creation. The response is the `Node` without data, or ``None``."""
 
     path: Path
     watch: bool = False
@@ -144,7 +143,7 @@ class Exists:
 
 @dataclass(frozen=True)
 class GetChildren:
-    """List the children of a node. The answer is the set of their paths."""
+    """List a node's children. The response is the set of their paths."""
 
     path: Path
     watch: bool = False
@@ -155,7 +154,7 @@ class GetChildren:
 
 @dataclass(frozen=True)
 class NextEvent:
-    """Wait for the next event of a watch. The answer is an `Event`."""
+    """Wait for the next watch event. The response is an `Event`."""
 
     def __str__(self) -> str:
         return "wait for an event"
@@ -163,7 +162,7 @@ class NextEvent:
 
 @dataclass(frozen=True)
 class Rest:
-    """Let some time pass, in place of waiting for an event; a server that is behind catches up meanwhile."""
+    """Sleep between two polls. A lagging server applies one more transaction meanwhile."""
 
     def __str__(self) -> str:
         return "wait a while"
@@ -171,7 +170,7 @@ class Rest:
 
 @dataclass(frozen=True)
 class Event:
-    """A watch has fired: ``kind`` is created, deleted, changed (data) or children."""
+    """A watch event. ``kind`` is ``created``, ``deleted``, ``changed`` (data) or ``children``."""
 
     kind: str
     path: Path
@@ -182,15 +181,15 @@ class Event:
 
 @dataclass(frozen=True)
 class MySession:
-    """The session in which the next request will be made. Asks no server."""
+    """Return the session that the next request will use, without contacting a server."""
 
 
 @dataclass(frozen=True)
 class Belief:
-    """A belief that a client may have, such as that it holds a lock.
+    """A claim that a client can make about itself, such as holding a lock.
 
-    ``of`` is the path of what stands for it: two beliefs of one path contradict each other, unless they are ``shared``.
-    ``promise`` is the property that clients keep by it, with the name that it has in the catalogue.
+    ``of`` is the path of the claimed resource; two claims on one path conflict unless they are ``shared``.
+    ``promise`` is the catalogue name of the property that is checked on this claim.
     """
 
     text: str
@@ -204,9 +203,9 @@ class Belief:
 
 @dataclass(frozen=True)
 class Say:
-    """Tell whoever looks on what this client believes from now on. Asks no server.
+    """Declare to the checker that this client now holds a claim, without contacting a server.
 
-    ``token`` grows with each client that comes to believe it.
+    ``token`` is the fencing token, which increases with each successive holder.
     """
 
     belief: Belief
@@ -215,16 +214,16 @@ class Say:
 
 @dataclass(frozen=True)
 class Unsay:
-    """End a belief. Asks no server."""
+    """Withdraw a claim, without contacting a server."""
 
     belief: Belief
 
 
 @dataclass(frozen=True)
 class Use:
-    """Use what the recipe protects, outside of ZooKeeper, with a fencing token, or -1 for none.
+    """Access the protected resource outside ZooKeeper, with a fencing token or -1 for none.
 
-    The answer is ``False`` if a newer token was there before.
+    The response is ``False`` if the resource has already seen a newer token.
     """
 
     token: int = -1
@@ -234,7 +233,7 @@ class Use:
 
 
 def surely(request: Any) -> Generator[Any, Any, Any]:
-    """The answer to a request that may be made again when the connection was lost; watches are gone then."""
+    """Retry a request until no `ConnectionLoss` occurs, and return the response. A loss clears all watches."""
     while True:
         try:
             return (yield request)
@@ -249,7 +248,7 @@ OTHERS = (NextEvent, Rest, Use)
 
 
 def fault_of(request: Any) -> str:
-    """The reason why nobody can answer what a recipe yields, or ""."""
+    """Return why a yielded value is not a valid request, or "" if it is valid."""
     if not isinstance(request, (*READS, *WRITES, *LOCAL, *OTHERS)):
         return "it is none of the requests in zabcheck.model.recipes.requests"
     parts = request.requests if isinstance(request, Multi) else (request,)
@@ -261,27 +260,27 @@ def fault_of(request: Any) -> str:
 
 
 class ConnectionLoss(Exception):  # noqa: N818 - ZooKeeper's name
-    """The connection broke. A write that was not answered may have happened or not; all watches are gone."""
+    """The connection was lost, with all watches. An unanswered write may or may not have taken effect."""
 
 
 class SessionExpired(Exception):  # noqa: N818 - ZooKeeper's name
-    """The session is over, with its ephemeral nodes and watches. The next request is made in a new one."""
+    """The session expired, with its ephemeral nodes and watches. The next request opens a new session."""
 
 
 class NoNode(Exception):  # noqa: N818 - ZooKeeper's name
-    """There is no such node, or none to put it below."""
+    """The node, or the parent of a node to be created, does not exist."""
 
 
 class NodeExists(Exception):  # noqa: N818 - ZooKeeper's name
-    """There is such a node already."""
+    """The node already exists."""
 
 
 class BadVersion(Exception):  # noqa: N818 - ZooKeeper's name
-    """The node has another version."""
+    """The node's version differs from the expected version."""
 
 
 class NotEmpty(Exception):  # noqa: N818 - ZooKeeper's name
-    """The node that was to be deleted has children."""
+    """The node to be deleted has children."""
 
 
 class NoChildrenForEphemerals(Exception):  # noqa: N818 - ZooKeeper's name

@@ -1,9 +1,12 @@
-"""ZooKeeper as its clients see it: one order of writes, and for each client a server that may be behind.
+"""The ZooKeeper service as clients observe it: totally ordered writes, and reads from a possibly stale server.
 
-The promises are those of the real one and no more. Writes take effect in one order. A session is shown states in that
-order, never back, and its own writes before their answers; an event comes before the change it tells of can be read.
-An ephemeral node is there as long as its session. A lost connection leaves open whether a write has happened, and a
-session can end without its client knowing. Clients are as slow as they like: that is what a pause is.
+The model gives exactly ZooKeeper's guarantees. A session observes states in commit order and reads its own writes. A
+watch event arrives before the change can be read. An ephemeral node lives as long as its session. After a connection
+loss, a write may or may not have taken effect, and a session can expire without its client knowing. Process pauses
+need no transition, because any client may be arbitrarily slow.
+
+The transitions are `read`, `decide`, `answer`, `wake`, `rest`, `use`, `notice`, `arrive` and `reap`. The faults are
+`lose`, `expire` and `reset`.
 """
 
 from __future__ import annotations
@@ -62,13 +65,12 @@ from zabcheck.model.recipes.tree import Change, Leader, Tree
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterable
 
-LOST = "connection lost"
-"""Among events: the connection was lost, and all watches with it."""
+LOST = "connection lost"  # queued among a client's watch events
 
 
 @dataclass(frozen=True)
 class Bounds:
-    """Clients, and what may go wrong."""
+    """The number of clients and the fault budgets."""
 
     clients: int = option(2, "clients", minimum=1)
     losses: int = option(1, "connections that break", minimum=0)
@@ -80,16 +82,16 @@ class Bounds:
 
 @dataclass(frozen=True)
 class Scope(Bounds):
-    """The bounds of a recipe, and what it does wrong on purpose."""
+    """A recipe's bounds and enabled flaws."""
 
     earlier: int = option(0, "nodes that each folder has had before", minimum=0)
     flaws: frozenset[str] = frozenset()
-    """the variants that are switched on; a recipe does their part wrong"""
+    """The names of the enabled variants, each of which makes the recipe misbehave."""
 
 
 @dataclass(frozen=True)
 class Session:
-    """A session of a client; a client that begins a new one counts on."""
+    """A client's session, numbered from 1."""
 
     client: Id
     number: int = 1
@@ -100,30 +102,30 @@ class Session:
 
 @dataclass
 class Client:
-    """A client: its recipe, its session, and its server."""
+    """One client's suspended recipe, session and server."""
 
     task: Task
     session: Session
     server: Server
     name: Id = constant()  # noqa: RUF009 - a dataclass field
     open: bool = True
-    """the leader has not ended the session"""
+    """True until the leader expires the session."""
     events: Channel[Event | str] = field(default_factory=Channel)
-    """events that the recipe has not asked for yet, or `LOST`"""
+    """Watch events, or `LOST`, that the recipe has not consumed."""
     asked: bool = False
-    """the leader has decided on the write that the recipe waits for"""
+    """True if the leader has processed the write on which the recipe is blocked."""
     late: Any = None
-    """a write, with its session, that was under way when the connection broke"""
+    """The session and request of a write that was in flight when the connection was lost."""
     old: Session | None = None
-    """a session that was given up, and goes on"""
+    """A session that the client abandoned and the leader has not expired."""
     beliefs: frozenset[tuple[Belief, int]] = frozenset()
     ended: str = ""
-    """the outcome of the recipe"""
+    """How the recipe finished: ``returned``, an error, or "" while it runs."""
 
 
 @dataclass
 class State:
-    """The whole system."""
+    """The leader's tree, the clients and the remaining fault budgets."""
 
     scope: Bounds
     leader: Leader
@@ -133,7 +135,7 @@ class State:
     resets: int
     process: Process = constant()  # noqa: RUF009 - as above
     token: int = -1
-    """the newest fencing token that what is protected has seen"""
+    """The newest fencing token that the protected resource has seen."""
 
 
 FENCING = Assertion("Fencing", *PROPERTIES["Fencing"][:2])
@@ -143,21 +145,21 @@ NO_HERD = Assertion("NoHerd", *PROPERTIES["NoHerd"][:2])
 
 
 def clients(scope: Any) -> tuple[Id, ...]:
-    """The clients."""
+    """Return the client ids ``c1``, ``c2``, ..."""
     return tuple(Id(f"c{i + 1}") for i in range(scope.clients))
 
 
 def pairs(scope: Any) -> list[tuple[Id, Id]]:
-    """Every two clients."""
+    """Return every unordered pair of clients."""
     return list(combinations(clients(scope), 2))
 
 
 class Coordination(Model[Any]):
-    """A model of clients that run a recipe, which real clients can run as well."""
+    """A model of clients that run a recipe. Keeps the recipe, so that real clients can run it too."""
 
     recipe: Callable[..., Generator[Any, Any, Any]]
     nodes: Callable[[Any], Iterable[Node]]
-    """from a scope to the nodes that are there from the start"""
+    """Returns the nodes that exist initially in a scope."""
 
 
 def coordination(
@@ -170,10 +172,10 @@ def coordination(
     alike: Callable[[Any], tuple[Id, ...]] = clients,
     history: bool = False,
 ) -> Coordination:
-    """A model of clients that run ``recipe(me, scope)``; ``nodes(scope)`` are there from the start.
+    """Build a model in which every client runs ``recipe(me, scope)``, starting with the nodes ``nodes(scope)``.
 
-    Clients that do the same part are ``alike``: ``--symmetry`` does not tell them apart. With ``history``, the leader
-    remembers all nodes that there have been, for properties that ask.
+    ``alike`` returns the clients that are interchangeable under ``--symmetry``. With ``history``, the leader records
+    every path ever created, for `Leader.has_had`.
     """
     if not isgeneratorfunction(recipe) or len(signature(recipe).parameters) != 2:
         raise ContractError(
@@ -186,19 +188,21 @@ def coordination(
 
     @model.initial
     def initial(scope: Any) -> State:
-        """Every client has a session and is about to begin."""
+        """Every client has an open session and is at the start of its recipe."""
 
         @wraps(recipe)
         def part(me: Id) -> Generator[Any, Any, Any]:
             return recipe(me, scope)
 
         process = Process(part, ERRORS, fault_of)
-        there = frozenset(nodes(scope))
-        counted = frozenset((node.path, scope.earlier) for node in there if scope.earlier)
-        tree = Tree(there, counted, frozenset() if history else None)
+        initial_nodes = frozenset(nodes(scope))
+        counters = frozenset((node.path, scope.earlier) for node in initial_nodes if scope.earlier)
+        tree = Tree(initial_nodes, counters, frozenset() if history else None)
         state = State(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
         for c in clients(scope):
-            state.clients[c] = client = Client(process.begin(c), Session(c), Server(Replica(there)), c)
+            state.clients[c] = client = Client(
+                process.begin(c), Session(c), Server(Replica(initial_nodes)), c
+            )
             settle(state, client)
         return state
 
@@ -213,7 +217,7 @@ def coordination(
 
 
 def flaw(model: Model[Any], name: str, sentence: str, caught_by: str, source: str = "", **needs: int) -> None:
-    """Declare a known bug of a recipe: a variant, the property that it violates, and the bounds in which it shows."""
+    """Declare a variant that reproduces a known bug, the property that it violates, and the bounds that it needs."""
 
     def switch_on(scope: Any) -> Any:
         return replace(scope, flaws=scope.flaws | {name})
@@ -223,13 +227,13 @@ def flaw(model: Model[Any], name: str, sentence: str, caught_by: str, source: st
 
 
 def tell(s: State, client: Client, answer: Answer) -> None:
-    """The recipe goes on with an answer, up to its next request to somebody else."""
+    """Resume a client's recipe with a response, and run it to its next non-local request."""
     client.task = s.process.resume(client.task, answer, client.name)
     settle(s, client)
 
 
 def settle(s: State, client: Client) -> None:
-    """Do what the recipe asks of no server."""
+    """Process the client's local requests (`Say`, `Unsay`, `MySession`) until its recipe blocks or finishes."""
     task, beliefs = client.task, dict(client.beliefs)
     while not task.ended and isinstance(task.request, LOCAL):
         match task.request:
@@ -247,8 +251,8 @@ def settle(s: State, client: Client) -> None:
 
 
 def commit(s: State, change: Change, asked: Client | None = None) -> None:
-    """Every server gets a transaction; the answer goes only to the client that asked."""
-    told = replace(change, answer=None)
+    """Queue a transaction at every client's server. Only the requesting client, ``asked``, gets the response."""
+    without_answer = replace(change, answer=None)
     if change.gone:
         woken = sum(client.open and client.server.triggers_watch(change) for client in s.clients.values())
         NO_HERD.check(woken <= 1, lambda: f"one deletion wakes {woken} clients")
@@ -256,37 +260,35 @@ def commit(s: State, change: Change, asked: Client | None = None) -> None:
         if client is asked:
             client.server.commit(change)
         elif change.matters and not client.ended:
-            client.server.commit(told)
+            client.server.commit(without_answer)
 
 
 def hear(client: Client, events: tuple[Event, ...]) -> None:
-    """Events wait until the recipe asks for them."""
+    """Queue watch events until the recipe consumes them."""
     for event in events:
         client.events.send(event)
 
 
 def read(s: State, c: Id) -> None:
-    """A server answers a read from what it has applied."""
+    """A client's server answers a read, possibly from a stale state."""
     client = s.clients[c]
     request = client.task.request
     require(not client.ended and isinstance(request, READS))
     client.late = None
-    found, events = client.server.read(client.session, request)
-    if isinstance(request, Exists) and found.value:
-        found = replace(
-            found, value=replace(found.value, data="")
-        )  # a server tells of the node, not its data
+    response, events = client.server.read(client.session, request)
+    if isinstance(request, Exists) and response.value:
+        response = replace(response, value=replace(response.value, data=""))  # exists returns no data
     narrate(
         lambda: (
-            f"{describe_request(c, request)}: {describe_response(found, request)}{client.server.describe_lag(request)}"
+            f"{describe_request(c, request)}: {describe_response(response, request)}{client.server.describe_lag(request)}"
         )
     )
     hear(client, events)
-    tell(s, client, found)
+    tell(s, client, response)
 
 
 def decide(s: State, c: Id) -> None:
-    """The leader puts a write into the order of all, or refuses it."""
+    """The leader commits or rejects a client's write."""
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, WRITES))
     require(not client.asked and client.open)
@@ -298,18 +300,18 @@ def decide(s: State, c: Id) -> None:
 
 
 def answer(s: State, c: Id) -> None:
-    """A client's server has applied its write, and answers."""
+    """A client's server applies the client's write and responds."""
     client = s.clients[c]
     require(client.asked)
-    found, events = client.server.answer_write()
+    response, events = client.server.answer_write()
     client.asked = False
-    narrate(lambda: f"{c} gets the answer: {describe_response(found, client.task.request)}")
+    narrate(lambda: f"{c} gets the answer: {describe_response(response, client.task.request)}")
     hear(client, events)
-    tell(s, client, found)
+    tell(s, client, response)
 
 
 def wake(s: State, c: Id) -> None:
-    """A client that waits for an event is told of one, or that its connection was lost and its watches with it."""
+    """A waiting client receives a watch event, or learns that it lost its connection and its watches."""
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, NextEvent))
     if client.events.is_empty:
@@ -320,7 +322,7 @@ def wake(s: State, c: Id) -> None:
 
 
 def rest(s: State, c: Id) -> None:
-    """Time passes for a client that looks again and again."""
+    """A polling client sleeps while its server applies one more transaction."""
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, Rest))
     narrate(lambda: f"{c} waits a while")
@@ -329,17 +331,17 @@ def rest(s: State, c: Id) -> None:
 
 
 def use(s: State, c: Id) -> None:
-    """A client writes to what is protected, which refuses a token that is older than one it has seen."""
+    """A client accesses the protected resource, which rejects a stale fencing token."""
     client = s.clients[c]
     require(not client.ended and isinstance(client.task.request, Use))
-    shown = client.task.request.token
-    real = max((token for _, token in client.beliefs), default=0)
-    accepted = shown < 0 or shown >= s.token
+    presented = client.task.request.token
+    granted = max((token for _, token in client.beliefs), default=0)
+    accepted = presented < 0 or presented >= s.token
     FENCING.check(
-        not accepted or real >= s.token,
+        not accepted or granted >= s.token,
         lambda: f"{c} uses what is protected after a client that was granted the right later",
     )
-    s.token = max(s.token, real)
+    s.token = max(s.token, granted)
     narrate(
         lambda: (
             f"{describe_request(c, client.task.request)}, which is {'accepted' if accepted else 'refused'}"
@@ -349,7 +351,7 @@ def use(s: State, c: Id) -> None:
 
 
 def notice(s: State, c: Id) -> None:
-    """A client hears that its session is over, and begins a new one."""
+    """A client learns that its session has expired, and opens a new one."""
     client = s.clients[c]
     require(not client.open and not client.ended and not isinstance(client.task.request, Use))
     narrate(lambda: f"{c} hears that its session {client.session} is over, and begins a new one")
@@ -357,7 +359,7 @@ def notice(s: State, c: Id) -> None:
 
 
 def begin_session(s: State, client: Client) -> None:
-    """A new session, in which nothing is left of the one before."""
+    """Open a new session, discard the old session's events, and raise `SessionExpired` in the recipe."""
     client.session = Session(client.session.client, client.session.number + 1)
     client.open = True
     client.asked = False
@@ -367,7 +369,7 @@ def begin_session(s: State, client: Client) -> None:
 
 
 def reap(s: State, c: Id) -> None:
-    """The leader ends a session that was given up."""
+    """The leader expires an abandoned session."""
     client = s.clients[c]
     require(client.old is not None)
     change = s.leader.end(client.old)
@@ -377,7 +379,7 @@ def reap(s: State, c: Id) -> None:
 
 
 def arrive(s: State, c: Id) -> None:
-    """A write that was under way when the connection broke gets to the leader, before the client is back."""
+    """A write that was in flight during a connection loss reaches the leader before the client reconnects."""
     client = s.clients[c]
     require(client.late is not None)
     session, request = client.late
@@ -391,7 +393,7 @@ def arrive(s: State, c: Id) -> None:
 
 
 def lose(s: State, c: Id) -> None:
-    """A connection breaks. The request that waits fails, or was not sent yet; watches are gone."""
+    """A client loses its connection and its watches. Its pending request fails, unless it was not yet sent."""
     require(s.losses)
     client = s.clients[c]
     require(not client.ended and not isinstance(client.task.request, Use))
@@ -415,7 +417,7 @@ def lose(s: State, c: Id) -> None:
 
 
 def expire(s: State, c: Id) -> None:
-    """The leader ends a session; its client does not know yet."""
+    """The leader expires a session before the client notices."""
     require(s.expiries)
     client = s.clients[c]
     require(client.open and not client.ended)
@@ -427,7 +429,7 @@ def expire(s: State, c: Id) -> None:
 
 
 def reset(s: State, c: Id) -> None:
-    """A client gives up its session by its own clock and begins a new one; for the leader the old one goes on."""
+    """A client abandons its session on a local timeout and opens a new one, while the old session stays alive."""
     require(s.resets)
     client = s.clients[c]
     require(client.open and client.old is None)
@@ -439,40 +441,40 @@ def reset(s: State, c: Id) -> None:
 
 
 def said(s: State, c: Id, belief: Belief) -> int | None:
-    """The token with which a client believes something, whatever has become of its session."""
-    return next((token for what, token in s.clients[c].beliefs if what == belief), None)
+    """Return the token with which a client claims ``belief``, or ``None``. The session may have expired."""
+    return next((token for held, token in s.clients[c].beliefs if held == belief), None)
 
 
 def believes(s: State, c: Id, belief: Belief) -> bool:
-    """True if a client believes something, and its session is open."""
+    """Return whether a client claims ``belief`` and its session is open."""
     return said(s, c, belief) is not None and s.clients[c].open
 
 
 def not_both(s: State, a: Id, b: Id, belief: Belief) -> bool | because:
-    """False, with the reason, if two clients believe at once what only one may."""
+    """Check that two clients with open sessions do not both hold an exclusive claim."""
     return not (believes(s, a, belief) and believes(s, b, belief)) or because(
         f"{a} {belief}, and {b} {belief} too"
     )
 
 
 def nobody_waits(s: State) -> bool | because:
-    """Nobody waits for ever: every client comes to its end."""
+    """In a terminal state, every client has finished its recipe."""
     waiting = [describe_wait(c, client.task.request) for c, client in s.clients.items() if not client.ended]
     return because(f"{' and '.join(waiting)}, and nothing happens any more") if waiting else True
 
 
 def ends(s: State, c: Id) -> bool:
-    """Whatever its end is."""
+    """Every client eventually finishes its recipe, with or without an error."""
     return bool(s.clients[c].ended)
 
 
 def all_return(s: State) -> bool:
-    """All clients come to their end without an error."""
+    """All clients finish their recipes without an error."""
     return all(client.ended == "returned" for client in s.clients.values())
 
 
 def must_end(model: Model[Any]) -> None:
-    """Declare that every client comes to its end."""
+    """Add the deadlock, liveness and reachability properties which say that every client finishes."""
     model.final(nobody_waits)
     model.eventually(over=clients, name="EverybodyDone")(ends)
     model.goal(name="AllReturn")(all_return)

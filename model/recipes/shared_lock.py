@@ -1,4 +1,4 @@
-"""The lock with readers and writers: a reader waits for the writers before it, a writer for everybody before it."""
+"""Read/write lock recipe: a reader waits for earlier writers, and a writer waits for all earlier clients."""
 
 from __future__ import annotations
 
@@ -30,23 +30,21 @@ WRITES = Belief("writes", FOLDER)
 
 @dataclass(frozen=True)
 class Readers(Scope):
-    """The bounds."""
+    """The scope of the read/write lock recipe."""
 
     readers: int = option(1, "clients that only read; the others write", minimum=0)
 
 
 def list_readers(scope: Any) -> tuple[Id, ...]:
-    """The clients that read."""
     return clients(scope)[: scope.readers]
 
 
 def list_writers(scope: Any) -> tuple[Id, ...]:
-    """The clients that write."""
     return clients(scope)[scope.readers :]
 
 
 def use_shared_lock(me: Id, scope: Readers) -> Generator[Any, Any, None]:
-    """Take the lock to read or to write, use what it protects, and release it."""
+    """Acquire the lock as a reader or writer, use the protected resource, and release the lock."""
     belief = READS if me in list_readers(scope) else WRITES
     mine = yield from acquire(me, scope, belief.text, is_ahead)
     try:
@@ -59,7 +57,7 @@ def use_shared_lock(me: Id, scope: Readers) -> Generator[Any, Any, None]:
 
 
 def is_ahead(other: Numbered, mine: Numbered, scope: Readers) -> bool:
-    """True if another client was there before, and one of both writes."""
+    """Return whether ``other`` blocks ``mine``: it is earlier, and at least one of the two is a writer."""
     if "waits-for-later-writers" in scope.flaws and other.label[0] == WRITES.text:
         return True
     return is_before(other, mine, scope) and WRITES.text in (other.label[0], mine.label[0])
@@ -77,17 +75,17 @@ must_end(model)
 
 
 def list_conflicting_pairs(scope: Any) -> list[tuple[Id, Id]]:
-    """Every writer with every other client."""
+    """Return every pair of a writer and another client."""
     return [(a, b) for a in list_writers(scope) for b in clients(scope) if a != b]
 
 
 @model.invariant(over=list_conflicting_pairs, name="MutualExclusion")
 def exclusive(s: State, writer: Id, other: Id) -> bool | because:
-    """Nobody reads or writes in an open session while another client writes."""
+    """No client with an open session reads or writes while another client writes."""
     if not believes(s, writer, WRITES):
         return True
-    does = next((what for what in (READS, WRITES) if believes(s, other, what)), None)
-    return does is None or because(f"{writer} {WRITES}, and {other} {does} too")
+    conflict = next((claim for claim in (READS, WRITES) if believes(s, other, claim)), None)
+    return conflict is None or because(f"{writer} {WRITES}, and {other} {conflict} too")
 
 
 @model.goal(over=pairs, name="ReadersShare", needs={"readers": 2})

@@ -1,4 +1,4 @@
-"""The tree of nodes as the leader has it, and what becomes of it by a write or by the end of a session."""
+"""The leader's data tree, and the transactions that writes and session expiries produce."""
 
 from __future__ import annotations
 
@@ -21,35 +21,36 @@ from zabcheck.model.recipes.requests import (
 Nodes = frozenset[Node]
 
 LAST = 2**31 - 1
-"""The number at which the counter of a folder stays: all further nodes get it (``DataTree.createNode`` from 3.6 on).
+"""The value at which a parent's sequence counter saturates (``DataTree.createNode`` since 3.6).
 
-Only a node that is made while the one before it is not applied yet, as in one `Multi`, counts on from -2147483648.
+All further children get this number. The counter wraps to -2147483648 only for a node that is prepared before its
+predecessor is applied, as within one `Multi`.
 """
 
 
 @dataclass(frozen=True)
 class Tree:
-    """The newest state: all nodes, and how many children each has ever had, from which sequential ones get numbers."""
+    """The leader's nodes. ``created`` counts each parent's creates, which number its sequential children."""
 
     nodes: Nodes
     created: frozenset[tuple[Path, int]] = frozenset()
     ever: frozenset[Path] | None = None
-    """all paths that were created, if they are remembered"""
+    """Every path ever created, or ``None`` if the model does not record them."""
 
 
 @dataclass(frozen=True)
 class Change:
-    """A transaction, as servers apply it. ``answer`` is for the client that asked, at its own server."""
+    """A transaction that servers apply. ``answer`` is set only in the copy for the requesting client."""
 
     effects: tuple[Node | Path, ...] = ()
-    """in their order: nodes as they are from then on, and the paths of nodes that are gone"""
+    """In order: the new value of each created or updated node, and the path of each deleted node."""
     ended: Any = None
-    """a session that is over"""
+    """The session that this transaction closes."""
     answer: Answer | None = None
 
     @property
     def matters(self) -> bool:
-        """True if anybody but the client that asked can notice it."""
+        """True if clients other than the requester can observe the transaction."""
         return bool(self.effects or self.ended)
 
     @property
@@ -64,36 +65,36 @@ class Change:
 
     @property
     def gone(self) -> tuple[Path, ...]:
-        """The paths of the nodes that it deletes."""
+        """The paths of the deleted nodes."""
         return tuple(path for path, kind in self.kinds if kind == "deleted")
 
     @property
     def loss(self) -> str:
-        """The nodes that go with a session, for people."""
+        """A narration suffix that lists the ephemeral nodes deleted with a session."""
         return f"; with it goes {', '.join(map(str, self.gone))}" if self.effects else ""
 
     def __str__(self) -> str:
-        told = [f"{path} {kind}" for path, kind in self.kinds]
-        return ", ".join([*told, *([f"session {self.ended} over"] if self.ended else [])]) or "nothing"
+        effects = [f"{path} {kind}" for path, kind in self.kinds]
+        return ", ".join([*effects, *([f"session {self.ended} over"] if self.ended else [])]) or "nothing"
 
 
 def parent(path: Path) -> Path:
-    """The path of the node above; "" at the top."""
+    """Return the parent's path, which is "" for a top-level node."""
     return path.folder if isinstance(path, Child) else path.rpartition("/")[0]
 
 
 def find(nodes: Nodes, path: Path) -> Node | None:
-    """The node at ``path``, if there is one."""
+    """Return the node at ``path``, or ``None``."""
     return next((node for node in nodes if node.path == path), None)
 
 
 def children(nodes: Nodes, path: Path) -> frozenset[Path]:
-    """The paths of the nodes right below ``path``."""
+    """Return the paths of the direct children of ``path``."""
     return frozenset(node.path for node in nodes if parent(node.path) == path)
 
 
 def changed(nodes: Nodes, change: Change) -> Nodes:
-    """The nodes after a transaction."""
+    """Return the nodes after applying a transaction."""
     after = {node.path: node for node in nodes}
     for effect in change.effects:
         if isinstance(effect, Node):
@@ -104,18 +105,18 @@ def changed(nodes: Nodes, change: Change) -> Nodes:
 
 
 class Refused(Exception):  # noqa: N818 - an answer, not a fault
-    """A write that the leader does not do, with the name of the error."""
+    """The leader rejects a write. The argument is the name of ZooKeeper's error."""
 
 
 def prepare_write(tree: Tree, session: Any, request: Any) -> tuple[Tree, Change]:
-    """The tree after a write, and the transaction, with the answer (``PrepRequestProcessor``)."""
+    """Return the tree after a write, and the transaction with its response (``PrepRequestProcessor``)."""
     requests = (
         request.requests if isinstance(request, Multi) else () if isinstance(request, Sync) else (request,)
     )
     after, effects, answers = tree, [], []
     try:
-        for one in requests:
-            after, answer, effect = _execute_operation(after, session, one)
+        for operation in requests:
+            after, answer, effect = _execute_operation(after, session, operation)
             answers.append(answer)
             if effect is not None:
                 effects.append(effect)
@@ -128,7 +129,7 @@ def prepare_write(tree: Tree, session: Any, request: Any) -> tuple[Tree, Change]
 
 
 def _execute_operation(tree: Tree, session: Any, request: Any) -> tuple[Tree, Any, Node | Path | None]:
-    """The tree after one write, the answer, and the effect."""
+    """Return the new tree, the response and the effect of a single write or check, or raise `Refused`."""
     if isinstance(request, Create):
         return _execute_create(tree, session, request)
     node = find(tree.nodes, request.path)
@@ -136,39 +137,41 @@ def _execute_operation(tree: Tree, session: Any, request: Any) -> tuple[Tree, An
         raise Refused("NoNode")
     if request.version not in (-1, node.version):
         raise Refused("BadVersion")
-    rest = tree.nodes - {node}
+    others = tree.nodes - {node}
     if isinstance(request, Delete):
         if children(tree.nodes, node.path):
             raise Refused("NotEmpty")
-        forgotten = frozenset(count for count in tree.created if count[0] != node.path)
-        return replace(tree, nodes=rest, created=forgotten), None, node.path
+        counters = frozenset(count for count in tree.created if count[0] != node.path)
+        return replace(tree, nodes=others, created=counters), None, node.path
     if isinstance(request, SetData):
         node = replace(node, data=request.data, version=node.version + 1)
-        return replace(tree, nodes=rest | {node}), node.version, node
+        return replace(tree, nodes=others | {node}), node.version, node
     return tree, None, None
 
 
 def _execute_create(tree: Tree, session: Any, request: Create) -> tuple[Tree, Any, Node | None]:
-    above = parent(request.path)
-    folder = find(tree.nodes, above)
-    if above and folder is None:
+    parent_path = parent(request.path)
+    parent_node = find(tree.nodes, parent_path)
+    if parent_path and parent_node is None:
         raise Refused("NoNode")
-    if folder and folder.owner is not None:
+    if parent_node and parent_node.owner is not None:
         raise Refused("NoChildrenForEphemerals")
-    path, number = request.path, dict(tree.created).get(above, 0)
+    path, number = request.path, dict(tree.created).get(parent_path, 0)
     if request.sequential:
-        named = isinstance(path, Child) and Numbered(str(above), path.label, number)
-        path = named or f"{path}{number:010d}"
+        numbered = isinstance(path, Child) and Numbered(str(parent_path), path.label, number)
+        path = numbered or f"{path}{number:010d}"
     if find(tree.nodes, path):
         raise Refused("NodeExists")
     node = Node(path, request.data, owner=session if request.ephemeral else None)
-    created = (tree.created - {(above, number)}) | {(above, -LAST - 1 if number == LAST else number + 1)}
+    created = (tree.created - {(parent_path, number)}) | {
+        (parent_path, -LAST - 1 if number == LAST else number + 1)
+    }
     ever = None if tree.ever is None else tree.ever | {path}
     return Tree(tree.nodes | {node}, created, ever), path, node
 
 
 def close_session(tree: Tree, session: Any) -> tuple[Tree, Change]:
-    """The tree after a session has ended, and the transaction."""
+    """Delete a session's ephemeral nodes. Return the new tree and the transaction."""
     gone = frozenset(node for node in tree.nodes if node.owner == session)
     paths = sorted((node.path for node in gone), key=str)
     return replace(tree, nodes=tree.nodes - gone), Change(tuple(paths), ended=session)
@@ -204,29 +207,28 @@ def _get_nodes(tree: Tree) -> Nodes:
 
 
 class Leader(Cell[Tree]):
-    """The newest tree in a state; steps depend only on what they ask it."""
+    """A state cell that holds the `Tree`. Methods read projections, so that steps are memoized by their results."""
 
     def data(self, path: Path) -> Any:
-        """The data of the node at ``path``, or ``None`` if there is none."""
+        """Return the data of the node at ``path``, or ``None`` if the node does not exist."""
         return self.view(_get_data, path)
 
     def has_had(self, path: Path) -> bool:
-        """True if there has ever been a node at ``path``."""
+        """Return whether a node was ever created at ``path``. Needs ``coordination(history=True)``."""
         return self.view(_was_ever_created, path)
 
     @property
     def nodes(self) -> Nodes:
-        """All nodes."""
         return self.view(_get_nodes)
 
     def decide(self, session: Any, request: Any) -> Change:
-        """Do a write, or refuse it. Returns the transaction, with the answer."""
+        """Commit or reject a write. Return the transaction with its response."""
         change = self.view(_peek_transaction, session, request)
         self.apply(_apply_write, session, request)
         return change
 
     def end(self, session: Any) -> Change:
-        """End a session. Returns the transaction, which deletes its ephemeral nodes."""
+        """Close a session. Return the transaction, which deletes the session's ephemeral nodes."""
         change = self.view(_peek_close_transaction, session)
         self.apply(_apply_close, session)
         return change
