@@ -1,258 +1,217 @@
-"""Imports between modules: the layers of the house, and which library each may use."""
-
-from __future__ import annotations
+"""The layers of the code: which packages and libraries each package may import."""
 
 import ast
+import os
 import subprocess
 import sys
-from graphlib import TopologicalSorter
+from functools import cache
 from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).parents[1]
-VOCABULARY = {f"zabcheck.checker{name}" for name in ("", ".dsl.model", ".dsl.values", ".dsl.primitives")} | {
-    f"zabcheck.checker.proof.{name}" for name in ("formula", "theory", "finite_model")
+SOURCE = Path(__file__).parents[1] / "src"
+
+# The members of a package, lowest layer first. A member may import earlier groups and its own group. Unlisted
+# modules are in the layer "*". An `__init__` module may import every member of its package.
+LAYERS = {
+    "zabcheck": (
+        "_old_names | _import_hook | format_versions atomic_write | checker | model | formats | traces | implementation"
+        " | conformance | reports | * | explorer | testing | cli | gate | __main__"
+    ),
+    "zabcheck.checker": (
+        "_core errors | suggestions | * | dsl | result | evaluation | counterexample | exploration | native_engine | run"
+        " | stepping | proof"
+    ),
+    "zabcheck.model": "* | examples | recipes | zab | zookeeper | abstract",
+    "zabcheck.model.zab": "* | properties | transitions | lifecycle variants",
+    "zabcheck.model.zookeeper": (
+        "catalog | scope | assertions | state | protocol | ensemble | transitions | properties | * | presets"
+    ),
+    "zabcheck.formats": "errors java_compat | streams | * | disk | wire | config",
+    "zabcheck.traces": (
+        "event | track | jsonl | * | membership | results | readers | ingest | rules | coverage | rule_engine"
+        " | diagnosis | step_matching | validate | live"
+    ),
+    "zabcheck.implementation": (
+        "errors replication | clients | configuration peer_configuration | disk | wire | tracing | quorum | local | *"
+    ),
+    "zabcheck.conformance": "* | in_process | recipes | apache",
+    "zabcheck.reports": (
+        "files | text | property_aliases json_keys | json | tty | ci_formats | diagram | commands | explorer | *"
+    ),
+    "zabcheck.cli": "* | checking | validation | ensemble | demo | commands | completion | main",
 }
 
-DOOR = {
-    f"zabcheck.{name}"
-    for name in (
-        "api",
-        "model_loader",
-        "root_cause",
-        "option_parsing",
-        "argument_types",
-        "_import_hook",
-        "_old_names",
-        "quorum_change",
-    )
+# Imports that go up a layer. Each is made inside a function, so that no cycle exists at import time.
+LAZY_EXCEPTIONS = {
+    ("zabcheck.model_loader", "zabcheck.testing.kazoo.model"),
+    ("zabcheck.checker.dsl.model", "zabcheck.checker.exploration.refinement_mapping"),
 }
 
-ALLOWED = {
-    "src/zabcheck/formats": {
-        "zabcheck.formats",
-        "cramjam",
-        "zabcheck.checker",  # for its error
-        "zabcheck.model.configuration",
-        "zabcheck.model.quorums",
-        "zabcheck.model.transaction",
+# Packages that may use only a part of the lower layers. A name that ends in ".*" includes its submodules.
+RESTRICTED = {
+    "model": {
+        *("checker", "checker.dsl.*"),
+        *("checker.proof.formula", "checker.proof.theory", "checker.proof.finite_model"),
     },
-    "model": {"zabcheck.model", *VOCABULARY},
-    "checker": {"zabcheck.checker", "platformdirs", "networkx", "z3", "hypothesis", "mpi4py"},
-    "traces": {
-        "zabcheck.traces",
-        "zabcheck.formats",
-        "zabcheck.model",
-        "zabcheck.checker",
-        "msgspec",
-        "dpkt",
-        "networkx",
-        "_typeshed",
-    },
-    "implementation": {
-        "zabcheck.implementation",
-        "zabcheck.formats",
-        "zabcheck.model",
-        "zabcheck.traces",
-        "zabcheck.checker",
-        "dpkt",  # for the capture of what relays carry
-        "kazoo",  # for recipes
-        "platformdirs",  # for what Java keeps of its classes
-        "_typeshed",
-    },
+    "formats": {"checker", "checker.errors", "model.configuration", "model.quorums", "model.transaction"},
     "reports": {
-        "zabcheck.reports",
-        "zabcheck.checker.dsl.scope",
-        "zabcheck.checker.errors",
-        "zabcheck.checker.counterexample.lifecycle",
-        "zabcheck.checker.suggestions",
-        "zabcheck.checker.result",
-        "zabcheck.conformance.result",
-        "zabcheck.checker.proof.result",
-        "zabcheck.formats.config.ensemble",
-        "zabcheck.traces.event",
-        "zabcheck.traces.results.finding",
-        "zabcheck.traces.results.incident",
-        "zabcheck.traces.results.outcome",
-        "msgspec",
-        "zabcheck.model.quorums",
-        "zabcheck.model.formatting",
-        "rich",
-        "jinja2",
-        "networkx",
-        "markupsafe",
-    },
-    "src/zabcheck": {
-        *DOOR,
-        "zabcheck.checker",
-        "zabcheck.model",
-        "zabcheck.traces",
-        "zabcheck.formats",
-        "zabcheck.reports.commands.quorum_change",
-        "zabcheck.reports.commands.quorum",
-        "zabcheck.cli.main",
-        "zabcheck.testing.kazoo.model",
-    },
-    "src/zabcheck/cli": {
-        *DOOR,
-        "zabcheck.cli",
-        "zabcheck.conformance",
-        "zabcheck.explorer",
-        "zabcheck.model",
-        "zabcheck.checker",
-        "zabcheck.traces",
-        "zabcheck.formats",
-        "zabcheck.implementation",
-        "zabcheck.reports",
-        "rich",
-        "prompt_toolkit",
-        "shtab",
-        "_typeshed",
-    },
-    "src/zabcheck/gate": {
-        *DOOR,
-        "zabcheck.gate",
-        "zabcheck.checker",
-        "zabcheck.model.properties",
-        "zabcheck.cli",
-        "zabcheck.conformance",
-        "zabcheck.model",
-        "zabcheck.reports",
-        "platformdirs",
-    },
-    "src/zabcheck/explorer": {
-        "zabcheck.explorer",
-        "zabcheck.checker",
-        "zabcheck.traces",
-        "zabcheck.reports",
-    },
-    "src/zabcheck/testing": {
-        *DOOR,
-        "zabcheck.testing",
-        "zabcheck.checker",
-        "zabcheck.model",
-        "zabcheck.traces",
-        "zabcheck.reports",
-        "greenlet",
-        "kazoo",
-        "pytest",
-        "rich",
+        *("checker.result", "checker.proof.result", "conformance.result", "traces.event", "traces.results.*"),
+        *("checker.errors", "checker.suggestions", "checker.dsl.scope", "formats.config.ensemble"),
+        *("model.formatting", "model.quorums", "format_versions", "atomic_write"),
     },
 }
-"""For each folder, the packages and modules that it may import besides the standard library.
 
-The files of ``src/zabcheck`` itself are the front door, without the folders beside them.
-"""
+LIBRARIES = {
+    "checker": {"hypothesis", "mpi4py", "networkx", "platformdirs", "z3"},
+    "cli": {"_typeshed", "prompt_toolkit", "rich", "shtab"},
+    "conformance": {"kazoo", "platformdirs"},
+    "formats": {"cramjam"},
+    "implementation": {"dpkt"},
+    "reports": {"jinja2", "markupsafe", "msgspec", "networkx", "rich"},
+    "testing": {"greenlet", "kazoo", "pytest"},
+    "traces": {"dpkt", "msgspec", "networkx"},
+}
 
-ALONE = VOCABULARY | {"zabcheck.checker.result", "zabcheck.checker.proof.result"}
-"""Modules that do not stand for what is below them; `checker` and what is above it get the whole package."""
+FILES = {
+    ".".join(path.relative_to(SOURCE).with_suffix("").parts): path
+    for folder, _, names in os.walk(SOURCE / "zabcheck", followlinks=True)
+    for path in (Path(folder, name) for name in sorted(names) if name.endswith(".py"))
+}
+PACKAGES = sorted(name.removesuffix(".__init__") for name in FILES if name.endswith(".__init__"))
 
 
-def imported(path: Path) -> list[tuple[int, str]]:
-    """Every module that a file imports, anywhere in it, with the line."""
-    found = []
-    for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+@cache
+def parse_module(name):
+    return ast.parse(FILES[name].read_text(encoding="utf-8"))
+
+
+def is_module(name):
+    return name in FILES or name in PACKAGES or name == "zabcheck.checker._core"
+
+
+def list_imports(tree):
+    """Yield the line and name of every module that a syntax tree imports."""
+    for node in ast.walk(tree):
         if isinstance(node, ast.Import):
-            found += [(node.lineno, alias.name) for alias in node.names]
+            yield from ((node.lineno, alias.name) for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
-            module = node.module or ""
-            found += [
-                (node.lineno, f"{module}.{alias.name}" if is_module(f"{module}.{alias.name}") else module)
-                for alias in node.names
-            ]
-    return found
+            for alias in node.names:
+                submodule = f"{node.module}.{alias.name}"
+                yield node.lineno, submodule if is_module(submodule) else node.module
 
 
-def is_module(name: str) -> bool:
-    """True if ``name`` is one of our modules rather than something inside one."""
-    path = ROOT / "src" / name.replace(".", "/")
-    return path.is_dir() or path.with_suffix(".py").exists() or name == "zabcheck.checker._core"
+def find_layer(package, member):
+    groups = [group.split() for group in LAYERS[package].split("|")]
+    return next(i for name in (member, "*") for i, group in enumerate(groups) if name in group)
 
 
-def may_import(folder: str, module: str) -> bool:
-    if module.partition(".")[0] in sys.stdlib_module_names or module in (
-        "zabcheck",
-        "zabcheck.format_versions",
-    ):
+def may_import(importer, imported):
+    source, target = importer.split("."), imported.split(".")
+    if target[0] != "zabcheck":
+        return target[0] in sys.stdlib_module_names or target[0] in LIBRARIES.get(source[1], ())
+    depth = len(os.path.commonprefix([source, target]))
+    if depth >= min(len(source), len(target)) or source[depth] == "__init__":
         return True
-    return any(
-        module == name
-        or (module.startswith(f"{name}.") and not (folder in ("model", "reports") and name in ALONE))
-        for name in ALLOWED[folder]
-    )
+    if depth == 1 and source[1] in RESTRICTED:
+        wildcards = {".".join([*target[1:end], "*"]) for end in range(2, len(target) + 1)}
+        return bool({".".join(target[1:]), *wildcards} & RESTRICTED[source[1]])
+    package = ".".join(source[:depth])
+    return package not in LAYERS or find_layer(package, target[depth]) <= find_layer(package, source[depth])
 
 
-@pytest.mark.parametrize("folder", ALLOWED)
-def test_imports(folder: str) -> None:
-    files = sorted((ROOT / folder).glob("*.py" if folder == "src/zabcheck" else "**/*.py"))
-    assert files
-    wrong = [
-        f"{path.relative_to(ROOT)}:{line}: {folder} may not import {module}"
-        for path in files
-        for line, module in imported(path)
-        if not may_import(folder, module)
+def test_imports_respect_the_layers():
+    assert len(FILES) > 400
+    violations = [
+        f"{name}:{line} may not import {imported}"
+        for name in FILES
+        for line, imported in list_imports(parse_module(name))
+        if not may_import(name, imported) and (name, imported) not in LAZY_EXCEPTIONS
     ]
-    assert wrong == []
+    assert violations == []
 
 
-def test_rooms_of_the_server() -> None:
-    """No room of ``implementation/`` needs one that needs it, not even for a type."""
-    needs: dict[str, set[str]] = {}
-    for path in sorted((ROOT / "implementation").rglob("*.py")):
-        room = path.relative_to(ROOT / "implementation").with_suffix("").parts[0]
-        found = {
-            module.split(".")[2]
-            for _, module in imported(path)
-            if module.startswith("zabcheck.implementation.")
-        }
-        needs.setdefault(room, set()).update(found - {room})
-    assert list(TopologicalSorter(needs).static_order())
+@pytest.mark.parametrize(("importer", "imported"), sorted(LAZY_EXCEPTIONS))
+def test_an_exception_is_needed_and_lazy(importer, imported):
+    tree = parse_module(importer)
+    functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)]
+    lazy = {line for function in functions for line, name in list_imports(function) if name == imported}
+    assert lazy == {line for line, name in list_imports(tree) if name == imported} != set()
+    assert not may_import(importer, imported)
+
+
+def test_layers_name_existing_modules_and_every_subpackage():
+    listed = {
+        f"{package}.{name}"
+        for package, layers in LAYERS.items()
+        for name in layers.split()
+        if name not in "|*"
+    }
+    assert [name for name in sorted(listed) if not is_module(name)] == []
+    assert [name for name in PACKAGES if name.rpartition(".")[0] in LAYERS and name not in listed] == []
 
 
 @pytest.mark.parametrize(
-    ("folder", "module", "allowed"),
+    ("importer", "imported", "allowed"),
     [
-        ("model", "zabcheck.checker", True),
-        ("model", "zabcheck.checker.dsl.primitives", True),
-        ("model", "zabcheck.checker.exploration.problem", False),
-        ("model", "zabcheck.checker.proof.formula", True),
-        ("model", "zabcheck.checker.proof.solver", False),
-        ("model", "zabcheck.model.zab.state", True),
-        ("model", "rich", False),
-        ("checker", "zabcheck.model", False),
-        ("checker", "zabcheck.reports.json", False),
-        ("checker", "zabcheck.checker.exploration.problem", True),
-        ("reports", "zabcheck.checker.result", True),
-        ("reports", "zabcheck.formats.config.ensemble", True),
-        ("reports", "zabcheck.formats.config.zoo_cfg", False),
-        ("reports", "zabcheck.checker", False),
-        ("reports", "zabcheck.checker.dsl.model", False),
-        ("reports", "rich.text", True),
-        ("traces", "zabcheck.reports", False),
-        ("src/zabcheck/cli", "zabcheck.checker.exploration.problem", True),
+        ("model.zab.state", "zabcheck.checker", True),
+        ("model.zab.state", "zabcheck.checker.dsl.primitives", True),
+        ("model.zab.state", "zabcheck.checker.exploration.problem", False),
+        ("model.abstract.protocol", "zabcheck.checker.proof.formula", True),
+        ("model.abstract.protocol", "zabcheck.checker.proof.solver", False),
+        ("model.abstract.mapping", "zabcheck.model.zab.state", True),
+        ("model.zab.state", "zabcheck.model.abstract", False),
+        ("model.zab.state", "rich", False),
+        ("model.zookeeper.protocol.leader", "zabcheck.model.zookeeper.transitions.faults", False),
+        ("checker.run", "zabcheck.model", False),
+        ("checker.run", "zabcheck.reports.json", False),
+        ("checker.run", "zabcheck.checker.exploration.problem", True),
+        ("checker.dsl.values", "zabcheck.checker.native_engine.bfs", False),
+        ("reports.json", "zabcheck.checker.result", True),
+        ("reports.json", "zabcheck.traces.results.finding", True),
+        ("reports.json", "zabcheck.formats.config.ensemble", True),
+        ("reports.json", "zabcheck.formats.config.zoo_cfg", False),
+        ("reports.json", "zabcheck.checker", False),
+        ("reports.json", "zabcheck.checker.dsl.model", False),
+        ("reports.tty.console", "rich.text", True),
+        ("reports.text.humanize", "zabcheck.reports.tty.console", False),
+        ("traces.validate", "zabcheck.reports", False),
+        ("traces.readers.itf", "zabcheck.traces.rules.base", False),
+        ("implementation.quorum.peer", "zabcheck.conformance.result", False),
+        ("implementation.disk.storage", "zabcheck.implementation.quorum.peer", False),
+        ("cli.checking.check", "zabcheck.checker.exploration.problem", True),
     ],
 )
-def test_the_rules_can_fail(folder: str, module: str, allowed: bool) -> None:  # noqa: FBT001 - a column of the table
-    assert may_import(folder, module) is allowed
+def test_the_rules_accept_and_reject_known_imports(importer, imported, allowed):
+    assert may_import(f"zabcheck.{importer}", imported) is allowed
 
 
-def test_no_package_hides_a_module_of_its_own() -> None:
-    """``import package.module as m`` gives what the package binds to that name, so it has to be the module."""
-    hidden = []
-    for init in (path for folder in ALLOWED for path in (ROOT / folder).rglob("__init__.py")):
-        modules = {path.stem for path in init.parent.iterdir() if path.suffix == ".py" or path.is_dir()}
-        bound = [
-            alias.asname or alias.name
-            for node in ast.walk(ast.parse(init.read_text(encoding="utf-8")))
-            if isinstance(node, ast.ImportFrom)
-            for alias in node.names
-            if not is_module(f"{node.module}.{alias.name}")
-        ]
-        hidden += [f"{init.relative_to(ROOT)}: {name}" for name in bound if name in modules]
-    assert hidden == []
+def test_every_package_documents_its_imports():
+    docstrings = {name: ast.get_docstring(parse_module(f"{name}.__init__")) or "" for name in PACKAGES}
+    assert [name for name, text in docstrings.items() if "\nMay import" not in text] == []
 
 
-def test_a_model_is_loaded_alone() -> None:
-    loads = "import sys, zabcheck.model.zookeeper; sys.exit('zabcheck.model.zab' in sys.modules)"
-    assert subprocess.run([sys.executable, "-c", loads], check=False).returncode == 0
+def test_only_the_bindings_include_the_python_header():
+    sources = (SOURCE / "zabcheck/checker/csrc").rglob("*.[ch]")
+    assert {path.parent.name for path in sources if "<Python.h>" in path.read_text(encoding="utf-8")} == {
+        "bindings"
+    }
+
+
+def test_no_package_shadows_one_of_its_modules():
+    """``import package.module as m`` returns the package's attribute of that name, which must be the module."""
+    shadowed = [
+        f"{package}.{alias.asname or alias.name}"
+        for package in PACKAGES
+        for node in ast.walk(parse_module(f"{package}.__init__"))
+        if isinstance(node, ast.ImportFrom)
+        for alias in node.names
+        if is_module(f"{package}.{alias.asname or alias.name}")
+        and not is_module(f"{node.module}.{alias.name}")
+    ]
+    assert shadowed == []
+
+
+def test_importing_one_model_does_not_import_another():
+    program = "import sys, zabcheck.model.zookeeper; sys.exit('zabcheck.model.zab' in sys.modules)"
+    assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0

@@ -1,4 +1,4 @@
-"""The files that GitHub reads: they fit its schemas, and name actions by what they are, not by what they are called."""
+"""The files that GitHub reads match its schemas, and actions are pinned to commits."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ ROOT = Path(__file__).parents[1]
         ("citation-file-format", "CITATION.cff"),
     ],
 )
-def test_schema(schema: str, files: str) -> None:
-    found = sorted(map(str, ROOT.glob(files)))
-    assert found
-    command = [sys.executable, "-m", "check_jsonschema", "--builtin-schema", f"vendor.{schema}", *found]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout
+def test_file_matches_its_schema(schema: str, files: str) -> None:
+    paths = sorted(map(str, ROOT.glob(files)))
+    assert paths
+    command = [sys.executable, "-m", "check_jsonschema", "--builtin-schema", f"vendor.{schema}", *paths]
+    process = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert process.returncode == 0, process.stdout
 
 
 def test_actions_are_pinned() -> None:
-    """A tag can be moved to other code; a commit cannot."""
+    """A tag can be moved to other code, unlike a commit."""
     text = "".join(path.read_text(encoding="utf-8") for path in ROOT.glob(".github/workflows/*.yml"))
     uses = re.findall(r"uses: (.*)", text)
     assert uses

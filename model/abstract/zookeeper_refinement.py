@@ -333,4 +333,7 @@ def _find_miscounted_acks(me: Server, structure: Structure) -> Iterator[str]:
         zxid = names["txn"].index(str(proposal.txn.zxid))
         for sid in proposal.acks:
             if (names["server"].index(str(sid)), me.epoch, zxid) not in structure.relations["acked"]:
-                yield f"server {me.sid} counts the ACK of {proposal.txn.zxid} by server {sid}, which was told to cut that"
+                yield (
+                    f"server {me.sid} counts the ACK of {proposal.txn.zxid} by server {sid}, "
+                    "which was told to cut that"
+                )

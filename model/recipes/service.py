@@ -280,7 +280,8 @@ def read(s: State, c: Id) -> None:
         response = replace(response, value=replace(response.value, data=""))  # exists returns no data
     narrate(
         lambda: (
-            f"{describe_request(c, request)}: {describe_response(response, request)}{client.server.describe_lag(request)}"
+            f"{describe_request(c, request)}: {describe_response(response, request)}"
+            f"{client.server.describe_lag(request)}"
         )
     )
     hear(client, events)

@@ -1,4 +1,4 @@
-"""The examples of the chapter on the Python API, run as they stand, one after the other."""
+"""The examples of docs/api.md run unchanged, in order."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ CHAPTER = (ROOT / "docs/api.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```python\n(.*?)```", CHAPTER, re.DOTALL)
 
 
-def test_the_examples(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_examples_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.chdir(tmp_path)
     assert main(["demo", "lost-write", "--quiet"]) == 0
@@ -30,7 +30,7 @@ def test_the_examples(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
-def test_a_caller_is_typed(tmp_path: Path) -> None:
+def test_the_examples_pass_strict_type_checking(tmp_path: Path) -> None:
     path = tmp_path / "caller.py"
     path.write_text("\n".join([*EXAMPLES, "reveal_type(zabcheck.validate)"]), encoding="utf-8")
     command = [sys.executable, "-m", "mypy", "--strict", "--config-file", os.devnull, str(path)]

@@ -1,4 +1,4 @@
-"""The page on the architecture names what exists."""
+"""The architecture page names only definitions and folders that exist."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The reference names every command, option and JSON key there is, and no other."""
+"""The command reference lists exactly the commands, options and JSON keys that exist."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ if TYPE_CHECKING:
 TEXT = (Path(__file__).parents[2] / "docs/command-line.md").read_text(encoding="utf-8")
 
 
-def options_of(parser: CommandParser, capsys: pytest.CaptureFixture[str]) -> set[str]:
+def list_options(parser: CommandParser, capsys: pytest.CaptureFixture[str]) -> set[str]:
     parser.print_help()
     return set(re.findall(r"--[a-z-]+", capsys.readouterr().out)) - {"--help"}
 
 
-def section(title: str) -> str:
+def read_section(title: str) -> str:
     return re.split(r"^## ", TEXT.split(f"## {title}\n", 1)[1], flags=re.MULTILINE)[0]
 
 
@@ -37,104 +37,104 @@ def read_command_keys(capsys):
     result = json.loads(capsys.readouterr().out)
     for key, value in RESULT.fields.items():
         assert result.pop(key) == value
-        assert f"`{key}`" in section("JSON")
+        assert f"`{key}`" in read_section("JSON")
     return result
 
 
-def test_commands() -> None:
+def test_every_command_is_documented() -> None:
     for name, sentence in COMMANDS.items():
         assert re.search(rf"zabcheck {name} [A-Z\[\] ]*{re.escape(sentence)}", TEXT)
 
 
-def test_options_of_check(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck check`"), re.MULTILINE))
-    assert documented == options_of(check.build_parser(), capsys)
+def test_options_of_check_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck check`"), re.MULTILINE))
+    assert documented == list_options(check.build_parser(), capsys)
 
 
-def test_options_of_explore(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"`(--[a-z-]+)", section("`zabcheck explore`")))
-    assert documented - {"--json", "--release", "--config", "--redact"} == options_of(
+def test_options_of_explore_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"`(--[a-z-]+)", read_section("`zabcheck explore`")))
+    assert documented - {"--json", "--release", "--config", "--redact"} == list_options(
         explore.build_parser(), capsys
     ) - {"--json"}
 
 
-def test_options_of_gate(capsys: pytest.CaptureFixture[str]) -> None:
-    rows = re.findall(r"^\| (`--.*?) \|", section("`zabcheck gate`"), re.MULTILINE)
-    assert set(re.findall(r"--[a-z-]+", " ".join(rows))) == options_of(gate.build_parser(), capsys)
+def test_options_of_gate_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    rows = re.findall(r"^\| (`--.*?) \|", read_section("`zabcheck gate`"), re.MULTILINE)
+    assert set(re.findall(r"--[a-z-]+", " ".join(rows))) == list_options(gate.build_parser(), capsys)
 
 
-def test_options_of_simulate(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"`(--[a-z-]+)", section("`zabcheck simulate`")))
-    assert documented == options_of(simulate.build_parser(), capsys)
+def test_options_of_simulate_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"`(--[a-z-]+)", read_section("`zabcheck simulate`")))
+    assert documented == list_options(simulate.build_parser(), capsys)
 
 
-def test_options_of_demo(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck demo`"), re.MULTILINE))
-    assert documented == options_of(demo.build_parser(), capsys)
+def test_options_of_demo_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck demo`"), re.MULTILINE))
+    assert documented == list_options(demo.build_parser(), capsys)
 
 
-def test_json_keys_of_demo(capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_keys_of_demo_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
     main(["demo", "startup-election", "--json", "-"])
     result = read_command_keys(capsys)
-    documented = set(re.findall(r"`(\w+)`", section("`zabcheck demo`")))
+    documented = set(re.findall(r"`(\w+)`", read_section("`zabcheck demo`")))
     assert {*result, *result["acts"][0], *result["claims"][0]} <= documented
 
 
-def test_options_of_replay(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck replay`"), re.MULTILINE))
-    assert documented == options_of(replay.build_parser(), capsys)
+def test_options_of_replay_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck replay`"), re.MULTILINE))
+    assert documented == list_options(replay.build_parser(), capsys)
 
 
-def test_json_keys_of_replay(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+def test_json_keys_of_replay_are_documented(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     path = str(tmp_path / "counterexample.json")
     main(["check", "zookeeper", "--bug", "ZOOKEEPER-975", "--quiet", "--json", path])
     capsys.readouterr()
     main(["replay", path, "--json", "-"])
     result = read_command_keys(capsys)
-    documented = set(re.findall(r"`(\w+)`", section("`zabcheck replay`")))
+    documented = set(re.findall(r"`(\w+)`", read_section("`zabcheck replay`")))
     servers = result["servers"]
     assert {*result, *servers, *servers["disk"][0], *result["recording"]} <= documented
 
 
-def test_options_of_quorum(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck quorum`"), re.MULTILINE))
-    assert documented == options_of(quorum.build_parser(), capsys)
+def test_options_of_quorum_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck quorum`"), re.MULTILINE))
+    assert documented == list_options(quorum.build_parser(), capsys)
 
 
-def test_options_of_prove(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck prove`"), re.MULTILINE))
-    assert documented == options_of(prove.build_parser(), capsys)
+def test_options_of_prove_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck prove`"), re.MULTILINE))
+    assert documented == list_options(prove.build_parser(), capsys)
 
 
-def test_json_keys_of_prove(capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_keys_of_prove_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
     main(
         ["prove", "--mutant", "truncated-still-counts", "--obligation", "truncate/acked-kept", "--json", "-"]
     )
     result = read_command_keys(capsys)
     keys = {*result, *result["obligations"][0], *result["counterexample"], *result["run"]}
-    assert keys <= set(re.findall(r"`(\w+)`", section("`zabcheck prove`")))
+    assert keys <= set(re.findall(r"`(\w+)`", read_section("`zabcheck prove`")))
 
 
-def test_options_of_refine(capsys: pytest.CaptureFixture[str]) -> None:
-    rows = re.findall(r"^\| (`--[^|]*) \|", section("`zabcheck refine`"), re.MULTILINE)
-    assert set(re.findall(r"`(--[a-z-]+)", " ".join(rows))) == options_of(refine.build_parser(), capsys)
+def test_options_of_refine_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    rows = re.findall(r"^\| (`--[^|]*) \|", read_section("`zabcheck refine`"), re.MULTILINE)
+    assert set(re.findall(r"`(--[a-z-]+)", " ".join(rows))) == list_options(refine.build_parser(), capsys)
 
 
-def test_json_keys_of_refine(capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_keys_of_refine_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
     main(["refine", "zab", "--variant", "epoch-reused", "--counterexample", "--quiet", "--json", "-"])
     result = read_command_keys(capsys)
-    assert {*result, *result["misstep"]} <= set(re.findall(r"`(\w+)`", section("`zabcheck refine`")))
+    assert {*result, *result["misstep"]} <= set(re.findall(r"`(\w+)`", read_section("`zabcheck refine`")))
 
 
-def test_quorum_shows_what_it_shows(
+def test_quorum_output_and_keys_match_the_reference(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
     servers = "".join(f"server.{n}=zk{n}:2888:3888\n" for n in (1, 2, 3))
     Path("zoo.cfg").write_text(f"{servers}group.1=1:2:3\nweight.1=2\n", encoding="utf-8")
-    text = section("`zabcheck quorum`")
+    text = read_section("`zabcheck quorum`")
     assert main(["quorum", "zoo.cfg"]) == 0
-    assert steady(capsys.readouterr().out) in steady(text)
+    assert mask_times(capsys.readouterr().out) in mask_times(text)
     main(["quorum", "zoo.cfg", "--json", "-"])
     documented = set(re.findall(r"^\| `([a-z_]+)` \|", text, re.MULTILINE))
     result = read_command_keys(capsys)
@@ -143,15 +143,14 @@ def test_quorum_shows_what_it_shows(
         assert f"`{key}`" in text
 
 
-def steady(text: str) -> str:
-    """A text without times."""
+def mask_times(text: str) -> str:
     return re.sub(r"[0-9.]+ s$", "", text, flags=re.MULTILINE)
 
 
-def test_json_keys(capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_keys_of_check_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
     main(["check", "tests/model/two_phase_commit.py", "--variant", "hasty", "--json", "-", "--no-cache"])
     result = read_command_keys(capsys)
-    table = section("JSON")
+    table = read_section("JSON")
     cells = re.findall(r"^\| ((?:`\w+`(?:, )?)+) \|", table, re.MULTILINE)
     documented = {key for cell in cells for key in re.findall(r"`(\w+)`", cell)}
     assert documented == set(result)
@@ -159,6 +158,6 @@ def test_json_keys(capsys: pytest.CaptureFixture[str]) -> None:
         assert f"`{key}`" in table
 
 
-def test_options_of_run(capsys: pytest.CaptureFixture[str]) -> None:
-    documented = set(re.findall(r"^\| `(--[a-z-]+)", section("`zabcheck run`"), re.MULTILINE))
-    assert documented == options_of(run.build_parser(), capsys)
+def test_options_of_run_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
+    documented = set(re.findall(r"^\| `(--[a-z-]+)", read_section("`zabcheck run`"), re.MULTILINE))
+    assert documented == list_options(run.build_parser(), capsys)

@@ -1,4 +1,4 @@
-"""Every command of the README and the docs runs as it is written, in an empty folder, and prints what they show."""
+"""Every command in the README and the manual runs in an empty folder, and prints the output shown."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PAGES = {
     for path in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")))
     if path.name != "operators.md"  # test_operators.py has the logs that it speaks of
 }
-NOT_RUN = {
+NOT_RUN = {  # with the reason
     "pip install *": "there may be no network",
     "sudo apt-get install *": "as above",
     ".venv-dev/bin/pip install *": "as above",
@@ -47,33 +47,29 @@ NOT_RUN = {
     "zabcheck refine zab": "a minute; tests/cli/checking/test_refine.py has smaller bounds",
     "zabcheck validate /var/lib/zookeeper *": "the data of a server that is not here",
 }
-"""Commands that no test of this file runs, each with the reason."""
-FILES = {
+FILES = {  # the input files that a page shows, identified by their first characters
     "docs/writing-a-model.md": {"two_phase_commit.py": '"""Two-phase commit'},
     "docs/recipes.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
     "docs/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
     "docs/command-line.md": {"zoo.cfg": "server.1="},
 }
-"""Files that a page shows and its commands read, each with the beginning of its text."""
 
 
-TIMES = re.compile(r"\b[0-9.]+( s| min| k states/s)\b")
-"""The measurements in a command's output, which are others each time."""
+TIMES = re.compile(r"\b[0-9.]+( s| min| k states/s)\b")  # measurements, which vary between runs
 
 
-def commands(text: str) -> Iterator[tuple[str, str]]:
-    """Every command of a page, without the comment behind it, and what is shown below it."""
+def list_commands(text: str) -> Iterator[tuple[str, str]]:
+    """Yield each command of a page, without its trailing comment, and the output shown below it."""
     for block in re.findall(r"```console\n(.*?)```", text, re.DOTALL):
         yield from re.findall(r"^\$ (.*?)(?:\s+#.*)?\n((?:(?!\$ ).*\n)*)", block, re.MULTILINE)
 
 
-def reason(command: str) -> str | None:
-    """The reason why a command is not run here, if there is one."""
+def find_skip_reason(command: str) -> str | None:
     return next((why for pattern, why in NOT_RUN.items() if fnmatch.fnmatchcase(command, pattern)), None)
 
 
-def is_shown(shown: str, printed: str) -> bool:
-    """True if this was printed, where a line ``…`` stands for any lines."""
+def matches_output(shown: str, printed: str) -> bool:
+    """Compare documented and actual output; a line ``…`` matches any lines."""
     lines = (
         "(?:.*\n)*" if line == "…\n" else re.escape(line)
         for line in TIMES.sub("?", shown).splitlines(keepends=True)
@@ -82,7 +78,7 @@ def is_shown(shown: str, printed: str) -> bool:
 
 
 def rewrite(page: str, command: str, shown: str, printed: str) -> None:
-    """Let a page show all that was printed; what was left out before has to be left out again by hand."""
+    """Replace a command's documented output. Elisions must be restored by hand."""
     text = (ROOT / page).read_text(encoding="utf-8")
     place = re.compile(rf"(^\$ {re.escape(command)}.*\n){re.escape(shown)}", re.MULTILINE)
     (ROOT / page).write_text(place.sub(lambda found: found[1] + printed, text, count=1), encoding="utf-8")
@@ -92,9 +88,13 @@ def rewrite(page: str, command: str, shown: str, printed: str) -> None:
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 @pytest.mark.parametrize(
     "page",
-    [page for page, text in PAGES.items() if any(reason(command) is None for command, _ in commands(text))],
+    [
+        page
+        for page, text in PAGES.items()
+        if any(find_skip_reason(command) is None for command, _ in list_commands(text))
+    ],
 )
-def test_the_commands_run(
+def test_commands_print_the_documented_output(
     page: str,
     tmp_path: Path,
     tmp_path_factory: pytest.TempPathFactory,
@@ -102,43 +102,45 @@ def test_the_commands_run(
     capsys: pytest.CaptureFixture[str],
     pytestconfig: pytest.Config,
 ) -> None:
-    """One after the other, since one may read what another has written."""
+    """The commands run in order, because one may read another's output."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "learned"))
     for name, start in FILES.get(page, {}).items():
         (text,) = re.findall(rf"```\w+\n({re.escape(start)}.*?)```", PAGES[page], re.DOTALL)
         Path(name).write_text(text, encoding="utf-8")
-    for command, shown in commands(PAGES[page]):
-        if reason(command) is None:
+    for command, shown in list_commands(PAGES[page]):
+        if find_skip_reason(command) is None:
             program, *arguments = shlex.split(command)
             assert program == "zabcheck", command
             status = main(arguments)
-            said = capsys.readouterr()
-            printed = said.out.strip("\n") + "\n"
-            assert status != 2, f"{command}\n{said.err}"
-            if shown and not is_shown(shown, printed):
+            captured = capsys.readouterr()
+            printed = captured.out.strip("\n") + "\n"
+            assert status != 2, f"{command}\n{captured.err}"
+            if shown and not matches_output(shown, printed):
                 assert pytestconfig.getoption("rewrite"), (
                     f"{command}\n{printed}--rewrite lets {page} show this"
                 )
                 rewrite(page, command, shown, printed)
 
 
-def test_the_others_are_understood(capsys: pytest.CaptureFixture[str]) -> None:
-    """Each is a command with options that exist, and each reason is still needed."""
-    left = [command for text in PAGES.values() for command, _ in commands(text) if reason(command)]
-    for command in left:
+def test_skipped_commands_use_existing_options(capsys: pytest.CaptureFixture[str]) -> None:
+    """Also check that every skip pattern still matches a command."""
+    skipped = [
+        command for text in PAGES.values() for command, _ in list_commands(text) if find_skip_reason(command)
+    ]
+    for command in skipped:
         if command.startswith("zabcheck "):
             assert main([*shlex.split(command)[1 : 3 if " check " in command else 2], "--help"]) == 0
             assert set(re.findall(r"--[a-z-]+", command)) <= set(
                 re.findall(r"--[a-z-]+", capsys.readouterr().out)
             )
-    assert [pattern for pattern in NOT_RUN if not fnmatch.filter(left, pattern)] == []
+    assert [pattern for pattern in NOT_RUN if not fnmatch.filter(skipped, pattern)] == []
 
 
-def test_what_is_shown_can_be_wrong() -> None:
+def test_output_comparison_detects_differences() -> None:
     printed = "violated: a\n  in 3.2 s\n\nnext: b\n"
-    assert is_shown("violated: a\n…\nnext: b\n", printed)
-    assert is_shown("violated: a\n  in 9 s\n…\n", printed)
-    assert not is_shown("violated: a\n", printed)
-    assert not is_shown("holds: a\n…\n", printed)
+    assert matches_output("violated: a\n…\nnext: b\n", printed)
+    assert matches_output("violated: a\n  in 9 s\n…\n", printed)
+    assert not matches_output("violated: a\n", printed)
+    assert not matches_output("holds: a\n…\n", printed)

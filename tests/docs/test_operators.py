@@ -1,4 +1,4 @@
-"""The answers in ``docs/operators.md`` are what `zabcheck validate` prints, and as short as they should be."""
+"""The diagnoses in docs/operators.md match the output of `zabcheck validate`, and stay short."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_every_case_is_explained() -> None:
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_example(
+def test_example_matches_the_output_and_exit_status(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write(name, tmp_path)

@@ -1,4 +1,4 @@
-"""The README shows and names only what is so."""
+"""The README's dependencies, links and picture are up to date."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def test_every_dependency_has_its_reason() -> None:
     assert documented - {"package"} == names
 
 
-def test_links_lead_somewhere() -> None:
+def test_relative_links_resolve() -> None:
     for folder, text in (
         (ROOT, README),
         *((p.parent, p.read_text(encoding="utf-8")) for p in ROOT.glob("docs/*.md")),
@@ -41,12 +41,12 @@ def test_links_lead_somewhere() -> None:
 
 
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
-def test_the_picture_is_what_the_command_draws(
+def test_the_picture_matches_the_export(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], pytestconfig: pytest.Config
 ) -> None:
-    made, kept = tmp_path / "lost-write.svg", ROOT / "docs/lost-write.svg"
-    assert main(["check", "zookeeper", "--export", str(made), "--no-cache"]) == 1
+    exported, committed = tmp_path / "lost-write.svg", ROOT / "docs/lost-write.svg"
+    assert main(["check", "zookeeper", "--export", str(exported), "--no-cache"]) == 1
     capsys.readouterr()
     if pytestconfig.getoption("rewrite"):
-        kept.write_bytes(made.read_bytes())
-    assert made.read_bytes() == kept.read_bytes(), "--rewrite draws it anew"
+        committed.write_bytes(exported.read_bytes())
+    assert exported.read_bytes() == committed.read_bytes(), "--rewrite draws it anew"

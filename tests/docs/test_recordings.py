@@ -1,4 +1,4 @@
-"""The docs name every property and every kind of event of recordings, and the schema is the one that is used."""
+"""The manual lists every property and event kind of recordings, and the published schema is current."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ TEXT = (DOCS / "recordings.md").read_text(encoding="utf-8")
 REFERENCE = (DOCS / "command-line.md").read_text(encoding="utf-8")
 
 
-def test_kinds_of_events() -> None:
+def test_every_event_kind_is_documented() -> None:
     kinds = re.findall(r"^\| `([a-z_]+)` \|", TEXT, re.MULTILINE)
     assert kinds == [kind.__struct_config__.tag for kind in get_args(Event)]
 
 
-def test_properties() -> None:
+def test_every_property_is_documented() -> None:
     rows = re.findall(r"^\| `([A-Z]\w+)` \| (.*?) \| (?:(.*?) )?\| (.*?) \|$", TEXT, re.MULTILINE)
     judged = [j.property for j in legal().outcome().properties]
     assert rows == [(p.name, p.sentence, p.shows, p.needs) for p in judged]
 
 
-def test_the_schema() -> None:
+def test_the_published_schema_is_current() -> None:
     written = json.loads((DOCS / "event.schema.json").read_text(encoding="utf-8"))
     assert written == json.loads(json.dumps(jsonl.schema()))
 
@@ -44,14 +44,16 @@ def test_the_schema() -> None:
 @pytest.mark.parametrize(
     ("command", "parser"), [("validate", validate.build_parser()), ("trace", trace.build_parser())]
 )
-def test_options(command: str, parser: CommandParser, capsys: pytest.CaptureFixture[str]) -> None:
+def test_every_option_is_documented(
+    command: str, parser: CommandParser, capsys: pytest.CaptureFixture[str]
+) -> None:
     section = re.split(r"^## ", REFERENCE.split(f"## `zabcheck {command}`\n", 1)[1], flags=re.MULTILINE)[0]
     parser.print_help()
     options = set(re.findall(r"--[a-z-]+", capsys.readouterr().out)) - {"--help"}
     assert set(re.findall(r"^\| `(--[a-z-]+)", section, re.MULTILINE)) == options
 
 
-def test_keys_of_the_result(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_keys_of_validate_are_documented(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "events.jsonl"
     with path.open("wb") as file:
         jsonl.write([Recording(track="recording", seq=0, voters=(1, 2, 3)), *legal().events()], file)
@@ -61,7 +63,7 @@ def test_keys_of_the_result(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     assert result.keys() | result["coverage"].keys() <= set(re.findall(r"`(\w+)`", section))
 
 
-def test_the_script_collects_what_is_needed(tmp_path: Path) -> None:
+def test_the_collection_script_copies_configuration_data_and_logs(tmp_path: Path) -> None:
     data, logs = tmp_path / "data", tmp_path / "logs"
     (data / "version-2").mkdir(parents=True)
     logs.mkdir()

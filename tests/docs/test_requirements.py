@@ -1,4 +1,4 @@
-"""The locked packages: all that `pyproject.toml` wants, with hashes, and nothing of the machine that wrote them."""
+"""The lock files pin every dependency with hashes, and contain nothing machine-specific."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ ROOT = Path(__file__).parents[2]
 
 
 @pytest.mark.parametrize("name", ["test", "dev", "docs"])
-def test_locked(name: str) -> None:
+def test_every_dependency_is_locked_with_hashes(name: str) -> None:
     file = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
     extras = file["project"]["optional-dependencies"]
     items = (

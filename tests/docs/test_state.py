@@ -1,4 +1,4 @@
-"""The page's steps do what it says, and depend on no more than it says."""
+"""The operations in docs/state.md have the documented effects and read sets."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from zabcheck.checker.evaluation.state_schema import StateSchema
 
 PAGE = (Path(__file__).parents[2] / "docs/state.md").read_text(encoding="utf-8")
 
-NOTHING = (
+WRITE_ONLY = (
     "s.a.x = 1",
     "s.nodes[1] = Node()",
     "len(s.flags), 1 in s.flags, list(s.flags)",
@@ -27,7 +27,7 @@ NOTHING = (
     "s.net.send('m'); s.net.clear()",
     "s.said.add('m'); s.said.discard('m'); s.said.update({'n'}); s.said |= {'a'}; s.said -= {'a'}; s.said.clear()",
 )
-LITTLE = {
+SINGLE_READS = {
     "s.flags[1]": "flags[1]",
     "s.flags.get(1)": "flags[1]",
     "1 in s.log": "_kind",
@@ -60,31 +60,31 @@ def page() -> Any:
     del sys.modules["page"]
 
 
-def read_by(page: Any, code: str) -> list[str]:
-    """The fields that a piece of code reads, and the functions of cells through which it reads."""
+def list_reads(page: Any, code: str) -> list[str]:
+    """Return the names of the fields and projections that a piece of code reads."""
     state = page.State()
-    shape = StateSchema(state, None, "the page")
-    numbering = ValueInterner(shape)
-    tree = TrackingAccessor(numbering)
-    tree.begin(numbering.intern_state(shape.flatten(state)))
-    exec(code, vars(page), {"s": shape.build_proxy(tree)})  # noqa: S102 - this is the test
+    schema = StateSchema(state, None, "the page")
+    interner = ValueInterner(schema)
+    tree = TrackingAccessor(interner)
+    tree.begin(interner.intern_state(schema.flatten(state)))
+    exec(code, vars(page), {"s": schema.build_proxy(tree)})  # noqa: S102 - this is the test
     return [
-        numbering.projections[slot][1].__name__ if slot in numbering.projections else shape.fields[slot].label
+        interner.projections[slot][1].__name__ if slot in interner.projections else schema.fields[slot].label
         for slot in tree.path[::2]
     ]
 
 
-@pytest.mark.parametrize("code", NOTHING)
-def test_it_depends_on_nothing(page: Any, code: str) -> None:
-    assert read_by(page, code) == []
+@pytest.mark.parametrize("code", WRITE_ONLY)
+def test_a_write_reads_nothing(page: Any, code: str) -> None:
+    assert list_reads(page, code) == []
 
 
-@pytest.mark.parametrize("code", LITTLE)
-def test_it_depends_on_little(page: Any, code: str) -> None:
-    assert read_by(page, code) == [LITTLE[code]]
+@pytest.mark.parametrize("code", SINGLE_READS)
+def test_a_query_reads_one_field_or_projection(page: Any, code: str) -> None:
+    assert list_reads(page, code) == [SINGLE_READS[code]]
 
 
-def test_the_steps(page: Any) -> None:
+def test_the_example_transitions_have_the_documented_effect(page: Any) -> None:
     s = page.State()
     s.nodes[1].x = 3
     page.crash(s)

@@ -1,4 +1,4 @@
-"""The chapter's code is code that runs, and its messages are what is printed."""
+"""The code in docs/writing-a-model.md runs, and its error messages match the checker's."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ FAULTS = [
 
 @pytest.fixture
 def chapter() -> Iterator[Any]:
-    """A module made of the chapter's model and of every piece that may be added to it."""
+    """A module with all of the chapter's code blocks."""
     module = ModuleType("chapter")
     sys.modules["chapter"] = module
     for block in PYTHON:
@@ -64,7 +64,7 @@ def test_the_model_is_the_tested_file() -> None:
 
 
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
-def test_the_pieces_fit(chapter: Any, engine: str) -> None:
+def test_the_combined_examples_hold(chapter: Any, engine: str) -> None:
     if engine == "native" and not native_available():
         pytest.skip("the core was not built")
     result = check(chapter.model, chapter.Scope(rms=2), Options(cache=False), engine=engine)
@@ -83,20 +83,20 @@ def test_the_pieces_fit(chapter: Any, engine: str) -> None:
     assert all(coverage.fired for coverage in result.transitions.values())
 
 
-def test_the_step_that_the_specification_forbids(chapter: Any) -> None:
+def test_the_refinement_example_reports_the_forbidden_step(chapter: Any) -> None:
     run = check(chapter.model, None, Options(("is_atomic",), cache=False), variant="hasty").counterexample
     assert run is not None
     assert run.clause == "here no step of atomic takes known from commit to abort"
 
 
-def test_the_cell(chapter: Any) -> None:
+def test_the_custom_cell_example_works(chapter: Any) -> None:
     journal = chapter.Journal(())
     journal.write("a")
     assert journal.ends_with("a")
     assert not journal.ends_with("b")
 
 
-def test_the_messages(
+def test_the_error_messages_match_the_checker(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     if not native_available():

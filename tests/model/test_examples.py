@@ -1,4 +1,4 @@
-"""The examples have as many states as others have counted, and each mistake in them is caught."""
+"""The examples match independently counted states, and each of their variants is caught."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from zabcheck.checker import Options, check, native_available
 from zabcheck.model import EXAMPLES, shipped
 
 PAGE = (Path(__file__).parents[2] / "docs/examples.md").read_text(encoding="utf-8")
-PUBLISHED = {
+PUBLISHED = {  # distinct states in the default scope
     "hanoi": 27,
     "peterson": 42,
     "philosophers": 67,
@@ -23,10 +23,8 @@ PUBLISHED = {
     "lamport-mutex": 724_274,
     "paxos-commit": 1_321_761,
 }
-"""Distinct states in the scope that is the default."""
 
-ORBITS = {"two-phase-commit": 80, "paxos": 443, "raft": 1_808}
-"""Of these, states that differ in more than names."""
+ORBITS = {"two-phase-commit": 80, "paxos": 443, "raft": 1_808}  # states under symmetry reduction
 
 ENGINES = [
     (name, engine)
@@ -38,7 +36,7 @@ VARIANTS = [(name, variant) for name in EXAMPLES for variant in shipped(name).va
 
 
 @pytest.mark.parametrize(("name", "engine"), ENGINES)
-def test_the_published_number_of_states(name: str, engine: str) -> None:
+def test_state_count_matches_the_published_count(name: str, engine: str) -> None:
     if engine == "native" and not native_available():
         pytest.skip("the core was not built")
     result = check(shipped(name), options=Options(cache=False), engine=engine)
@@ -51,13 +49,13 @@ def test_the_published_number_of_states(name: str, engine: str) -> None:
 @pytest.mark.parametrize(
     ("name", "orbits"), [*ORBITS.items(), pytest.param("paxos-commit", 119_992, marks=pytest.mark.slow)]
 )
-def test_names_do_not_matter(name: str, orbits: int) -> None:
+def test_symmetry_reduction_represents_every_state(name: str, orbits: int) -> None:
     result = check(shipped(name), options=Options(cache=False, symmetry=True), engine="native")
     assert (result.distinct_states, result.symmetric_states) == (orbits, PUBLISHED[name])
 
 
 @pytest.mark.parametrize(("name", "variant"), VARIANTS)
-def test_a_mistake_is_caught_by_all_that_say_so(name: str, variant: str) -> None:
+def test_a_variant_violates_each_declared_property(name: str, variant: str) -> None:
     model = shipped(name)
     for caught_by in model.variants[variant].caught_by:
         options = Options(cache=False, properties=(caught_by,))
@@ -65,7 +63,7 @@ def test_a_mistake_is_caught_by_all_that_say_so(name: str, variant: str) -> None
         assert result.verdict == "violated", caught_by
 
 
-def test_the_page_tells_of_each_in_order() -> None:
+def test_the_manual_lists_each_example_with_its_state_count() -> None:
     assert (
         list(PUBLISHED) == list(EXAMPLES) == re.findall(r"^\$ zabcheck check ([\w-]+)$", PAGE, re.MULTILINE)
     )

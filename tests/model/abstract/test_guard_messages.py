@@ -1,15 +1,15 @@
-"""Every guard and assertion of the protocol has a sentence that says what is wrong without it."""
+"""Every guard and assertion of abstract Zab has a message."""
 
 from __future__ import annotations
 
 from zabcheck.model.abstract import THEORY
 
 
-def test_each_mistake_can_be_told_wherever_it_can_be_made() -> None:
-    told = set()
+def test_every_guard_has_a_message_that_uses_only_its_parameters() -> None:
+    used = set()
     for transition in THEORY.transitions.values():
         parameters = {variable.name: f"({variable.name})" for variable in transition.parameters}
         for claim in (*transition.guards, *transition.assertions):
             assert THEORY.mistakes[claim.name].format_map(parameters)
-            told.add(claim.name)
-    assert told == set(THEORY.mistakes)
+            used.add(claim.name)
+    assert used == set(THEORY.mistakes)

@@ -1,4 +1,4 @@
-"""Abstract Zab is proved safe; each mistake is refuted by z3 and by a run; the harmless ones are proved."""
+"""z3 proves abstract Zab and its harmless mutants. Each unsafe mutant is refuted by z3 and by a counterexample."""
 
 from __future__ import annotations
 
@@ -38,58 +38,56 @@ def test_the_cost_of_an_obligation_does_not_depend_on_earlier_ones() -> None:
 
 def test_a_run_takes_every_transition_within_the_invariant() -> None:
     run = run_script(THEORY, ensemble(THEORY, observers=("O",)), EVERYTHING)
-    assert {moment.step.transition.name for moment in run} == set(THEORY.transitions)
-    assert [moment.violated for moment in run if moment.violated] == []
-    for moment in run:
-        assert [c.name for c in THEORY.invariant if not moment.structure.holds(c.formula)] == []
+    assert {executed.step.transition.name for executed in run} == set(THEORY.transitions)
+    assert [executed.violated for executed in run if executed.violated] == []
+    for executed in run:
+        assert [c.name for c in THEORY.invariant if not executed.structure.holds(c.formula)] == []
     end = run[-1].structure.relations
     assert {"established", "committed", "delivered", "discarded"} - {
         n for n, rows in end.items() if rows
     } == {"discarded"}
 
 
-def changed_stages(mutant: Mutant) -> tuple[str, ...]:
-    """The transitions that a mutant changes; without an axiom, what rests on it."""
+def list_changed_stages(mutant: Mutant) -> tuple[str, ...]:
+    """Return the transitions that a mutant changes, or the one that relies on the axiom that it drops."""
     stages = {name for name, _ in mutant.without_guards} | {t.name for t in mutant.replaced}
     return tuple(stages) or ("newleader",)
 
 
-def first_refuted(judged: ObligationResult) -> None:
-    """One conjunct that is refuted is enough."""
-    if judged.verdict == "refuted":
+def stop_when_refuted(obligation: ObligationResult) -> None:
+    if obligation.verdict == "refuted":
         raise StopSearch
 
 
-SLOWLY = {"zxid-before-epoch", "any-history", "epoch-only", "partial-history"}
-"""Obligations that z3 decides only after a while, some of them only among few individuals."""
+SLOW_MUTANTS = {"zxid-before-epoch", "any-history", "epoch-only", "partial-history"}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "mutant",
-    [pytest.param(m, marks=[pytest.mark.slow] if m.name in SLOWLY else [], id=m.name) for m in UNSAFE],
+    [pytest.param(m, marks=[pytest.mark.slow] if m.name in SLOW_MUTANTS else [], id=m.name) for m in UNSAFE],
 )
-def test_an_unsafe_mutant_is_refuted_and_its_run_violates_what_it_says(mutant: Mutant) -> None:
+def test_an_unsafe_mutant_is_refuted_and_its_run_violates_the_declared_property(mutant: Mutant) -> None:
     theory = mutant.apply(THEORY)
-    result = prove(theory, changed_stages(mutant), SolverLimits(), first_refuted, individuals)
+    result = prove(theory, list_changed_stages(mutant), SolverLimits(), stop_when_refuted, individuals)
     assert result.verdict == "refuted"
     run = run_script(theory, start_of(theory, mutant), mutant.script)
     assert mutant.refutes in run[-1].violated
-    assert [moment.violated for moment in run[:-1] if moment.violated] == []
+    assert [executed.violated for executed in run[:-1] if executed.violated] == []
 
 
 @pytest.mark.parametrize("mutant", HARMLESS, ids=lambda m: m.name)
 def test_a_harmless_mutant_is_proved(mutant: Mutant) -> None:
-    """Parts that it does not change are proved with the protocol."""
-    assert prove(mutant.apply(THEORY), changed_stages(mutant)).verdict == "proved"
+    """The unchanged transitions are covered by the proof of the protocol."""
+    assert prove(mutant.apply(THEORY), list_changed_stages(mutant)).verdict == "proved"
 
 
-def test_what_the_mutants_violate() -> None:
+def test_the_mutants_cover_six_safety_properties() -> None:
     caught = {m.refutes for m in UNSAFE}
     assert caught == {"LeaderUniqueness", "P1s", "P2", "Durability", "InitialHistoryIntegrity", "Agreement"}
 
 
-def test_every_conjunct_and_property_has_its_sentence() -> None:
+def test_every_conjunct_and_property_has_a_description() -> None:
     for claim in THEORY.invariant:
         assert claim.sentence.endswith(".")
         assert claim.reason.endswith(".")

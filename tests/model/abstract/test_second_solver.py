@@ -1,4 +1,4 @@
-"""cvc5 answers the same obligations from their SMT-LIB; it refutes none, and confirms most."""
+"""cvc5, given the same obligations as SMT-LIB, refutes none and confirms most."""
 
 from __future__ import annotations
 
@@ -12,27 +12,26 @@ from zabcheck.checker.proof.solver import Z3Encoder
 from zabcheck.model.abstract import MUTANTS, THEORY
 
 pytestmark = pytest.mark.slow
-EFFORT = "100000"
-"""The most that cvc5 may spend on an obligation, in units that do not depend on the machine."""
+RESOURCE_LIMIT = "100000"  # per obligation, in cvc5's machine-independent units
 
 
-def answer(text: str) -> str:
-    import cvc5  # noqa: PLC0415 - only where the long tests are
+def solve_with_cvc5(text: str) -> str:
+    import cvc5  # noqa: PLC0415 - the quick tests run without cvc5
 
     solver = cvc5.Solver()
-    solver.setOption("rlimit-per", EFFORT)
+    solver.setOption("rlimit-per", RESOURCE_LIMIT)
     parser = cvc5.InputParser(solver)
     parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, text, "obligation")
-    symbols, said = parser.getSymbolManager(), ""
+    symbols, output = parser.getSymbolManager(), ""
     while not (command := parser.nextCommand()).isNull():
-        said += command.invoke(solver, symbols) or ""
-    return said.strip()
+        output += command.invoke(solver, symbols) or ""
+    return output.strip()
 
 
-def test_cvc5_confirms_what_it_can(capsys: pytest.CaptureFixture[str]) -> None:
-    language = Z3Encoder(THEORY)
+def test_cvc5_refutes_no_obligation_and_confirms_over_90_percent(capsys: pytest.CaptureFixture[str]) -> None:
+    encoder = Z3Encoder(THEORY)
     answers = Counter(
-        answer(format_script(language, obligation)) for obligation in generate_obligations(THEORY)
+        solve_with_cvc5(format_script(encoder, obligation)) for obligation in generate_obligations(THEORY)
     )
     with capsys.disabled():
         print(f"\ncvc5 confirms {answers['unsat']} of {answers.total()} obligations")  # noqa: T201 - the count is wanted
@@ -42,8 +41,8 @@ def test_cvc5_confirms_what_it_can(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_cvc5_does_not_confirm_a_mutant() -> None:
     theory = MUTANTS["truncated-still-counts"].apply(THEORY)
-    language = Z3Encoder(theory)
+    encoder = Z3Encoder(theory)
     (wrong,) = (o for o in generate_obligations(theory) if o.name == "truncate/acked-kept")
-    assert answer(format_script(language, wrong)) != "unsat"
+    assert solve_with_cvc5(format_script(encoder, wrong)) != "unsat"
     (right,) = (o for o in generate_obligations(theory) if o.name == "crash/acked-kept")
-    assert answer(format_script(language, right)) == "unsat"
+    assert solve_with_cvc5(format_script(encoder, right)) == "unsat"

@@ -1,7 +1,7 @@
-"""Random histories of real clients, and the question whether the model of the service allows them.
+"""Records random histories of real clients, and checks that the model of the service allows them.
 
-A client asks for one thing after another and keeps what it was told, in the order of its connection. The transaction
-logs have the one order of all writes, also of those whose answers were lost.
+Each client sends one request at a time and records the responses in connection order. The transaction logs give the
+total order of all writes, including those whose responses were lost.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
 from kazoo.exceptions import EXCEPTIONS, NoNodeError
-from kazoo.protocol import serialization as ask
+from kazoo.protocol import serialization as wire
 from kazoo.protocol.states import ZnodeStat
 from kazoo.security import OPEN_ACL_UNSAFE
 
@@ -44,66 +44,59 @@ if TYPE_CHECKING:
     from zabcheck.formats.transactions import DecodedTxn
 
 FOLDERS = ("/a", "/b")
-READS = (ask.GetData, ask.Exists, ask.GetChildren)
-OVER = (-112, -118)
-"""Errors of a session that has ended, or that is at another server by now; the connection ends as well."""
-LISTENS = 0.03
-"""Seconds without an event after which a client asks for something again."""
-TIMEOUT = 3000
-"""Milliseconds of a session."""
+READS = (wire.GetData, wire.Exists, wire.GetChildren)
+SESSION_ERRORS = (-112, -118)  # expired or moved; the server closes the connection too
+LISTEN_SECONDS = 0.03  # how long a client waits for events before its next request
+SESSION_TIMEOUT_MS = 3000
 
 
 @dataclass(frozen=True)
-class Told:
-    """A request and what came back, with the events since the answer before."""
+class Exchange:
+    """A request, its response, and the watch events since the previous response."""
 
     session: int
     xid: int
     request: Any
-    answer: Any
-    """``None``: the connection was lost"""
-    events: tuple[tuple[int, str], ...]
-    """each with its type and path"""
-    zxid: int
-    """the last transaction that the server had applied when it answered"""
-    begun: float
+    answer: Any  # None if the connection was lost
+    events: tuple[tuple[int, str], ...]  # type and path
+    zxid: int  # the last transaction that the server had applied when it responded
+    begun: float  # on the monotonic clock, which all clients share
     ended: float
-    """by a clock that all clients share"""
 
     def __str__(self) -> str:
         return f"{self.session:#x} {self.request}: {self.answer} at {self.zxid:#x}, after the events {self.events}"
 
 
-def chosen(random: Random) -> Any:
-    """A random request, about few enough nodes that clients are in each other's way."""
+def choose_request(random: Random) -> Any:
+    """Return a random request on a few shared nodes, so that clients conflict."""
     folder = random.choice(FOLDERS)
     path = random.choice((folder, f"{folder}/x", f"{folder}/y"))
     value = str(random.randrange(9)).encode()
     write = random.choice(
         (
-            ask.Create(path, value, OPEN_ACL_UNSAFE, random.choice((0, 1)) * (path != folder)),
-            ask.Create(f"{folder}/n-", value, OPEN_ACL_UNSAFE, random.choice((2, 3))),
-            ask.Delete(path, random.choice((-1, -1, 0))),
-            ask.SetData(path, value, random.choice((-1, -1, 1))),
+            wire.Create(path, value, OPEN_ACL_UNSAFE, random.choice((0, 1)) * (path != folder)),
+            wire.Create(f"{folder}/n-", value, OPEN_ACL_UNSAFE, random.choice((2, 3))),
+            wire.Delete(path, random.choice((-1, -1, 0))),
+            wire.SetData(path, value, random.choice((-1, -1, 1))),
         )
     )
     parts = (
         write,
-        ask.CheckVersion(path, random.choice((-1, 0))),
-        ask.Create(f"{folder}/x", value, OPEN_ACL_UNSAFE, 0),
-        ask.Delete(f"{folder}/x", -1),
+        wire.CheckVersion(path, random.choice((-1, 0))),
+        wire.Create(f"{folder}/x", value, OPEN_ACL_UNSAFE, 0),
+        wire.Delete(f"{folder}/x", -1),
     )
-    several = ask.Transaction(tuple(random.sample(parts, random.randrange(1, 5))))
+    multi = wire.Transaction(tuple(random.sample(parts, random.randrange(1, 5))))
     read = random.choice(READS)(path, random.random() < 0.6)
-    return random.choices((read, write, several, ask.Sync("/")), (8, 5, 3, 1))[0]
+    return random.choices((read, write, multi, wire.Sync("/")), (8, 5, 3, 1))[0]
 
 
 class Client(threading.Thread):
-    """A client that asks for random things, and goes to any server when its connection is lost."""
+    """A client that sends random requests, and reconnects to a random server after a connection loss."""
 
     def __init__(self, ports: Sequence[int], random: Random) -> None:
         super().__init__(daemon=True)
-        self.told: list[Told] = []
+        self.history: list[Exchange] = []
         self._ports = ports
         self._random = random
         self._over = threading.Event()
@@ -113,32 +106,30 @@ class Client(threading.Thread):
         self._events: list[tuple[int, str]] = []
 
     def run(self) -> None:
-        """Ask until `end`."""
         while not self._over.is_set():
             if (raw := self._connected()) is None:
                 continue
-            self._ask(raw, chosen(self._random))
+            self._ask(raw, choose_request(self._random))
             if self._raw and self._random.random() < 0.05:
                 self._leave(raw)
             elif self._raw and self._random.random() < 0.3:
                 self._listen(raw)
 
     def end(self) -> None:
-        """Stop."""
         self._over.set()
         self.join()
         if self._raw is not None:
             self._raw.socket.close()
 
     def _connected(self) -> RawClient | None:
-        """The connection; ``None`` if the server that was tried now has none for this client."""
+        """Return the connection, or ``None`` if one attempt to connect failed."""
         if self._raw is None:
             try:
                 raw = RawClient(self._random.choice(self._ports), timeout=2)
             except OSError:
                 time.sleep(0.05)
                 return None
-            if raw.connect(self._seen, TIMEOUT, self._session, self._password):
+            if raw.connect(self._seen, SESSION_TIMEOUT_MS, self._session, self._password):
                 self._session, self._password = raw.session, raw.password
             if raw.session:
                 self._raw = raw
@@ -149,20 +140,20 @@ class Client(threading.Thread):
 
     def _listen(self, raw: RawClient) -> None:
         try:
-            while select.select([raw.socket], [], [], LISTENS)[0]:
+            while select.select([raw.socket], [], [], LISTEN_SECONDS)[0]:
                 self._hear(raw.reply())
         except (OSError, AssertionError):
             self._lose(raw, None)
 
     def _hear(self, reply: Reply) -> None:
-        event, _ = ask.Watch.deserialize(reply.body, 0)
+        event, _ = wire.Watch.deserialize(reply.body, 0)
         self._events.append((event.type, event.path))
 
     def _leave(self, raw: RawClient) -> None:
-        """Break the connection; perhaps end the session before."""
+        """Drop the connection, half of the time after closing the session."""
         ends = self._random.random() < 0.5
         if ends:
-            self._ask(raw, ask.Close())
+            self._ask(raw, wire.Close())
         self._lose(raw, None)
         if ends:
             self._session, self._password = 0, bytes(16)
@@ -183,7 +174,7 @@ class Client(threading.Thread):
             self._lose(raw, request, begun)
             return
         self._seen = max(self._seen, reply.zxid)
-        if reply.code in OVER:
+        if reply.code in SESSION_ERRORS:
             self._lose(raw, request, begun)
             return
         if reply.code:
@@ -194,12 +185,12 @@ class Client(threading.Thread):
 
     def _note(self, request: Any, answer: Any, zxid: int, begun: float) -> None:
         events, self._events = tuple(self._events), []
-        told = Told(self._session, self._xid, request, answer, events, zxid, begun, time.monotonic())
-        self.told.append(told)
+        exchange = Exchange(self._session, self._xid, request, answer, events, zxid, begun, time.monotonic())
+        self.history.append(exchange)
 
 
-def written(folder: Path) -> list[DecodedTxn]:
-    """The transactions in the logs of all servers below a folder, in their order."""
+def read_transactions(folder: Path) -> list[DecodedTxn]:
+    """Return the transactions of all servers' logs, in zxid order."""
     found = {}
     for path in folder.glob("s*/data/version-2/log.*"):
         for _, _, payload in TxnLogReader(source_from_file(path)):
@@ -208,141 +199,141 @@ def written(folder: Path) -> list[DecodedTxn]:
     return [found[zxid] for zxid in sorted(found)]
 
 
-class Judge:
-    """The model, led through what the leaders decided; then each client, led through what it was told."""
+class HistoryChecker:
+    """Replays the transaction log on the model's leader, then each client's history on a model replica."""
 
-    def __init__(self, histories: Sequence[Sequence[Told]], log: Sequence[DecodedTxn]) -> None:
+    def __init__(self, histories: Sequence[Sequence[Exchange]], log: Sequence[DecodedTxn]) -> None:
         self._histories = histories
-        self.sessions: dict[int, Session] = {}
-        """by the number that a real server gave it"""
+        self.sessions: dict[int, Session] = {}  # by real session id
         for number, history in enumerate(histories):
-            for session in dict.fromkeys(told.session for told in history if told.session):
+            for session in dict.fromkeys(exchange.session for exchange in history if exchange.session):
                 self.sessions[session] = Session(Id(f"c{number + 1}"), len(self.sessions) + 1)
-        self._begun: dict[int, int] = {}
-        """by session, the transaction that created it"""
+        self._begun: dict[int, int] = {}  # session id -> zxid of its createSession
         self._changes: dict[int, Change] = {}
-        self._own: dict[int, tuple[int, int]] = {}
-        """by transaction, session and xid of the request"""
+        self._own: dict[int, tuple[int, int]] = {}  # zxid -> session id and xid of the request
         self._decide(log)
-        every = sorted((told.ended, told.zxid) for history in histories for told in history)
+        every = sorted((exchange.ended, exchange.zxid) for history in histories for exchange in history)
         self._times = [ended for ended, _ in every]
+        # The newest zxid that any client had observed by each of these times.
         self._shown_by = [0, *accumulate((zxid for _, zxid in every), max)]
-        """the newest transaction that any client had been shown, after each of these times"""
 
     def _decide(self, log: Sequence[DecodedTxn]) -> None:
-        asked = {
-            (told.session, told.xid): told.request
+        requests = {
+            (exchange.session, exchange.xid): exchange.request
             for history in self._histories
-            for told in history
-            if told.request
+            for exchange in history
+            if exchange.request
         }
         tree = Tree(frozenset())
-        for one in log:
-            session = self.sessions.get(one.session)
-            if isinstance(one.body, CreateSessionTxn):
-                self._begun[one.session] = one.zxid
+        for txn in log:
+            session = self.sessions.get(txn.session)
+            if isinstance(txn.body, CreateSessionTxn):
+                self._begun[txn.session] = txn.zxid
                 continue
-            if isinstance(one.body, ErrorTxn) and one.body.error in OVER:
+            if isinstance(txn.body, ErrorTxn) and txn.body.error in SESSION_ERRORS:
                 continue
-            if isinstance(one.body, CloseSessionTxn):
+            if isinstance(txn.body, CloseSessionTxn):
                 tree, change = close_session(tree, session)
-                if one.body.paths:  # the order in which a server deletes them is its own
-                    assert set(one.body.paths) == set(change.effects)
-                    change = replace(change, effects=one.body.paths)
+                if txn.body.paths:  # the order in which a server deletes them is its own
+                    assert set(txn.body.paths) == set(change.effects)
+                    change = replace(change, effects=txn.body.paths)
             else:
                 tree, change = prepare_write(
-                    tree, session, translate_request(asked[one.session, one.cxid])[0]
+                    tree, session, translate_request(requests[txn.session, txn.cxid])[0]
                 )
-                self._own[one.zxid] = one.session, one.cxid
-            self._changes[one.zxid] = change
+                self._own[txn.zxid] = txn.session, txn.cxid
+            self._changes[txn.zxid] = change
 
     def contradictions(self) -> Iterator[str]:
-        """Answers that clients got and the model does not allow; of each client the first."""
+        """Yield, for each client, the first response that the model does not allow."""
         for history in self._histories:
             server, fed, session = Server(Replica(frozenset())), 0, 0
-            for told in history:
-                if told.session != session:
-                    session = told.session
+            for exchange in history:
+                if exchange.session != session:
+                    session = exchange.session
                     self._commit(server, fed, self._begun[session])
                     fed = max(fed, self._begun[session])
                     server.start_session()
-                committed = max(told.zxid, self._shown_by[bisect_left(self._times, told.begun)])
-                self._commit(server, fed, committed, told)
+                committed = max(exchange.zxid, self._shown_by[bisect_left(self._times, exchange.begun)])
+                self._commit(server, fed, committed, exchange)
                 fed = max(fed, committed)
-                if told.answer is None:
-                    allowed = self._events_after(server, fed, told)
+                if exchange.answer is None:
+                    allowed = self._events_after(server, fed, exchange)
                     server.disconnect()
-                elif isinstance(told.request, READS):
-                    allowed = self._read(server, fed, told)
-                elif isinstance(told.request, ask.Close):
+                elif isinstance(exchange.request, READS):
+                    allowed = self._read(server, fed, exchange)
+                elif isinstance(exchange.request, wire.Close):
                     continue
                 else:
-                    allowed = self._write(server, fed, told)
-                if (told.events, shown(told.answer)) not in allowed:
-                    yield f"{told}; the model allows {allowed}"
+                    allowed = self._write(server, fed, exchange)
+                if (exchange.events, project_answer(exchange.answer)) not in allowed:
+                    yield f"{exchange}; the model allows {allowed}"
                     break
 
-    def _commit(self, server: Server, fed: int, zxid: int, told: Told | None = None) -> None:
-        """Commit the transactions after one up to another, of which one may be what a client was told of."""
+    def _commit(self, server: Server, fed: int, zxid: int, exchange: Exchange | None = None) -> None:
+        """Commit the transactions in ``(fed, zxid]``. Only the write of ``exchange`` keeps its response."""
         for number, change in self._changes.items():
             if fed < number <= zxid:
                 own = (
-                    told is not None
-                    and told.answer is not None
-                    and self._own.get(number) == (told.session, told.xid)
+                    exchange is not None
+                    and exchange.answer is not None
+                    and self._own.get(number) == (exchange.session, exchange.xid)
                 )
                 if own or change.matters:
                     server.commit(change if own else replace(change, answer=None))
 
-    def _events_after(self, server: Server, fed: int, told: Told) -> list[Any]:
-        """The events that a client may have heard before its connection was lost."""
+    def _events_after(self, server: Server, fed: int, exchange: Exchange) -> list[Any]:
+        """Return the event sequences that a client may have received before losing its connection."""
         further = tuple(change for zxid, change in self._changes.items() if zxid > fed)
         ahead = replace(server.value, later=server.value.later + further)
-        every = [_events(events) for _, events in _iterate_server_states(ahead, self.sessions[told.session])]
-        return [(events[: len(told.events)], None) for events in every]
+        every = [
+            _encode_events(events)
+            for _, events in _iterate_server_states(ahead, self.sessions[exchange.session])
+        ]
+        return [(events[: len(exchange.events)], None) for events in every]
 
-    def _read(self, server: Server, fed: int, told: Told) -> list[Any]:
-        """The answer to a read in the state in which the real server was, if the model's may be so far behind."""
-        session, (request, reply) = self.sessions[told.session], translate_request(told.request)
-        behind = sum(change.matters for zxid, change in self._changes.items() if told.zxid < zxid <= fed)
+    def _read(self, server: Server, fed: int, exchange: Exchange) -> list[Any]:
+        """Return the model's response from the real server's state, or nothing if that state is too stale."""
+        session, (request, reply) = self.sessions[exchange.session], translate_request(exchange.request)
+        behind = sum(change.matters for zxid, change in self._changes.items() if exchange.zxid < zxid <= fed)
         readings = enumerate(_enumerate_reads(server.value, session, request))
         possible = [(which, found) for which, (after, found) in readings if len(after.later) >= behind]
         if not possible:
             return []
         which, (answer, events) = possible[-1]
         server.apply(_advance_to_read, session, request, which)
-        return [(_events(events), answered(told.request, answer, reply))]
+        return [(_encode_events(events), translate_answer(exchange.request, answer, reply))]
 
-    def _write(self, server: Server, fed: int, told: Told) -> list[Any]:
-        """The answer to a write; a `Sync` brings all that anybody had been shown before."""
-        request, reply = translate_request(told.request)
+    def _write(self, server: Server, fed: int, exchange: Exchange) -> list[Any]:
+        """Return the model's response to a write. A `Sync` must cover everything that any client has observed."""
+        request, reply = translate_request(exchange.request)
         if isinstance(request, Sync):
-            if fed > told.zxid:
+            if fed > exchange.zxid:
                 return []
             server.commit(prepare_write(Tree(frozenset()), None, request)[1])
         answer, events = server.answer_write()
-        return [(_events(events), answered(told.request, answer, reply))]
+        return [(_encode_events(events), translate_answer(exchange.request, answer, reply))]
 
 
-def answered(told: Any, answer: Answer, reply: Callable[[Any], Any]) -> Any:
-    """An answer of the model as kazoo has it; ``told`` is the request."""
-    if answer.error and not isinstance(told, ask.Transaction):
+def translate_answer(request: Any, answer: Answer, reply: Callable[[Any], Any]) -> Any:
+    """Convert the model's answer to the form in which kazoo returns it."""
+    if answer.error and not isinstance(request, wire.Transaction):
         return KAZOO_ERRORS[answer.error]
     value = reply(answer)
-    return NoNodeError if value is None else shown(value)
+    return NoNodeError if value is None else project_answer(value)
 
 
-def shown(value: Any) -> Any:
-    """An answer as far as the model has it."""
+def project_answer(value: Any) -> Any:
+    """Reduce a response to the parts that the model represents."""
     if isinstance(value, ZnodeStat):
         return value.version, value.dataLength
     if isinstance(value, tuple):
-        return tuple(map(shown, value))
+        return tuple(map(project_answer, value))
     if isinstance(value, list):
-        found = [shown(one) for one in value]
+        found = [project_answer(one) for one in value]
         return sorted(found) if all(isinstance(one, str) for one in found) else found
     return type(value) if isinstance(value, Exception) else value
 
 
-def _events(events: Any) -> tuple[tuple[int, str], ...]:
+def _encode_events(events: Any) -> tuple[tuple[int, str], ...]:
     return tuple((EVENT_TYPE_CODES[event.kind], str(event.path)) for event in events)

@@ -1,4 +1,4 @@
-"""Every recipe that is shipped holds in small bounds, and every known bug of one has a run that shows it."""
+"""Every shipped recipe holds in a small scope, and each of its known bugs has a counterexample."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from zabcheck.model import RECIPES, shipped
 if TYPE_CHECKING:
     from pathlib import Path
 
-FLAWS = {
+FLAWS = {  # the length of each known bug's shortest counterexample
     ("lock", "as-taught"): 10,
     ("lock", "herd"): 8,
     ("lock", "gives-up"): 6,
@@ -40,7 +40,6 @@ FLAWS = {
     ("double-barrier", "watches-too-late"): 12,
     ("collectors", "as-taught"): 18,
 }
-"""Each known bug, with the steps of the shortest run that shows it."""
 
 SLOW = ("resigns-blindly", "adopts-old-node")
 
@@ -54,18 +53,18 @@ def test_a_recipe_holds_when_a_connection_breaks(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", RECIPES)
-def test_a_recipe_holds_when_a_session_ends_as_well(name: str) -> None:
+def test_a_recipe_holds_when_a_session_also_expires(name: str) -> None:
     assert check(name, {"clients": 2, "losses": 1, "expiries": 1}).verdict == "holds"
 
 
-def cases() -> list[Any]:
+def list_flaw_cases() -> list[Any]:
     return [
         pytest.param(*flaw, steps, marks=pytest.mark.slow if flaw[1] in SLOW else ())
         for flaw, steps in FLAWS.items()
     ]
 
 
-@pytest.mark.parametrize(("name", "flaw", "steps"), cases())
+@pytest.mark.parametrize(("name", "flaw", "steps"), list_flaw_cases())
 def test_a_known_bug_has_a_shortest_run(name: str, flaw: str, steps: int) -> None:
     result = check(name, variant=flaw)
     (caught,) = shipped(name).variants[flaw].caught_by
@@ -75,12 +74,12 @@ def test_a_known_bug_has_a_shortest_run(name: str, flaw: str, steps: int) -> Non
     assert all(step.story for step in run.steps)
 
 
-def test_no_known_bug_is_left_out() -> None:
+def test_every_known_bug_is_tested() -> None:
     assert set(FLAWS) == {(name, variant) for name in RECIPES for variant in shipped(name).variants}
 
 
 @pytest.mark.slow
-def test_symmetry_stands_for_the_same_states() -> None:
+def test_symmetry_reduction_represents_every_state() -> None:
     scope = {"clients": 3, "losses": 0, "expiries": 0}
     whole = check("lock", scope, Options(liveness=False))
     orbits = check("lock", scope, Options(liveness=False, symmetry=True))
@@ -97,27 +96,28 @@ model = coordination("mine", "Mine", mine, lambda scope: [])
 must_end(model)
 """
 
-MISTAKES = {
-    "yield": ":5: mine yields None: it is none of the requests",
-    "yield 'coffee'": ":5: mine yields 'coffee': it is none of the requests",
-    "yield Sync": ":5: mine yields <class",
-    "yield Exists('x')": ":5: mine yields .*: a path begins with",
-    "yield GetChildren('/')": ":5: mine yields .*: a path begins with",
-    "yield Multi((Create('/x'), Delete('/y/')))": ":5: mine yields .*: a path begins with",
-    "yield Exists(f'/{random.random()}')": ":5: mine does not do the same when it is told the same",
-    "return 1": ":4: mine is no generator function of",
+INVALID_BODIES = {  # with the line that the error must name
+    "yield": 5,
+    "yield 'coffee'": 5,
+    "yield Sync": 5,
+    "yield Exists('x')": 5,
+    "yield GetChildren('/')": 5,
+    "yield Multi((Create('/x'), Delete('/y/')))": 5,
+    "yield Exists(f'/{random.random()}')": 5,
+    "return 1": 4,
 }
 
 
-@pytest.mark.parametrize("body", MISTAKES)
-def test_a_mistake_in_a_recipe_has_a_line(body: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize("body", INVALID_BODIES)
+def test_an_invalid_recipe_is_reported_with_its_line(body: str, tmp_path: Path, golden) -> None:
     file = tmp_path / "mine.py"
     file.write_text(RECIPE.format(arguments="me, scope", body=body))
-    with pytest.raises(ContractError, match=rf"mine\.py{MISTAKES[body]}"):
+    with pytest.raises(ContractError, match=rf"mine\.py:{INVALID_BODIES[body]}:") as error:
         check(file, {"losses": 0, "expiries": 0})
+    golden(error.value)
 
 
-def test_a_recipe_may_clean_up_behind_itself(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_recipe_may_yield_in_a_finally_block(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "mine.py"
     body = "try: yield Exists('/x')\n    finally: yield Exists('/y')"
     file.write_text(RECIPE.format(arguments="_me, _scope", body=body))

@@ -1,4 +1,4 @@
-"""The service of the recipes' models promises what real servers do: no more, as random histories show."""
+"""The model of the service allows every behaviour that random histories of real servers show."""
 
 from __future__ import annotations
 
@@ -12,8 +12,17 @@ from kazoo.exceptions import EXCEPTIONS
 from kazoo.protocol.serialization import Sync, Transaction
 
 from tests.implementation.client_requests import SESSION, opening
-from tests.implementation.client_requests import request as asked
-from tests.model.recipes.histories import FOLDERS, READS, Client, Judge, answered, chosen, shown, written
+from tests.implementation.client_requests import request as build_request
+from tests.model.recipes.histories import (
+    FOLDERS,
+    READS,
+    Client,
+    HistoryChecker,
+    choose_request,
+    project_answer,
+    read_transactions,
+    translate_answer,
+)
 from tests.real.ensemble import is_installed
 from tests.real.mixed import DEAD, MixedEnsemble
 from tests.waiting import wait_until
@@ -30,14 +39,13 @@ if TYPE_CHECKING:
 
 CLIENTS = 4
 FAULTS = 4
-SERVES = 60.0
-"""Seconds in which an ensemble without a fault serves."""
+SERVING_TIMEOUT = 60.0  # seconds
 
-MADE, GONE, SET = Create("/a/x"), Delete("/a/x"), SetData("/a/x", "1")
+CREATE, DELETE, SET = Create("/a/x"), Delete("/a/x"), SetData("/a/x", "1")
 
 
-def seen(server: Server, request: Any) -> list[tuple[Any, list[str]]]:
-    """All that a read may be answered, each with the events before it."""
+def list_responses(server: Server, request: Any) -> list[tuple[Any, list[str]]]:
+    """Return every possible response to a read, with the preceding events."""
     return [
         (answer.value, [str(event) for event in events])
         for answer, events in server.view(_list_read_responses, None, request)
@@ -47,35 +55,35 @@ def seen(server: Server, request: Any) -> list[tuple[Any, list[str]]]:
 @pytest.mark.parametrize(
     ("there", "parts", "events"),
     [
-        ((), (MADE, GONE), ["/a/x: created", "/a: children"]),
-        ((), (MADE, SET), ["/a/x: created", "/a: children"]),
-        ((Node("/a/x"),), (GONE, MADE), ["/a/x: deleted", "/a: children"]),
-        ((Node("/a/x"),), (SET, GONE), ["/a/x: changed", "/a: children"]),
+        ((), (CREATE, DELETE), ["/a/x: created", "/a: children"]),
+        ((), (CREATE, SET), ["/a/x: created", "/a: children"]),
+        ((Node("/a/x"),), (DELETE, CREATE), ["/a/x: deleted", "/a: children"]),
+        ((Node("/a/x"),), (SET, DELETE), ["/a/x: changed", "/a: children"]),
     ],
 )
-def test_a_multi_tells_of_its_parts_in_order(
+def test_a_multi_triggers_watches_in_operation_order(
     there: tuple[Node, ...], parts: tuple[Any, ...], events: list[str]
 ) -> None:
     nodes = frozenset({Node("/a"), *there})
     _, change = prepare_write(Tree(nodes), None, Multi(parts))
     server = Server(Replica(nodes, (change,), watches=frozenset({("data", "/a/x"), ("children", "/a")})))
-    assert seen(server, GetChildren("/a"))[-1][1] == events
+    assert list_responses(server, GetChildren("/a"))[-1][1] == events
 
 
-def test_the_next_server_has_the_last_answer_and_perhaps_not_the_last_event() -> None:
+def test_reconnecting_keeps_the_last_response_but_not_the_last_event() -> None:
     _, change = prepare_write(Tree(frozenset({Node("/a")})), None, Create("/a/x"))
     server = Server(Replica(frozenset({Node("/a")}), (change,), watches=frozenset({("data", "/a/x")})))
     assert server.take_events(None) == (Event("created", "/a/x"),)
-    assert seen(server, Exists("/a/x")) == [(Node("/a/x"), [])]
+    assert list_responses(server, Exists("/a/x")) == [(Node("/a/x"), [])]
     server.disconnect()
-    assert seen(server, Exists("/a/x")) == [(None, []), (Node("/a/x"), [])]
+    assert list_responses(server, Exists("/a/x")) == [(None, []), (Node("/a/x"), [])]
     server.apply(_advance_to_read, None, Exists("/a/x"), 1)
     server.disconnect()
-    assert seen(server, Exists("/a/x")) == [(Node("/a/x"), [])]
+    assert list_responses(server, Exists("/a/x")) == [(Node("/a/x"), [])]
 
 
 @pytest.mark.parametrize("earlier", [0, LAST - 2])
-def test_the_leader_decides_as_our_server(earlier: int) -> None:
+def test_the_model_answers_writes_like_the_reference_server(earlier: int) -> None:
     for seed in range(5):
         random, ours, tree = Random(seed), Database(), Tree(frozenset())
         results: list[Any] = []
@@ -83,19 +91,19 @@ def test_the_leader_decides_as_our_server(earlier: int) -> None:
         ours.start_leading()
         ours.apply(1, ours.prepare(opening()))
         for zxid in range(2, 300):
-            request = chosen(random)
+            request = choose_request(random)
             if isinstance(request, (*READS, Sync)):
                 continue
-            ours.apply(zxid, ours.prepare(asked(request.type, bytes(request.serialize()))))
+            ours.apply(zxid, ours.prepare(build_request(request.type, bytes(request.serialize()))))
             wanted, reply = translate_request(request)
             tree, change = prepare_write(tree, SESSION, wanted)
             result = results[-1]
             code = 0 if isinstance(request, Transaction) else result.code  # its parts have their own
-            told = EXCEPTIONS[code] if code else True
+            expected = EXCEPTIONS[code] if code else True
             if not code and hasattr(request, "deserialize"):
-                told = shown(request.deserialize(result.record(), 0))
+                expected = project_answer(request.deserialize(result.record(), 0))
             assert change.answer is not None
-            assert answered(request, change.answer, reply) == told, (seed, zxid, request)
+            assert translate_answer(request, change.answer, reply) == expected, (seed, zxid, request)
             if earlier and request.type == 1 and request.path in FOLDERS and not result.code:
                 node = ours.tree.nodes[request.path]
                 node.stat = node.stat._replace(cversion=earlier)
@@ -104,7 +112,7 @@ def test_the_leader_decides_as_our_server(earlier: int) -> None:
 
 @pytest.mark.servers
 @pytest.mark.parametrize("software", ["ours", "installed"])
-def test_real_clients_see_what_the_model_allows(
+def test_the_model_allows_the_histories_of_real_clients(
     tmp_path: Path, software: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if software == "installed" and not is_installed():
@@ -117,7 +125,7 @@ def test_real_clients_see_what_the_model_allows(
     clients = [Client([layout.port(sid) for sid in layout.sids], Random(seed)) for seed in range(CLIENTS)]
     try:
         ensemble.start()
-        ensemble.settle(SERVES)
+        ensemble.settle(SERVING_TIMEOUT)
         for client in clients:
             client.start()
         for _ in range(FAULTS):
@@ -127,7 +135,7 @@ def test_real_clients_see_what_the_model_allows(
             time.sleep(random.random())
             ensemble.heal()
             ensemble.start()
-            ensemble.settle(SERVES)
+            ensemble.settle(SERVING_TIMEOUT)
         goals = [(client, count_answers(client) + 50) for client in clients]
         wait_until(
             lambda: all(count_answers(client) > goal for client, goal in goals),
@@ -139,15 +147,15 @@ def test_real_clients_see_what_the_model_allows(
         ensemble.stop()
     if any(DEAD in path.read_bytes() for path in tmp_path.glob("s*/zookeeper.log")):
         pytest.xfail("the installed ZooKeeper lost what it had not written (ZOOKEEPER-4409)")
-    judge = Judge([client.told for client in clients], written(tmp_path))
-    assert list(judge.contradictions()) == []
+    checker = HistoryChecker([client.history for client in clients], read_transactions(tmp_path))
+    assert list(checker.contradictions()) == []
     assert all(count_answers(client) > 50 for client in clients)
     fired = replica.trigger_watches
     monkeypatch.setattr(
         replica, "trigger_watches", lambda change, watches: (fired(change, watches)[0], watches)
     )
-    assert list(judge.contradictions()), "a model whose watches fire again and again is allowed too"
+    assert list(checker.contradictions()), "a model whose watches fire again and again is allowed too"
 
 
 def count_answers(client):
-    return sum(told.answer is not None for told in client.told)
+    return sum(exchange.answer is not None for exchange in client.history)

@@ -1,4 +1,4 @@
-"""Model `zookeeper` does only what abstract Zab allows; bugs fail at the step that is wrong."""
+"""The model `zookeeper` refines abstract Zab, and each bug fails at the faulty step."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.model.abstract.following import followed_counterexample, followed_script, problem
+from tests.model.abstract.traces import build_problem, refine_counterexample, refine_script
 from zabcheck.checker.proof.refinement import check_refinement, check_refinement_randomly
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.zookeeper_refinement import ZooKeeperRefinement
@@ -16,59 +16,60 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
-def fixed(**bounds: Any) -> Scope:
+def build_fixed_scope(**bounds: Any) -> Scope:
     return Scope(release="fixed", discovery="coarse", **bounds)
 
 
-def as_needed(variant: str) -> Scope:
-    """The least bounds in which a variant shows."""
+def build_minimal_scope(variant: str) -> Scope:
+    """Return the smallest scope in which a variant is caught."""
     bounds: dict[str, Any] = dict(model.variants[variant].needs)
     return Scope(**bounds)
 
 
-def test_every_step_of_two_servers() -> None:
-    scope = fixed(servers=2)
-    result = check_refinement(problem(model, scope), THEORY, ZooKeeperRefinement())
+def test_every_step_of_two_servers_refines() -> None:
+    scope = build_fixed_scope(servers=2)
+    result = check_refinement(build_problem(model, scope), THEORY, ZooKeeperRefinement())
     assert (result.verdict, result.misstep) == ("holds", None)
     assert set(result.taken) >= {"newleader", "establish", "append", "commit", "deliver", "crash"}
 
 
 @pytest.mark.slow
-def test_random_walks_with_an_observer() -> None:
-    scope = fixed(transactions=2, crashes=2, timeouts=2, partitions=1, observers=1)
-    result = check_refinement_randomly(problem(model, scope), THEORY, ZooKeeperRefinement(), 1500)
+def test_random_walks_with_an_observer_refine() -> None:
+    scope = build_fixed_scope(transactions=2, crashes=2, timeouts=2, partitions=1, observers=1)
+    result = check_refinement_randomly(build_problem(model, scope), THEORY, ZooKeeperRefinement(), 1500)
     assert result.misstep is None
     assert result.edges == 1500
 
 
 @pytest.mark.slow
-def test_every_step_of_three_servers() -> None:
-    scope = fixed(grain="coarse", transactions=2, crashes=0)
-    result = check_refinement(problem(model, scope), THEORY, ZooKeeperRefinement())
+def test_every_step_of_three_servers_refines() -> None:
+    scope = build_fixed_scope(grain="coarse", transactions=2, crashes=0)
+    result = check_refinement(build_problem(model, scope), THEORY, ZooKeeperRefinement())
     assert (result.verdict, result.edges, result.misstep) == ("holds", 14053, None)
 
 
-def serving(leader: int, *followers: int) -> Iterator[str]:
-    """An election, and what follows until all serve, where threads run to the end."""
+def script_startup(leader: int, *followers: int) -> Iterator[str]:
+    """Yield the coarse-grained steps from an election until all servers serve."""
     yield f"elect({leader}, {tuple(sorted((leader, *followers)))})"
-    for one in followers:
-        yield f"learner_process_diff({one}, {leader})"
-        yield f"leader_send_newleader({leader}, {one})"
-        yield f"learner_process_newleader({one}, {leader})"
-        yield f"leader_process_ack({leader}, {one})"
-    for one in followers:
-        yield f"learner_process_uptodate({one}, {leader})"
+    for follower in followers:
+        yield f"learner_process_diff({follower}, {leader})"
+        yield f"leader_send_newleader({leader}, {follower})"
+        yield f"learner_process_newleader({follower}, {leader})"
+        yield f"leader_process_ack({leader}, {follower})"
+    for follower in followers:
+        yield f"learner_process_uptodate({follower}, {leader})"
 
 
+# Server 1 has logged and acknowledged 2.1, and rejoins the leader, which has not committed it.
 REJOINED = (
-    *serving(3, 1, 2),
+    *script_startup(3, 1, 2),
     "leader_process_request(3)",
     "learner_process_proposal(1, 3)",
     "learner_time_out(1, 3)",
     "leader_notice_end(3, 1)",
     "join(1, 3)",
 )
-"""Server 1 has logged and acknowledged 2.1, and comes back to the leader, which has not committed it."""
+# While the TRUNC to server 1 is in flight, the leader commits 2.1 with server 2.
 COMMITTED_MEANWHILE = (
     *REJOINED,
     "learner_process_proposal(2, 3)",
@@ -76,18 +77,17 @@ COMMITTED_MEANWHILE = (
     "leader_process_ack(3, 2)",
     "learner_process_trunc(1, 3)",
 )
-"""While the TRUNC is on its way to 1, the leader commits 2.1 with server 2."""
 
 
 def test_a_leader_forgets_before_a_follower_truncates() -> None:
-    scope = fixed(grain="coarse", timeouts=1)
-    result = followed_script(problem(model, scope), COMMITTED_MEANWHILE)
+    scope = build_fixed_scope(grain="coarse", timeouts=1)
+    result = refine_script(build_problem(model, scope), COMMITTED_MEANWHILE)
     assert result.misstep is None
     assert (result.taken["forget"], result.taken["truncate"]) == (1, 1)
 
 
 INTERRUPTED = (
-    *serving(3, 1),
+    *script_startup(3, 1),
     "leader_process_request(3)",
     "learner_process_proposal(1, 3)",
     "leader_process_ack(3, 1)",
@@ -104,8 +104,8 @@ INTERRUPTED = (
 )
 
 
-def finely(steps: tuple[str, ...]) -> Iterator[str]:
-    """The same steps, each followed by what the threads of the servers do then."""
+def add_thread_steps(steps: tuple[str, ...]) -> Iterator[str]:
+    """Insert the thread steps that the fine grain needs."""
     for step in steps:
         yield step
         if step.startswith(("learner_process_newleader", "learner_process_uptodate")):
@@ -117,10 +117,16 @@ def finely(steps: tuple[str, ...]) -> Iterator[str]:
 
 
 def test_a_restart_recovers_the_epoch_of_the_log() -> None:
-    """Server 2 has written what it lacked and not currentEpoch, and it is already promised to epoch 3."""
-    scope = fixed(crashes=2)
-    steps = (*finely(INTERRUPTED[:-1]), INTERRUPTED[-1], "learner_continue_sync(2)", "crash(2)", "restart(2)")
-    result = followed_script(problem(model, scope), steps)
+    """Server 2 has written its log but not currentEpoch, and has already accepted epoch 3."""
+    scope = build_fixed_scope(crashes=2)
+    steps = (
+        *add_thread_steps(INTERRUPTED[:-1]),
+        INTERRUPTED[-1],
+        "learner_continue_sync(2)",
+        "crash(2)",
+        "restart(2)",
+    )
+    result = refine_script(build_problem(model, scope), steps)
     assert result.misstep is None
     assert result.taken["recover"] == 1
 
@@ -136,7 +142,7 @@ WRONG = (
     ("acknowledged-before-logged", "log_thread_write", "needs “is logged”"),
     ("uptodate-before-quorum", "leader_process_ackepoch", "needs “a quorum adopted the history”"),
 )
-WRONG_LATE = (
+WRONG_LATE = (  # with counterexamples that take longer to find
     ("ZOOKEEPER-3911", "learner_continue_sync", "needs “all of the initial history”"),
     ("ZOOKEEPER-4643", "learner_continue_sync", "needs “all of the initial history”"),
     ("ZOOKEEPER-4712", "orphaned_log_thread_write", "needs “was proposed”"),
@@ -147,7 +153,6 @@ WRONG_LATE = (
     ("earlier-epoch-accepted", "learner_process_leaderinfo", "acceptedEpoch of"),
     ("no-trunc", "learner_continue_sync", "log of"),
 )
-"""It takes longer to find their runs."""
 
 
 @pytest.mark.slow
@@ -155,8 +160,8 @@ WRONG_LATE = (
     ("variant", "step", "reason"),
     [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],
 )
-def test_a_bug_fails_where_it_is(variant: str, step: str, reason: str) -> None:
-    result = followed_counterexample(model, as_needed(variant), variant)
+def test_a_bug_violates_the_expected_guard_at_the_faulty_step(variant: str, step: str, reason: str) -> None:
+    result = refine_counterexample(model, build_minimal_scope(variant), variant)
     assert result.misstep is not None
     assert result.misstep.step.startswith(f"{step}(")
     assert reason in result.misstep.reasons[0]
@@ -170,6 +175,6 @@ def test_a_bug_fails_where_it_is(variant: str, step: str, reason: str) -> None:
         *(pytest.param(late, marks=pytest.mark.slow) for late in ("ZOOKEEPER-4685", "ZOOKEEPER-4394")),
     ],
 )
-def test_what_abstract_zab_does_not_see(variant: str) -> None:
-    """Elections are left open, servers may fail at any time, and transactions have no values."""
-    assert followed_counterexample(model, as_needed(variant), variant).misstep is None
+def test_bugs_below_the_abstraction_refine(variant: str) -> None:
+    """Abstract Zab allows any election and any crash, and its transactions have no values."""
+    assert refine_counterexample(model, build_minimal_scope(variant), variant).misstep is None

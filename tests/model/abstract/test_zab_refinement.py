@@ -1,0 +1,126 @@
+"""The model `zab` refines abstract Zab, and each faulty variant fails at the faulty step."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.model.abstract.traces import build_problem, refine_counterexample
+from zabcheck.checker.proof.refinement import check_refinement, check_refinement_randomly
+from zabcheck.model.abstract import THEORY
+from zabcheck.model.abstract.zab_refinement import ZabRefinement
+from zabcheck.model.zab import Scope, model
+
+
+def test_every_step_of_two_servers_refines() -> None:
+    scope = Scope(servers=2, timeouts=1, transactions=1, epochs=1)
+    result = check_refinement(build_problem(model, scope), THEORY, ZabRefinement())
+    assert (result.verdict, result.reason, result.misstep) == ("holds", "", None)
+    assert (result.edges, result.structures) == (346, 19)
+
+
+def test_reaching_the_step_limit_is_incomplete(golden) -> None:
+    scope = Scope(servers=2, timeouts=1, transactions=1, epochs=1)
+    result = check_refinement(build_problem(model, scope), THEORY, ZabRefinement(), edges=345)
+    assert result.verdict == "incomplete"
+    golden(result.reason)
+
+
+def test_random_walks_refine_and_cover_the_main_steps() -> None:
+    scope = Scope(servers=3, timeouts=3, transactions=2, epochs=3, restarts=2)
+    result = check_refinement_randomly(build_problem(model, scope), THEORY, ZabRefinement(), 3000)
+    assert result.misstep is None
+    assert set(result.taken) >= {"promise", "newleader", "commit", "deliver", "crash"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("scope", "edges"),
+    [
+        (Scope(servers=3, timeouts=2, transactions=1, epochs=1, restarts=1), 132_732),
+        (Scope(servers=3, timeouts=1, transactions=1, epochs=2), 94_779),
+    ],
+    ids=["restart", "two-epochs"],
+)
+def test_every_step_of_three_servers_refines(scope: Scope, edges: int) -> None:
+    result = check_refinement(build_problem(model, scope), THEORY, ZabRefinement())
+    assert (result.verdict, result.edges, result.misstep) == ("holds", edges, None)
+
+
+def format_guard(name: str) -> str:
+    return f"needs “{name}”"
+
+
+SMALL, LARGER = (3, 1, 1, 2, 0, 1), (3, 2, 2, 2, 1, 1)
+
+
+WRONG = (
+    ("half-is-a-quorum", (4, 0, 0, 2, 0), "leader_process_ackepoch", format_guard("a quorum promised")),
+    ("epoch-reused", SMALL, "follower_process_newepoch", format_guard("nobody leads it")),
+    ("promise-forgotten", SMALL, "follower_process_newepoch", format_guard("promised to this epoch")),
+    ("promise-unrecorded", SMALL, "follower_process_newepoch", format_guard("promised to this epoch")),
+    (
+        "leader-keeps-its-history",
+        SMALL,
+        "leader_process_ackepoch",
+        format_guard("none has a later currentEpoch"),
+    ),
+    ("sync-skips-committed", SMALL, "follower_process_newleader", format_guard("all of the initial history")),
+    ("acknowledged-before-logged", SMALL, "follower_process_propose", format_guard("is logged")),
+    ("follower-keeps-its-tail", (3, 1, 1, 3, 0), "follower_process_newleader", "log of"),
+    (
+        "earlier-epoch-accepted",
+        (3, 2, 0, 3, 0),
+        "follower_process_newepoch",
+        format_guard("above all it accepted"),
+    ),
+    ("restart-loses-accepted-epoch", LARGER, "restart", "acceptedEpoch of"),
+    ("restart-loses-current-epoch", LARGER, "restart", "currentEpoch of"),
+    ("restart-loses-log", LARGER, "restart", "log of"),
+    ("epoch-falls", LARGER, "leader_process_request", "the protocol does not have the step propose"),
+)
+LARGE = (3, 2, 1, 3, 0, 1)
+WRONG_LATE = (  # with counterexamples that take longer to find
+    ("committed-out-of-order", LARGER, "leader_process_ack", format_guard("in order")),
+    ("zxid-before-epoch", LARGE, "leader_process_ackepoch", format_guard("none has a later currentEpoch")),
+    ("histories-merged", LARGE, "leader_process_ackepoch", format_guard("none has a later currentEpoch")),
+    (
+        "latecomer-delivers-acknowledged",
+        LARGER,
+        "follower_process_commitld",
+        format_guard("committed and logged"),
+    ),
+)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("variant", "bounds", "step", "reason"),
+    [*WRONG, *(pytest.param(*case, marks=pytest.mark.slow) for case in WRONG_LATE)],
+)
+def test_a_bug_violates_the_expected_guard_at_the_faulty_step(
+    variant: str, bounds: tuple[int, ...], step: str, reason: str
+) -> None:
+    result = refine_counterexample(model, Scope(*bounds), variant)
+    assert result.misstep is not None
+    assert result.misstep.step.startswith(f"{step}(")
+    assert reason in result.misstep.reasons[0]
+    assert result.misstep.trace.steps[-1].transition == step
+
+
+ALLOWED = (
+    *("propose-to-established-only", "redundant-proposal-illegal", "redundant-proposal-acknowledged"),
+    *("leader-delivers-late", "follower-ignores-commitld", "commitld-forgotten", "never-committed"),
+    *("messages-survive", "value-mangled"),
+)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("variant", ALLOWED)
+def test_variants_below_the_abstraction_refine(variant: str) -> None:
+    """Messages may be lost, repeated and late, deliveries may wait, and transactions have no values."""
+    assert refine_counterexample(model, Scope(*SMALL), variant).misstep is None
+
+
+def test_every_variant_is_classified() -> None:
+    names = {case[0] for case in (*WRONG, *WRONG_LATE)} | set(ALLOWED)
+    assert set(model.variants) == names
