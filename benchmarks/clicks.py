@@ -1,8 +1,8 @@
-"""The time that a click takes in `zabcheck explore`: the answer over HTTP, and the diagram that comes after it.
+"""Measures the latency of a click in `zabcheck explore`: the state request, and the diagram request after it.
 
     .venv/bin/python benchmarks/clicks.py --walks 20 --steps 60
 
-Random walks in the default scopes; each step is a click, and each place is new to the explorer.
+Takes random walks in the default scopes. Each step is one click.
 """
 
 from __future__ import annotations
@@ -25,49 +25,53 @@ JSON = {"Content-Type": "application/json"}
 
 
 def main() -> None:
-    """Run what was asked for."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--walks", type=int, default=20, help="how many")
     parser.add_argument("--steps", type=int, default=60, help="how long each is, at most")
-    given = parser.parse_args()
+    arguments = parser.parse_args()
     for name, model in models().items():
         with PageServer(ModelEndpoints(Explorer(model, model.scope()), name), 0) as server:
             threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}).start()
             connection = http.client.HTTPConnection(LOOPBACK, server.server_port)
-            places, diagrams = walked(connection, given.walks, given.steps)
+            state_times, diagram_times = time_walks(connection, arguments.walks, arguments.steps)
             connection.close()
             server.shutdown()
-        print(f"{name:10} {len(places):5} clicks: {told(places)}; diagrams: {told(diagrams)}", flush=True)
+        print(
+            f"{name:10} {len(state_times):5} clicks: {format_latencies(state_times)}; "
+            f"diagrams: {format_latencies(diagram_times)}",
+            flush=True,
+        )
 
 
-def walked(connection: http.client.HTTPConnection, walks: int, steps: int) -> tuple[list[float], list[float]]:
-    """The seconds that each answer took."""
-    places, diagrams = [], []
+def time_walks(
+    connection: http.client.HTTPConnection, walks: int, steps: int
+) -> tuple[list[float], list[float]]:
+    """Return the latencies of the state requests and of the diagram requests, in seconds."""
+    state_times, diagram_times = [], []
     for seed in range(walks):
         random, path = Random(seed), list[str]()
         for _ in range(steps):
-            place, seconds = asked(connection, "place", path)
-            places.append(seconds)
-            diagrams.append(asked(connection, "diagram", path)[1])
-            if not place["enabled"]:
+            state, seconds = time_request(connection, "place", path)
+            state_times.append(seconds)
+            diagram_times.append(time_request(connection, "diagram", path)[1])
+            if not state["enabled"]:
                 break
-            path.append(random.choice(place["enabled"])["name"])
-    return places, diagrams
+            path.append(random.choice(state["enabled"])["name"])
+    return state_times, diagram_times
 
 
-def asked(connection: http.client.HTTPConnection, question: str, path: list[str]) -> tuple[Any, float]:
-    """An answer, and how many seconds it took."""
+def time_request(connection: http.client.HTTPConnection, route: str, path: list[str]) -> tuple[Any, float]:
+    """Return the response and its latency in seconds."""
     body = json.dumps({"root": 0, "path": path})
     began = time.perf_counter()
-    connection.request("POST", f"/api/{question}", body, JSON)
+    connection.request("POST", f"/api/{route}", body, JSON)
     answer = connection.getresponse().read()
     return json.loads(answer), time.perf_counter() - began
 
 
-def told(seconds: list[float]) -> str:
-    """The median and the worst."""
+def format_latencies(seconds: list[float]) -> str:
     return f"median {statistics.median(seconds) * 1000:.1f} ms, worst {max(seconds) * 1000:.1f} ms"
 
 

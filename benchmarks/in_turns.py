@@ -1,4 +1,4 @@
-"""One question, put to several commands in turns: processor time, time on the clock, and memory (of rank 0).
+"""Runs one check with several commands alternately, and prints CPU time, wall time and memory (of rank 0).
 
 python benchmarks/in_turns.py --question "zab --timeouts 2" old/.venv/bin/zabcheck zabcheck "mpirun -n 2 zabcheck"
 """
@@ -17,7 +17,7 @@ QUESTION = "zab --servers 3 --timeouts 2 --transactions 2 --epochs 2 --restarts 
 
 
 def measure(command: str, question: str) -> str:
-    """The figures of one search, in a line."""
+    """Run one search and format its measurements as a line."""
     words = shlex.split(f"{command} check {question} --no-liveness --quiet --json -")
     began, before = time.monotonic(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     result = json.loads(subprocess.run(words, stdout=subprocess.PIPE, check=True).stdout)
@@ -30,7 +30,7 @@ def measure(command: str, question: str) -> str:
 
 
 def main() -> None:
-    """Print a line for each turn and command; in the first turn, tables may still have to be learned."""
+    """Print a line for each round and command. The first round may include filling the table cache."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("commands", nargs="*", default=[f"{sys.executable} -m zabcheck"])
     parser.add_argument("--question", default=QUESTION)

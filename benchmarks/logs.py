@@ -1,10 +1,9 @@
-"""The speed at which logs are read, and memory that does not depend on how long they are.
+"""Measures how fast logs are parsed, and shows that memory does not grow with their length.
 
     .venv/bin/python benchmarks/logs.py                      # 100 MB in each of some layouts
     .venv/bin/python benchmarks/logs.py --size 400 --layouts upstream
 
-The log is that of a leader at TRACE, from the recordings of the tests, over and over. `zabcheck trace` reads it; the
-time is that of the processor.
+The input repeats a leader's TRACE log from the test recordings. The reported time is the CPU time of `zabcheck trace`.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ LOG = "trunc-then-snap/s3/zookeeper_trace.log"
 
 
 def write(path: Path, layout: str, size: int) -> int:
-    """Write a log of this many bytes; returns the number of its lines."""
+    """Write a log of at least ``size`` bytes, and return its number of lines."""
     with tarfile.open(RECORDING) as tar:
         member = tar.extractfile(LOG)
         if member is None:
@@ -42,7 +41,6 @@ def write(path: Path, layout: str, size: int) -> int:
 
 
 def main() -> None:
-    """Measure each layout."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )

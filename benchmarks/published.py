@@ -1,4 +1,4 @@
-"""Protocols that others published, beside the checkers that know them: processor seconds with one worker.
+"""Compares the CPU time of zabcheck, TLC and Spin on published protocols, with one worker.
 
     python benchmarks/published.py [--tlc tla2tools.jar --specs Examples/specifications]
 
@@ -18,7 +18,7 @@ from pathlib import Path
 
 from zabcheck.model import EXAMPLES
 
-SPECIFICATIONS = {
+SPECIFICATIONS = {  # the folder and module of each example whose specification has the same bounds
     "peterson": ("locks_auxiliary_vars", "Peterson"),
     "philosophers": ("DiningPhilosophers", "DiningPhilosophers"),
     "chang-roberts": ("chang_roberts", "MCChangRoberts"),
@@ -27,25 +27,20 @@ SPECIFICATIONS = {
     "lamport-mutex": ("lamport_mutex", "MCLamportMutex"),
     "paxos-commit": ("transaction_commit", "PaxosCommit"),
 }
-"""The folder and module of each example that is there with the same bounds."""
 
-MANAGERS = 8
-"""Resource managers in two-phase commit, which Spin is asked about."""
-
-
-PATIENCE = 120
-"""Seconds after which a checker is stopped."""
+MANAGERS = 8  # resource managers in the two-phase commit that Spin checks
+TIMEOUT_SECONDS = 120
 STATES = re.compile(r"([\d,]+) (?:distinct states found|states, stored|states, \d+ levels)")
 
 
-def measured(name: str, *command: str, cwd: str | Path | None = None) -> None:
-    """Run a command, and print the processor seconds that it took and the states that it counted."""
+def measure(name: str, *command: str, cwd: str | Path | None = None) -> None:
+    """Run a command, and print its CPU time and state count."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     try:
-        said = subprocess.run(
-            command, cwd=cwd, check=True, capture_output=True, text=True, timeout=PATIENCE
+        output = subprocess.run(
+            command, cwd=cwd, check=True, capture_output=True, text=True, timeout=TIMEOUT_SECONDS
         ).stdout
-        states = f"{int(STATES.findall(said)[-1].replace(',', '')):,} states"
+        states = f"{int(STATES.findall(output)[-1].replace(',', '')):,} states"
     except subprocess.TimeoutExpired:
         states = "stopped"
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -53,14 +48,14 @@ def measured(name: str, *command: str, cwd: str | Path | None = None) -> None:
     print(f"{name:<28} {seconds:6.1f} s  {states}", flush=True)
 
 
-def ours(example: str, *options: str) -> None:
-    """Check an example with nothing learned before."""
+def run_zabcheck(example: str, *options: str) -> None:
+    """Check an example with a cold cache."""
     command = [sys.executable, "-m", "zabcheck", "check", example, *options]
-    measured(f"{example}: zabcheck", *command, "--workers", "1", "--no-cache")
+    measure(f"{example}: zabcheck", *command, "--workers", "1", "--no-cache")
 
 
-def promela() -> str:
-    """Two-phase commit with the states of the example: a manager is 0 working, 1 prepared, 2 committed or 3 aborted."""
+def generate_promela() -> str:
+    """Return the two-phase commit example in Promela. A manager is 0 working, 1 prepared, 2 committed or 3 aborted."""
     steps = [f"decision==0 && {' && '.join(f'heard[{i}]' for i in range(MANAGERS))} -> decision=1"]
     steps.append("decision==0 -> decision=2")
     for i in range(MANAGERS):
@@ -76,32 +71,32 @@ def promela() -> str:
     return f"{declared}\nactive proctype all() {{ end: do\n{options}\nod }}\n"
 
 
-def spin() -> None:
-    """Let Spin explore all states of two-phase commit, without its reduction."""
+def run_spin() -> None:
+    """Explore two-phase commit with Spin, without partial-order reduction."""
     with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "model.pml").write_text(promela(), encoding="utf-8")
+        Path(folder, "model.pml").write_text(generate_promela(), encoding="utf-8")
         subprocess.run(["spin", "-a", "model.pml"], cwd=folder, check=True)
         subprocess.run(["gcc", "-O2", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"], cwd=folder, check=True)
-        measured("two-phase-commit: Spin", "./pan", "-m3000000", "-w24", "-n", cwd=folder)
+        measure("two-phase-commit: Spin", "./pan", "-m3000000", "-w24", "-n", cwd=folder)
 
 
 def main() -> None:
-    """Measure in turns: first zabcheck, then the other one."""
+    """Alternate between zabcheck and the other checker."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--tlc", help="the class path: tla2tools.jar, and the modules of the proof system")
     parser.add_argument("--specs", type=Path, help="the specifications of the TLA+ examples")
     parsed = parser.parse_args()
-    ours("two-phase-commit", "--rms", str(MANAGERS))
+    run_zabcheck("two-phase-commit", "--rms", str(MANAGERS))
     if shutil.which("spin"):
-        spin()
+        run_spin()
     for example in EXAMPLES:
-        ours(example)
+        run_zabcheck(example)
         if parsed.tlc and parsed.specs and example in SPECIFICATIONS:
             folder, module = SPECIFICATIONS[example]
             tlc = ["java", "-XX:+UseSerialGC", "-cp", parsed.tlc, "tlc2.TLC", "-workers", "1", "-deadlock"]
-            measured(f"{example}: TLC", *tlc, module, cwd=parsed.specs / folder)
+            measure(f"{example}: TLC", *tlc, module, cwd=parsed.specs / folder)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,11 @@
-"""The share of what is wrong in a recording that the validator finds, and what it finds wrong in legal ones: nothing.
+"""Measures the validator's recall on faulty recordings, and its false alarms on legal ones.
 
     make bench                                                 # one mutant of each class and recording
     .venv/bin/python benchmarks/recall.py --seeds 10           # ten
     .venv/bin/python benchmarks/recall.py --only log wire      # of some kinds of evidence
 
-Each class of mutations has its own argument why what it makes can, or cannot, be a recording of a correct ensemble.
-The recordings are those of the tests: genuine runs of ZooKeeper 3.8.0 under faults.
+Each mutation class states why its output can, or cannot, come from a correct ensemble. The originals are the test
+recordings: real runs of ZooKeeper 3.8.0 under faults.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ KINDS = ("log", "disk", "client", "wire", "event")
 
 
 def measure(mutation: Mutation, recordings: list[Path], seeds: int, scratch: Path) -> Counter[str]:
-    """The verdicts on all mutants of a class."""
+    """Count the verdicts on the mutants of one class."""
     verdicts: Counter[str] = Counter()
     for recording in recordings:
         for seed in range(seeds):
@@ -34,8 +34,7 @@ def measure(mutation: Mutation, recordings: list[Path], seeds: int, scratch: Pat
     return verdicts
 
 
-def show(mutation: Mutation, verdicts: Counter[str]) -> None:
-    """Print a row."""
+def print_row(mutation: Mutation, verdicts: Counter[str]) -> None:
     counts = " ".join(f"{verdicts[name]:5}" for name in ("violates", "inconclusive", "conforms"))
     print(f"{mutation.kind:6} {mutation.name:45} {verdicts.total():5} {counts}  {mutation.why}", flush=True)
     if mutation.missed and verdicts["violates"] < verdicts.total():
@@ -43,13 +42,12 @@ def show(mutation: Mutation, verdicts: Counter[str]) -> None:
 
 
 def main() -> None:
-    """Make the mutants, validate them, and add up."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--seeds", type=int, default=1, help="mutants of each class and recording")
     parser.add_argument("--only", nargs="+", choices=KINDS, default=KINDS, help="kinds of evidence")
-    given = parser.parse_args()
+    arguments = parser.parse_args()
     begun = time.monotonic()
     totals: dict[tuple[bool, str], Counter[str]] = {}
     with tempfile.TemporaryDirectory() as name:
@@ -58,10 +56,10 @@ def main() -> None:
             print("\nlegal changes" if legal else "changes that no correct ensemble makes")
             print(f"{'class':52} made reject undec accept  argument")
             for mutation in MUTATIONS:
-                if mutation.legal == legal and mutation.kind in given.only:
-                    verdicts = measure(mutation, recordings, given.seeds, Path(name) / "scratch")
+                if mutation.legal == legal and mutation.kind in arguments.only:
+                    verdicts = measure(mutation, recordings, arguments.seeds, Path(name) / "scratch")
                     totals.setdefault((legal, mutation.kind), Counter()).update(verdicts)
-                    show(mutation, verdicts)
+                    print_row(mutation, verdicts)
     print("\ntotal                    made  rejected  undecided  accepted")
     for (legal, kind), verdicts in totals.items():
         row = f"{'legal' if legal else 'wrong'}, {kind}"

@@ -1,15 +1,13 @@
-"""Our server beside Apache ZooKeeper: writes, reads, latency, recovery, and what a long run costs.
+"""Compares the reference server with Apache ZooKeeper: throughput, latency, recovery time and cost over a long run.
 
     make bench                                                 # a server alone, and three
     .venv/bin/python benchmarks/server.py --servers 3          # three only
     .venv/bin/python benchmarks/server.py --long 1000000       # ours alone, looked at every 100,000 transactions
 
-Rates are what the machine allows beside its other work; processor time for each request depends on that far less.
-All run on this machine at the same time and are loaded in turns: first a minute each, in which Java's virtual machine
-compiles what it runs often, then for each figure. They have the same configuration, flush every transaction to the
-disk before they answer, and are asked by the same clients in one process. Each client sets a node of its own to 100
-bytes, or gets it; pipelined, it has so many requests under way. Without Debian's ``zookeeper`` and Java, only ours is
-measured.
+Throughput depends on the machine's other load; CPU time per request does much less. All ensembles run at the same time
+and are loaded alternately, after a minute of JIT warm-up each. They share one configuration, fsync every transaction
+before responding, and serve the same clients. Each client sets or gets its own node of 100 bytes. Without Java and
+Debian's ``zookeeper``, only the reference server is measured.
 """
 
 from __future__ import annotations
@@ -41,53 +39,46 @@ if TYPE_CHECKING:
 JARS = [Path("/usr/share/java") / name for name in ("zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar")]
 SETTINGS = ("4lw.commands.whitelist=*", "admin.enableServer=false", "maxClientCnxns=0")
 DATA = b"x" * 100
-PIPELINED = 100
-"""Requests that a client has under way, where it does not wait for each answer."""
-ALL_MAY = (
+PIPELINE_DEPTH = 100  # outstanding requests per client
+OPEN_ACL = (
     jute.encode_int(1) + jute.encode_int(31) + jute.encode_string("world") + jute.encode_string("anyone")
 )
-HEAD = Struct(">iii")
-"""Of a request: the length of the frame, xid, type."""
-REPLY = Struct(">iiqi")
-"""Of an answer: the length of the frame, xid, zxid, code."""
-PIECE = 1 << 20
-TURN = 5.0
-"""Seconds of load in a turn of the warm-up; a quarter of it are reads."""
-RECOVERY = 60.0
-"""Seconds after which an ensemble is not waited for any more."""
-UNRECORDED = """
-from zabcheck.implementation.tracing.trace_file import Recorder
-Recorder.event = lambda *_, **__: None
+REQUEST_HEADER = Struct(">iii")  # frame length, xid, type
+REPLY_HEADER = Struct(">iiqi")  # frame length, xid, zxid, error code
+READ_SIZE = 1 << 20
+WARM_UP_SECONDS = 5.0  # per turn; a quarter of it is reads
+RECOVERY_TIMEOUT = 60.0  # seconds
+# Runs the reference server without its event trace, to measure the cost of tracing.
+UNTRACED_MAIN = """
+from zabcheck.implementation.tracing.trace_file import TraceWriter
+TraceWriter.emit = lambda *_, **__: None
 import sys
 from zabcheck.cli.main import main
 sys.exit(main())
 """
-"""Our server, that records nothing: what recording costs is the difference."""
 
 
-class Ours(LocalEnsemble):
-    """Our servers."""
+class ReferenceEnsemble(LocalEnsemble):
+    """An ensemble of reference servers."""
 
     name = "zabcheck"
 
 
-class Unrecorded(LocalEnsemble):
-    """Our servers, if they did not record."""
+class UntracedEnsemble(LocalEnsemble):
+    """An ensemble of reference servers with tracing disabled."""
 
     name = "zabcheck, nothing recorded"
 
     def command(self, sid: int) -> list[str]:
-        """As always, but through `UNRECORDED`."""
-        return [sys.executable, "-c", UNRECORDED, *super().command(sid)[3:]]
+        return [sys.executable, "-c", UNTRACED_MAIN, *super().command(sid)[3:]]
 
 
-class Apache(LocalEnsemble):
+class ApacheEnsemble(LocalEnsemble):
     """Servers of Apache ZooKeeper."""
 
     name = "Apache ZooKeeper"
 
     def command(self, sid: int) -> list[str]:
-        """A virtual machine, with the same configuration."""
         home = self.layout.home(sid)
         logging = ["-Dlog4j.defaultInitOverride=true", "-Djava.net.preferIPv4Stack=true"]
         main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
@@ -95,24 +86,24 @@ class Apache(LocalEnsemble):
 
 
 @dataclass
-class Measured:
-    """The answers that clients got."""
+class Measurement:
+    """The duration of a load, and the latency of each response, in seconds."""
 
     seconds: float = 0.0
     latencies: list[float] = field(default_factory=list)
 
     @property
     def rate(self) -> float:
-        """Answers a second."""
+        """Responses per second."""
         return len(self.latencies) / self.seconds
 
     def percentile(self, hundredths: int) -> float:
-        """Milliseconds in which so many of a hundred were answered."""
+        """Return a latency percentile in milliseconds."""
         return statistics.quantiles(self.latencies, n=100)[hundredths - 1] * 1000
 
 
 class Client:
-    """A session that asks the same again and again."""
+    """A minimal client that repeats one request."""
 
     def __init__(self, port: int, node: str, timeout: float = 10.0) -> None:
         self._socket = socket.create_connection(("127.0.0.1", port), timeout)
@@ -130,13 +121,12 @@ class Client:
         if not self._receive():
             raise ConnectionError("no session")
         self.ask_once(
-            OpCode.CREATE, jute.encode_string(node) + jute.encode_buffer(b"") + ALL_MAY + jute.encode_int(0)
+            OpCode.CREATE, jute.encode_string(node) + jute.encode_buffer(b"") + OPEN_ACL + jute.encode_int(0)
         )
         self.set = jute.encode_string(node) + jute.encode_buffer(DATA) + jute.encode_int(-1)
         self.get = jute.encode_string(node) + jute.encode_bool(False)
 
     def fileno(self) -> int:
-        """For a selector."""
         return self._socket.fileno()
 
     def _receive(self) -> bytes:
@@ -144,28 +134,28 @@ class Client:
         return self._socket.recv(int.from_bytes(head, "big"), socket.MSG_WAITALL) if head else b""
 
     def ask_once(self, kind: OpCode, body: bytes) -> int:
-        """Ask, and wait for the answer; its code."""
-        self._socket.sendall(HEAD.pack(8 + len(body), self._xid, kind) + body)
+        """Send one request, wait for the response, and return its error code."""
+        self._socket.sendall(REQUEST_HEADER.pack(8 + len(body), self._xid, kind) + body)
         self._xid += 1
         if not (answer := self._receive()):
             raise ConnectionError("no answer")
         return int.from_bytes(answer[12:16], "big", signed=True)
 
     def ask(self, kind: OpCode, body: bytes, count: int) -> None:
-        """Ask so many times, and do not wait."""
+        """Send a request ``count`` times without waiting."""
         first, length, now = self._xid, 8 + len(body), time.perf_counter()
         self._xid += count
         self._sent.extend([now] * count)
         self._socket.sendall(
-            b"".join([HEAD.pack(length, xid, kind) + body for xid in range(first, self._xid)])
+            b"".join([REQUEST_HEADER.pack(length, xid, kind) + body for xid in range(first, self._xid)])
         )
 
-    def take(self, measured: Measured) -> int:
-        """Take the answers that have come; how many."""
-        data = self._unread + self._socket.recv(PIECE)
+    def take(self, measured: Measurement) -> int:
+        """Read the available responses, record their latencies, and return their number."""
+        data = self._unread + self._socket.recv(READ_SIZE)
         now, at, count = time.perf_counter(), 0, 0
-        while len(data) - at >= REPLY.size:
-            length, _, _, code = REPLY.unpack_from(data, at)
+        while len(data) - at >= REPLY_HEADER.size:
+            length, _, _, code = REPLY_HEADER.unpack_from(data, at)
             if len(data) - at < 4 + length:
                 break
             if code:
@@ -179,11 +169,10 @@ class Client:
         return count
 
     def close(self) -> None:
-        """End it."""
         self._socket.close()
 
 
-class Clients:
+class LoadGenerator:
     """Several sessions, spread over the servers."""
 
     def __init__(self, ensemble: LocalEnsemble, count: int) -> None:
@@ -194,14 +183,13 @@ class Clients:
             self._selector.register(client, selectors.EVENT_READ, client)
 
     def close(self) -> None:
-        """End all."""
         for client in self._all:
             client.close()
         self._selector.close()
 
-    def load(self, kind: OpCode, window: int, *, seconds: float = 0, count: int = 0) -> Measured:
-        """Ask for a time or so often, each with ``window`` requests under way, and wait for all answers."""
-        measured = Measured()
+    def load(self, kind: OpCode, window: int, *, seconds: float = 0, count: int = 0) -> Measurement:
+        """Keep ``window`` requests outstanding per client for a time or a count, then wait for all responses."""
+        measured = Measurement()
         begun = time.perf_counter()
         end = begun + seconds if seconds else float("inf")
         asked = len(self._all) * window
@@ -218,16 +206,16 @@ class Clients:
         return measured
 
 
-def recovery(ensemble: LocalEnsemble, rounds: int) -> float:
-    """Seconds from the end of the leader by SIGKILL to the first write that is acknowledged; the median."""
+def measure_recovery(ensemble: LocalEnsemble, rounds: int) -> float:
+    """Return the median seconds from killing the leader to the first acknowledged write."""
     found = []
     for _ in range(rounds):
-        leader = ensemble.settle(RECOVERY)
+        leader = ensemble.settle(RECOVERY_TIMEOUT)
         others = [ensemble.layout.port(sid) for sid in ensemble.layout.sids if sid != leader]
         ensemble.kill(leader)
         begun = time.perf_counter()
-        while not any(_writes(port) for port in others):
-            if time.perf_counter() - begun > RECOVERY:
+        while not any(_try_write(port) for port in others):
+            if time.perf_counter() - begun > RECOVERY_TIMEOUT:
                 raise RuntimeError("the ensemble does not come back")
             time.sleep(0.005)
         found.append(time.perf_counter() - begun)
@@ -235,7 +223,7 @@ def recovery(ensemble: LocalEnsemble, rounds: int) -> float:
     return statistics.median(found)
 
 
-def _writes(port: int) -> bool:
+def _try_write(port: int) -> bool:
     with suppress(OSError):
         client = Client(port, "/recovered", timeout=5.0)
         code = client.ask_once(OpCode.SET_DATA, client.set)
@@ -246,40 +234,40 @@ def _writes(port: int) -> bool:
 
 def warm_up(ensemble: LocalEnsemble, clients: int) -> None:
     """Load an ensemble for one turn."""
-    load = Clients(ensemble, clients)
-    load.load(OpCode.SET_DATA, PIPELINED, seconds=TURN * 3 / 4)
-    load.load(OpCode.GET_DATA, PIPELINED, seconds=TURN / 4)
+    load = LoadGenerator(ensemble, clients)
+    load.load(OpCode.SET_DATA, PIPELINE_DEPTH, seconds=WARM_UP_SECONDS * 3 / 4)
+    load.load(OpCode.GET_DATA, PIPELINE_DEPTH, seconds=WARM_UP_SECONDS / 4)
     load.close()
 
 
-def measured(ensemble: LocalEnsemble, clients: int, seconds: float) -> Iterator[tuple[str, float]]:
-    """The figures of one turn."""
-    load = Clients(ensemble, clients)
+def measure_round(ensemble: LocalEnsemble, clients: int, seconds: float) -> Iterator[tuple[str, float]]:
+    """Yield the label and value of each measurement of one round."""
+    load = LoadGenerator(ensemble, clients)
     pids = ensemble.pids.values()
-    for what, kind in (("writes", OpCode.SET_DATA), ("reads", OpCode.GET_DATA)):
-        before = sum(map(processor_time, pids))
-        pipelined = load.load(kind, PIPELINED, seconds=seconds)
-        computed = sum(map(processor_time, pids)) - before
-        yield f"{what}/s, pipelined", pipelined.rate
-        yield f"  CPU us of all servers for each of the {what}", computed / len(pipelined.latencies) * 1e6
+    for label, kind in (("writes", OpCode.SET_DATA), ("reads", OpCode.GET_DATA)):
+        before = sum(map(read_cpu_time, pids))
+        pipelined = load.load(kind, PIPELINE_DEPTH, seconds=seconds)
+        cpu_seconds = sum(map(read_cpu_time, pids)) - before
+        yield f"{label}/s, pipelined", pipelined.rate
+        yield f"  CPU us of all servers for each of the {label}", cpu_seconds / len(pipelined.latencies) * 1e6
         one = load.load(kind, 1, seconds=seconds)
-        yield f"{what}/s, one at a time", one.rate
-        yield f"  milliseconds, median of {what}", one.percentile(50)
-        yield f"  milliseconds, 99 of 100 {what}", one.percentile(99)
+        yield f"{label}/s, one at a time", one.rate
+        yield f"  milliseconds, median of {label}", one.percentile(50)
+        yield f"  milliseconds, 99 of 100 {label}", one.percentile(99)
     load.close()
 
 
 def compare(
     kinds: Sequence[Callable[[EnsembleLayout], LocalEnsemble]], servers: int, arguments: argparse.Namespace
 ) -> None:
-    """Measure all in turns; print the median of each figure, and how much ours is of it."""
+    """Measure all ensembles alternately, and print each median and the reference server's ratio to it."""
     with ExitStack() as stack:
-        ensembles = [stack.enter_context(running(kind, servers)) for kind in kinds]
-        for _ in range(round(arguments.warm / TURN)):
+        ensembles = [stack.enter_context(RunningEnsemble(kind, servers)) for kind in kinds]
+        for _ in range(round(arguments.warm / WARM_UP_SECONDS)):
             for ensemble in ensembles:
                 warm_up(ensemble, arguments.clients)
         turns = [
-            [dict(measured(ensemble, arguments.clients, arguments.seconds)) for ensemble in ensembles]
+            [dict(measure_round(ensemble, arguments.clients, arguments.seconds)) for ensemble in ensembles]
             for _ in range(arguments.rounds)
         ]
         rows = {
@@ -287,7 +275,7 @@ def compare(
             for row in turns[0][0]
         }
         if servers > 1:
-            found = [recovery(ensemble, arguments.rounds) for ensemble in ensembles]
+            found = [measure_recovery(ensemble, arguments.rounds) for ensemble in ensembles]
             rows["seconds to recover, median"] = found
     print(f"\n{servers} server{'s' if servers > 1 else ''}, {arguments.clients} clients")
     print(f"{'':46}" + "".join(f"{kind.name:>28}" for kind in kinds) + "   ours, of it")  # type: ignore[attr-defined]
@@ -296,8 +284,8 @@ def compare(
         print(f"{row:46}{shown}   " + "  ".join(f"{values[0] / value:.2f}" for value in values[1:]))
 
 
-class running:  # noqa: N801 - reads as what it does
-    """An ensemble in a folder that is gone afterwards."""
+class RunningEnsemble:
+    """A context manager that runs an ensemble in a temporary directory."""
 
     def __init__(self, kind: Callable[[EnsembleLayout], LocalEnsemble], servers: int, *settings: str) -> None:
         self._folder = tempfile.TemporaryDirectory()
@@ -312,7 +300,7 @@ class running:  # noqa: N801 - reads as what it does
 
     def __enter__(self) -> LocalEnsemble:
         self._ensemble.start()
-        end = time.monotonic() + RECOVERY
+        end = time.monotonic() + RECOVERY_TIMEOUT
         while not all(state.role for state in self._ensemble.states()):
             if time.monotonic() > end or self._ensemble.ended():
                 self.__exit__()
@@ -325,23 +313,23 @@ class running:  # noqa: N801 - reads as what it does
         self._folder.cleanup()
 
 
-def long_run(servers: int, transactions: int, clients: int) -> None:
-    """Print the cost of a transaction again and again: it must stay what it is."""
+def measure_long_run(servers: int, transactions: int, clients: int) -> None:
+    """Print the cost per transaction at intervals, to show that it stays constant."""
     step = min(100_000, transactions)
-    with running(Ours, servers) as ensemble:
-        load = Clients(ensemble, clients)
+    with RunningEnsemble(ReferenceEnsemble, servers) as ensemble:
+        load = LoadGenerator(ensemble, clients)
         pids = ensemble.pids.values()
         print(
             f"{'transactions':>12} {'writes/s':>9} {'CPU us a write':>15} {'recorded, MiB':>14}   MiB of each server"
         )
         for done in range(step, transactions + 1, step):
-            before = sum(map(processor_time, pids))
-            found = load.load(OpCode.SET_DATA, PIPELINED, count=step)
-            each = (sum(map(processor_time, pids)) - before) / len(found.latencies)
+            before = sum(map(read_cpu_time, pids))
+            found = load.load(OpCode.SET_DATA, PIPELINE_DEPTH, count=step)
+            each = (sum(map(read_cpu_time, pids)) - before) / len(found.latencies)
             recorded = (
                 sum(f.stat().st_size for f in ensemble.layout.folder.glob("s*/data/recording/*")) / 2**20
             )
-            memory = "  ".join(f"{resident(pid) / 2**20:.1f}" for pid in pids)
+            memory = "  ".join(f"{read_resident_bytes(pid) / 2**20:.1f}" for pid in pids)
             print(
                 f"{done:>12,} {found.rate:>9,.0f} {each * 1e6:>15,.0f} {recorded:>14,.1f}   {memory}",
                 flush=True,
@@ -349,14 +337,13 @@ def long_run(servers: int, transactions: int, clients: int) -> None:
         load.close()
 
 
-def processor_time(pid: int) -> float:
-    """Seconds that a process has computed, which other work on the machine hardly changes."""
+def read_cpu_time(pid: int) -> float:
+    """Return a process's user and system CPU time in seconds."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def resident(pid: int) -> int:
-    """Bytes of memory that a process has now."""
+def read_resident_bytes(pid: int) -> int:
     for line in Path(f"/proc/{pid}/status").read_text().splitlines():
         if line.startswith("VmRSS:"):
             return int(line.split()[1]) * 1024
@@ -364,7 +351,6 @@ def resident(pid: int) -> int:
 
 
 def main() -> None:
-    """Compare, or run for long."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -379,13 +365,13 @@ def main() -> None:
     arguments = parser.parse_args()
     for servers in arguments.servers:
         if arguments.long:
-            long_run(servers, arguments.long, arguments.clients)
+            measure_long_run(servers, arguments.long, arguments.clients)
             continue
-        kinds: list[Callable[[EnsembleLayout], LocalEnsemble]] = [Ours]
+        kinds: list[Callable[[EnsembleLayout], LocalEnsemble]] = [ReferenceEnsemble]
         if shutil.which("java") and all(jar.exists() for jar in JARS):
-            kinds.append(Apache)
+            kinds.append(ApacheEnsemble)
         if servers > 1:
-            kinds.append(Unrecorded)
+            kinds.append(UntracedEnsemble)
         compare(kinds, servers, arguments)
 
 

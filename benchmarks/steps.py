@@ -1,10 +1,10 @@
-"""The number of recorded steps that are validated in a second, with all of them observed and with some missing.
+"""Measures how many recorded model steps are validated per second, with all steps observed and with some hidden.
 
     make bench
     .venv/bin/python benchmarks/steps.py --steps 300 --walks 20
 
-Random walks are written down with nothing seen of the states, then with what changed on the servers. The rates are
-over all walks; those that were not decided within their limit are counted, and count with the time they took.
+Random walks are recorded without state observations, then with the changes to the servers. The rates cover all walks,
+including those that reached the time limit.
 """
 
 from __future__ import annotations
@@ -40,7 +40,6 @@ SHARES = (0.0, 0.1, 0.3)
 
 
 def main() -> None:
-    """Run what was asked for."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )

@@ -1,11 +1,10 @@
-"""The time that it takes to read the transaction logs of three servers, a million records each.
+"""Measures the time to read the transaction logs of three servers, with a million records each.
 
     make bench
     .venv/bin/python benchmarks/transaction_logs.py --records 1000000
 
-The logs are written as ZooKeeper writes them: all records of one epoch on all three servers, in the same order, into
-one file per server and once more into an archive. Each reading is of the bytes on disk to the last event; where the
-time goes shows in comparing the rows.
+All servers have the same records of one epoch, in ZooKeeper's format, both as plain files and in archives. Each row
+adds one processing stage, so differences between rows show where the time goes.
 """
 
 from __future__ import annotations
@@ -36,8 +35,7 @@ if TYPE_CHECKING:
 SERVERS = (1, 2, 3)
 FIRST = 0x1_0000_0001
 SESSION = 0x1000_0000_0000_0000
-RESERVED = 2**26
-"""Zeros that a server writes ahead of its records (``preAllocSize``)."""
+RESERVED = 2**26  # bytes of preallocated zeros (preAllocSize)
 
 HEADER = Struct(">QiQqi")
 FRAME = Struct(">Qi")
@@ -45,7 +43,7 @@ SET_DATA = Struct(">i12si16siiq")
 
 
 def write(folder: Path, records: int) -> None:
-    """The same log for every server; each record sets the data of one of a thousand nodes."""
+    """Write a log in which each record sets the data of one of a thousand nodes."""
     folder.mkdir(parents=True)
     with (folder / f"log.{FIRST:x}").open("wb") as file:
         file.write(b"ZKLG" + Struct(">iq").pack(2, 0))
@@ -57,14 +55,13 @@ def write(folder: Path, records: int) -> None:
         file.truncate(file.tell() + RESERVED - file.tell() % RESERVED)
 
 
-def sources(folder: Path) -> dict[int, list[Source]]:
-    """The files of each server."""
+def list_sources(folder: Path) -> dict[int, list[Source]]:
     return {sid: list(walk_sources(folder / f"s{sid}")) for sid in SERVERS}
 
 
-def tracks(folder: Path, *, detail: bool = False) -> Iterator[Iterable[Event]]:
-    """The events of each server."""
-    for sid, files in sources(folder).items():
+def open_tracks(folder: Path, *, detail: bool = False) -> Iterator[Iterable[Event]]:
+    """Yield each server's event stream."""
+    for sid, files in list_sources(folder).items():
         yield data_dir.read_data_dir(files, Track(f"s{sid}/disk", sid), detail=detail)
 
 
@@ -74,27 +71,27 @@ def drain(items: Iterable[object]) -> None:
         pass
 
 
-def bytes_only(folder: Path) -> None:
+def read_frames(folder: Path) -> None:
     """Frames and checksums."""
-    for files in sources(folder).values():
+    for files in list_sources(folder).values():
         for source in files:
             drain(TxnLogReader(source))
 
 
-def events(folder: Path) -> None:
+def read_events(folder: Path) -> None:
     """An event for each record."""
-    for track in tracks(folder):
+    for track in open_tracks(folder):
         drain(track)
 
 
-def details(folder: Path) -> None:
-    """Also what each record writes, and where."""
-    for track in tracks(folder, detail=True):
+def read_details(folder: Path) -> None:
+    """Also each record's path and data."""
+    for track in open_tracks(folder, detail=True):
         drain(track)
 
 
-def validated(folder: Path) -> None:
-    """All servers held against one another."""
+def validate_logs(folder: Path) -> None:
+    """Validation across all servers."""
     whole = open_recording([str(folder)])
     validator = Validator(whole.members)
     validator.feed(whole.read_events())
@@ -103,12 +100,10 @@ def validated(folder: Path) -> None:
         raise SystemExit(outcome.reason)
 
 
-READINGS = (bytes_only, events, details, validated)
-"""The work that is timed."""
+STAGES = (read_frames, read_events, read_details, validate_logs)
 
 
-def show(name: str, records: int, action: Callable[[], None]) -> None:
-    """Print a row."""
+def print_row(name: str, records: int, action: Callable[[], None]) -> None:
     start = time.perf_counter()
     action()
     seconds = time.perf_counter() - start
@@ -117,23 +112,22 @@ def show(name: str, records: int, action: Callable[[], None]) -> None:
 
 
 def main() -> None:
-    """Write the logs, and read them in every way."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--records", type=int, default=1_000_000, help="of each server")
-    given = parser.parse_args()
-    whole = given.records * len(SERVERS)
+    arguments = parser.parse_args()
+    whole = arguments.records * len(SERVERS)
     with tempfile.TemporaryDirectory() as name:
         plain, packed = Path(name, "plain"), Path(name, "packed")
         for sid in SERVERS:
-            write(plain / f"s{sid}" / "version-2", given.records)
+            write(plain / f"s{sid}" / "version-2", arguments.records)
             (packed / f"s{sid}").mkdir(parents=True)
             with tarfile.open(packed / f"s{sid}" / "version-2.tar.gz", "w:gz", compresslevel=6) as archive:
                 archive.add(plain / f"s{sid}" / "version-2", "version-2")
-        for reading in READINGS:
-            show(reading.__doc__ or "", whole, lambda reading=reading: reading(plain))  # type: ignore[misc]
-        show("The events from archives.", whole, lambda: events(packed))
+        for reading in STAGES:
+            print_row(reading.__doc__ or "", whole, lambda reading=reading: reading(plain))  # type: ignore[misc]
+        print_row("The events from archives.", whole, lambda: read_events(packed))
 
 
 if __name__ == "__main__":

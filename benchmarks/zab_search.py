@@ -1,10 +1,10 @@
-"""The speed and memory with which the engines explore Zab; with a TLC jar, those of TLC too.
+"""Measures the engines' speed and memory on the model `zab`, and optionally TLC's.
 
     make bench                                             # every figure in docs/performance.md
     .venv/bin/python benchmarks/zab_search.py --tlc tla2tools.jar --spec Zab.tla
 
-All runs are made one after another in the same minutes, so that the ratios hold on a noisy machine; the times
-themselves do not carry over. `--spec` is `zookeeper-specifications/protocol-spec/Zab.tla` of Apache ZooKeeper.
+Runs are consecutive, so their ratios hold on a noisy machine, unlike the absolute times. `--spec` is
+`zookeeper-specifications/protocol-spec/Zab.tla` of Apache ZooKeeper.
 """
 
 from __future__ import annotations
@@ -19,8 +19,7 @@ import tempfile
 from pathlib import Path
 
 OPTIONS = ("servers", "timeouts", "transactions", "epochs", "restarts")
-COMPARED = (3, 1, 1, 2, 0)
-"""The scope that every engine, TLC included, explores in reasonable time."""
+COMPARED = (3, 1, 1, 2, 0)  # small enough for every engine, including TLC
 
 LARGE = ((3, 1, 2, 2, 1), (3, 2, 2, 2, 0), (3, 2, 2, 2, 1))
 HUGE = (3, 3, 2, 2, 1)
@@ -46,10 +45,10 @@ PROPERTIES = (
 
 
 def run(scope: tuple[int, ...], *more: str, cache: str) -> dict[str, object]:
-    """One run of the command in a process of its own, as a user would start it."""
+    """Run one check in a subprocess, and return its JSON result."""
     numbers = [item for name, n in zip(OPTIONS, scope, strict=True) for item in (f"--{name}", str(n))]
-    question = ["check", "zab", *numbers, "--ghosts", "0", *more, "--quiet", "--json", "-"]
-    command = [sys.executable, "-m", "zabcheck", *question]
+    query = ["check", "zab", *numbers, "--ghosts", "0", *more, "--quiet", "--json", "-"]
+    command = [sys.executable, "-m", "zabcheck", *query]
     done = subprocess.run(
         command, capture_output=True, text=True, check=True, env={**os.environ, "XDG_CACHE_HOME": cache}
     )
@@ -57,7 +56,7 @@ def run(scope: tuple[int, ...], *more: str, cache: str) -> dict[str, object]:
     return result
 
 
-def show(name: str, scope: tuple[int, ...], result: dict[str, object]) -> float:
+def print_row(name: str, scope: tuple[int, ...], result: dict[str, object]) -> float:
     """Print a row; return the states per second."""
     states, seconds = int(str(result["distinct_states"])), float(str(result["seconds"]))
     rate = states / seconds
@@ -70,13 +69,13 @@ def show(name: str, scope: tuple[int, ...], result: dict[str, object]) -> float:
     return rate
 
 
-def tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> float:
-    """TLC on the published specification, the label of the last action left out; states per second."""
+def run_tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> float:
+    """Run TLC on the published specification, without the last action's label in the view; return states per second."""
     servers, timeouts, transactions, epochs, restarts = scope
     with tempfile.TemporaryDirectory() as folder:
-        place = Path(folder)
-        (place / "Zab.tla").write_bytes(spec.read_bytes())
-        (place / "MC.tla").write_text(
+        directory = Path(folder)
+        (directory / "Zab.tla").write_bytes(spec.read_bytes())
+        (directory / "MC.tla").write_text(
             "---- MODULE MC ----\nEXTENDS Zab\n"
             f"MCParameters == [MaxTimeoutFailures |-> {timeouts}, MaxTransactionNum |-> {transactions}, "
             f"MaxEpoch |-> {epochs}, MaxRestarts |-> {restarts}]\n"
@@ -87,7 +86,7 @@ def tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> float:
         )
         constants = "\n".join(f"{label} = {label}" for label in LABELS)
         members = ", ".join(f"s{n}" for n in range(1, servers + 1))
-        (place / "MC.cfg").write_text(
+        (directory / "MC.cfg").write_text(
             f"SPECIFICATION Spec\nVIEW MCView\nCONSTANTS\n{constants}\nServer = {{{members}}}\n"
             f"Parameters <- MCParameters\nINVARIANTS {PROPERTIES}\n",
             encoding="ascii",
@@ -102,9 +101,9 @@ def tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> float:
             "-workers",
             "1",
         ]
-        command += ["-deadlock", "-metadir", str(place / "meta"), "-config", "MC.cfg", "MC.tla"]
+        command += ["-deadlock", "-metadir", str(directory / "meta"), "-config", "MC.cfg", "MC.tla"]
         before = os.times()
-        output = subprocess.run(command, cwd=place, capture_output=True, text=True, check=False).stdout
+        output = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False).stdout
         after = os.times()
     found = re.findall(
         r"^(\d+) states generated, (\d+) distinct states found, 0 states left", output, re.MULTILINE
@@ -119,40 +118,43 @@ def tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> float:
 
 
 def main() -> None:
-    """Run what was asked for."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--tlc", type=Path, metavar="JAR", help="path of tla2tools.jar")
     parser.add_argument("--spec", type=Path, metavar="FILE", help="path of Zab.tla")
     parser.add_argument("--huge", action="store_true", help=f"also explore {HUGE}: 272 million states")
-    given = parser.parse_args()
-    if bool(given.tlc) != bool(given.spec):
+    arguments = parser.parse_args()
+    if bool(arguments.tlc) != bool(arguments.spec):
         parser.error("--tlc and --spec go together")
     with tempfile.TemporaryDirectory() as cache:
-        plain = show("interpreted", COMPARED, run(COMPARED, "--engine", "interpreted", cache=cache))
+        interpreted = print_row(
+            "interpreted", COMPARED, run(COMPARED, "--engine", "interpreted", cache=cache)
+        )
         for scope in LARGE:
-            show(
+            print_row(
                 "native, 1 worker, nothing learned",
                 scope,
                 run(scope, "--workers", "1", "--no-cache", cache=cache),
             )
             run(scope, "--workers", "2", cache=cache)
-            one = show("native, 1 worker", scope, run(scope, "--workers", "1", cache=cache))
-            two = show("native, 2 workers", scope, run(scope, "--workers", "2", cache=cache))
-            show(
+            one = print_row("native, 1 worker", scope, run(scope, "--workers", "1", cache=cache))
+            two = print_row("native, 2 workers", scope, run(scope, "--workers", "2", cache=cache))
+            print_row(
                 "native, 1 worker, exact store",
                 scope,
                 run(scope, "--workers", "1", "--store", "exact", cache=cache),
             )
             print(
-                f"{'':34} 2 workers : 1 worker = {two / one:.2f}; 1 worker : interpreted = {one / plain:.0f}"
+                f"{'':34} 2 workers : 1 worker = {two / one:.2f}; 1 worker : interpreted = {one / interpreted:.0f}"
             )
-        if given.tlc:
-            print(f"{'':34} 1 worker : TLC = {one / tlc(given.tlc, given.spec, COMPARED):.0f}")
-        if given.huge:
-            show("native, 2 workers", HUGE, run(HUGE, "--workers", "2", cache=cache))
-            show("native, 2 workers, symmetry", HUGE, run(HUGE, "--workers", "2", "--symmetry", cache=cache))
+        if arguments.tlc:
+            print(f"{'':34} 1 worker : TLC = {one / run_tlc(arguments.tlc, arguments.spec, COMPARED):.0f}")
+        if arguments.huge:
+            print_row("native, 2 workers", HUGE, run(HUGE, "--workers", "2", cache=cache))
+            print_row(
+                "native, 2 workers, symmetry", HUGE, run(HUGE, "--workers", "2", "--symmetry", cache=cache)
+            )
 
 
 if __name__ == "__main__":

@@ -1,10 +1,10 @@
-"""The time that it takes to find each known bug of ZooKeeper, and to explore releases that have none.
+"""Measures the time to find each known ZooKeeper bug, and to explore the fixed release exhaustively.
 
     make bench                                        # the bugs, and the smaller exhaustive runs
     .venv/bin/python benchmarks/zookeeper.py --large  # also the large ones: minutes, and gigabytes
 
-Every bug is switched on over release ``fixed``, which is then explored to the end in the same scope: so the
-violation is due to the bug, and to nothing else. Nothing is learned beforehand.
+Each bug is enabled on top of the release ``fixed``. That release is then explored in the same scope without the bug,
+which shows that the bug causes the violation. The cache is cold.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import json
 import subprocess
 import sys
 
+# Each bug with the property that catches it and its bounds. Those of the Remix paper come first.
 BUGS = (
     ("ZOOKEEPER-3023", "StateConsistent", ""),
     ("ZOOKEEPER-4394", "CommitConsistent", ""),
@@ -31,7 +32,6 @@ BUGS = (
     ("ZOOKEEPER-3911", "LeaderLogCompleteness", "--crashes 2"),
     ("ZOOKEEPER-5094", "MemDisk", "--crashes 2 --grain fine --discovery fine"),
 )
-"""The bugs of the first tier, those of the Remix paper first: the property that catches each, and the bounds."""
 
 CLEAN = (
     "",
@@ -51,7 +51,7 @@ LARGE = (
 
 
 def run(options: str) -> dict[str, object]:
-    """One run of the command in a process of its own, as a user would start it."""
+    """Run one check in a subprocess, and return its JSON result."""
     command = [sys.executable, "-m", "zabcheck", "check", "zookeeper", *options.split()]
     done = subprocess.run(
         [*command, "--no-cache", "--quiet", "--json", "-"], capture_output=True, text=True, check=False
@@ -60,8 +60,7 @@ def run(options: str) -> dict[str, object]:
     return result
 
 
-def show(name: str, result: dict[str, object]) -> None:
-    """Print a row."""
+def print_row(name: str, result: dict[str, object]) -> None:
     counterexample = result["counterexample"]
     steps = f"{len(counterexample['steps'])} steps" if isinstance(counterexample, dict) else ""
     print(
@@ -72,18 +71,17 @@ def show(name: str, result: dict[str, object]) -> None:
 
 
 def main() -> None:
-    """Run what was asked for."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--large", action="store_true", help="also the runs of a hundred million states")
-    given = parser.parse_args()
+    arguments = parser.parse_args()
     for bug, prop, bounds in BUGS:
         options = f"--release fixed --property {prop} {bounds}"
-        show(f"{bug} {prop} {bounds}", run(f"{options} --bug {bug}"))
-        show(f"  the same without the bug {bounds}", run(options))
-    for bounds in CLEAN + (LARGE if given.large else ()):
-        show(f"fixed {bounds}", run(f"--release fixed {bounds}"))
+        print_row(f"{bug} {prop} {bounds}", run(f"{options} --bug {bug}"))
+        print_row(f"  the same without the bug {bounds}", run(options))
+    for bounds in CLEAN + (LARGE if arguments.large else ()):
+        print_row(f"fixed {bounds}", run(f"--release fixed {bounds}"))
 
 
 if __name__ == "__main__":

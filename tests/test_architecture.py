@@ -19,8 +19,8 @@ LAYERS = {
         " | conformance | reports | * | explorer | testing | cli | gate | __main__"
     ),
     "zabcheck.checker": (
-        "_core errors | suggestions | * | dsl | result | evaluation | counterexample | exploration | native_engine | run"
-        " | stepping | proof"
+        "_core errors | suggestions | * | dsl | result | evaluation | counterexample | exploration | native_engine"
+        " | run | stepping | proof"
     ),
     "zabcheck.model": "* | examples | recipes | zab | zookeeper | abstract",
     "zabcheck.model.zab": "* | properties | transitions | lifecycle variants",
@@ -44,6 +44,7 @@ LAYERS = {
 
 # Imports that go up a layer. Each is made inside a function, so that no cycle exists at import time.
 LAZY_EXCEPTIONS = {
+    ("zabcheck.traces.results.finding", "zabcheck.reports.text.findings.render"),
     ("zabcheck.model_loader", "zabcheck.testing.kazoo.model"),
     ("zabcheck.checker.dsl.model", "zabcheck.checker.exploration.refinement_mapping"),
 }
@@ -110,7 +111,7 @@ def may_import(importer, imported):
     source, target = importer.split("."), imported.split(".")
     if target[0] != "zabcheck":
         return target[0] in sys.stdlib_module_names or target[0] in LIBRARIES.get(source[1], ())
-    depth = len(os.path.commonprefix([source, target]))
+    depth = sum(source[:end] == target[:end] for end in range(1, min(len(source), len(target)) + 1))
     if depth >= min(len(source), len(target)) or source[depth] == "__init__":
         return True
     if depth == 1 and source[1] in RESTRICTED:

@@ -4,8 +4,8 @@ A *recipe* is a generator that yields the requests of `requests` and receives th
 against `service`, and `zabcheck.conformance.recipes` runs the same function on real servers. A *belief* is a client's
 claim, such as "I hold the lock"; a *flaw* is a variant that reproduces a known bug.
 
-The local variables and bytecode offsets of a suspended recipe are part of the state. Renaming a local therefore
-changes fingerprints, and needs a new `Model.version`.
+The function names, local variables and bytecode offsets of a suspended recipe are part of the state. Renaming a
+generator or one of its locals therefore changes fingerprints, and needs a new `Model.version`.
 
 May import the modelling API and `zabcheck.model.properties`.
 """

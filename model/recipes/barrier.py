@@ -38,7 +38,7 @@ OPEN = "/open"
 PASSED = Belief("has passed", FOLDER, "NobodyPassesEarly")
 
 
-def pass_barrier(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Register, wait for the other clients, pass the barrier and deregister."""
     mine = Child(FOLDER, me)
     while True:
@@ -79,7 +79,7 @@ def wait_for_all(scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "barrier", "A barrier for all clients", pass_barrier, lambda _scope: [Node(FOLDER)], history=True
+    "barrier", "A barrier for all clients", meet, lambda _scope: [Node(FOLDER)], history=True
 )
 must_end(model)
 

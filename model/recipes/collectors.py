@@ -69,12 +69,12 @@ def make_claim(source: str) -> Belief:
     return Belief(f"collects {source}", f"/{source}", "OneCollector")
 
 
-def run_client(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
+def take_part(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
     """Run the first client as the coordinator, and the others as collectors."""
-    yield from coordinate(scope) if me == clients(scope)[0] else collect(me, scope)
+    yield from divide(scope) if me == clients(scope)[0] else collect(me, scope)
 
 
-def coordinate(scope: Collectors) -> Generator[Any, Any, None]:
+def divide(scope: Collectors) -> Generator[Any, Any, None]:
     """Assign the sources to the live collectors, and reassign them whenever that set changes."""
     hosts = [f"/{c}" for c in list_collectors(scope)]
     known = None
@@ -124,28 +124,28 @@ def collect(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
     while True:
         try:
             yield from make(f"/{me}/status", ephemeral=True)
-            yield from follow_assignment(f"/{me}", scope)
+            yield from follow(f"/{me}", scope)
         except SessionExpired:
             for source in list_sources(scope):
                 yield Unsay(make_claim(source))
 
 
-def follow_assignment(host: str, scope: Collectors) -> Generator[Any, Any, None]:
+def follow(host: str, scope: Collectors) -> Generator[Any, Any, None]:
     """Watch the host's source list, acquiring added sources and releasing removed ones."""
     while True:
         try:
             node = yield GetData(host, watch=True)
             for source in list_sources(scope):
                 if source not in node.data:
-                    yield from release_source(source, scope)
-                elif (yield from acquire_source(source, scope)):
+                    yield from give(source, scope)
+                elif (yield from take(source, scope)):
                     yield Say(make_claim(source))
             yield NextEvent()
         except ConnectionLoss:
             continue
 
 
-def acquire_source(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
+def take(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
     """Try to lock a source and return whether this session owns it. Otherwise watch for its release."""
     if "as-taught" in scope.flaws:
         return True
@@ -161,7 +161,7 @@ def acquire_source(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
             return True
 
 
-def release_source(source: str, scope: Collectors) -> Generator[Any, Any, None]:
+def give(source: str, scope: Collectors) -> Generator[Any, Any, None]:
     """Stop collecting a source, and delete its lock node if this session owns it."""
     yield Unsay(make_claim(source))
     if "as-taught" in scope.flaws:
@@ -175,7 +175,7 @@ def release_source(source: str, scope: Collectors) -> Generator[Any, Any, None]:
 model = coordination(
     "collectors",
     "Cluster management: who collects which logs",
-    run_client,
+    take_part,
     lambda scope: [Node(f"/{c}") for c in list_collectors(scope)],
     scope=Collectors,
     alike=lambda _scope: (),

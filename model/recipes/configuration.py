@@ -1,4 +1,4 @@
-"""Publish/subscribe recipe: c1 changes a configuration value, and the other clients track the changes.
+"""Publish/follow recipe: c1 changes a configuration value, and the other clients track the changes.
 
 A watch event carries no data, so a subscriber reads the node again and sets the next watch in the same request.
 """
@@ -42,9 +42,9 @@ class Changes(Scope):
     changes: int = option(2, "changes that are published", minimum=1)
 
 
-def run_client(me: Id, scope: Changes) -> Generator[Any, Any, None]:
+def take_part(me: Id, scope: Changes) -> Generator[Any, Any, None]:
     """Run the first client as the publisher, and the others as subscribers."""
-    yield from publish(scope) if me == clients(scope)[0] else subscribe(scope)
+    yield from publish(scope) if me == clients(scope)[0] else follow(scope)
 
 
 def publish(scope: Changes) -> Generator[Any, Any, None]:
@@ -63,7 +63,7 @@ def publish(scope: Changes) -> Generator[Any, Any, None]:
             continue
 
 
-def subscribe(scope: Changes) -> Generator[Any, Any, None]:
+def follow(scope: Changes) -> Generator[Any, Any, None]:
     """Read and watch the configuration forever, and report each value in use."""
     version = -1
     while True:
@@ -85,8 +85,8 @@ def subscribe(scope: Changes) -> Generator[Any, Any, None]:
 
 model = coordination(
     "configuration",
-    "Publish and subscribe: a database is switched, and everybody follows",
-    run_client,
+    "Publish and follow: a database is switched, and everybody follows",
+    take_part,
     lambda _scope: [Node(DATABASE, 0)],
     scope=Changes,
     alike=lambda scope: clients(scope)[1:],

@@ -40,7 +40,7 @@ ENTERED = Belief("has entered", FOLDER, "NobodyPassesEarly")
 LEFT = Belief("has left", FOLDER, "LeaveTogether")
 
 
-def enter_and_leave(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Enter and then leave the barrier. A client whose session expires counts as having left."""
     mine = Child(FOLDER, me)
     yield from enter(mine, scope)
@@ -84,7 +84,7 @@ def leave(mine: Child) -> Generator[Any, Any, None]:
 model = coordination(
     "double-barrier",
     "A barrier that clients enter and leave together",
-    enter_and_leave,
+    meet,
     lambda _scope: [Node(FOLDER)],
     history=True,
 )

@@ -48,7 +48,7 @@ EPOCH = "/epoch"
 LEADS = Belief("is the master", MASTER)
 
 
-def run_for_master(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def serve(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Become master, write once to the protected resource, and resign."""
     while True:
         try:
@@ -73,13 +73,13 @@ def campaign(me: Id, scope: Scope) -> Generator[Any, Any, Any]:
         except ConnectionLoss:
             continue
         except NodeExists:
-            if (yield from await_ownership(mine, scope)):
+            if (yield from is_mine(mine, scope)):
                 return mine
         else:
             return mine
 
 
-def await_ownership(mine: Any, scope: Scope) -> Generator[Any, Any, bool]:
+def is_mine(mine: Any, scope: Scope) -> Generator[Any, Any, bool]:
     """Return true if this client owns ``/master``; otherwise wait for the node's deletion and return false."""
     try:
         node = yield GetData(MASTER, watch=True)
@@ -97,14 +97,14 @@ def resign(mine: Any, scope: Scope) -> Generator[Any, Any, None]:
         try:
             yield Delete(MASTER)
         except ConnectionLoss:
-            if "resigns-blindly" in scope.flaws or (yield from is_still_master(mine)):
+            if "resigns-blindly" in scope.flaws or (yield from is_left(mine)):
                 continue
         except NoNode:
             pass
         return
 
 
-def is_still_master(mine: Any) -> Generator[Any, Any, bool]:
+def is_left(mine: Any) -> Generator[Any, Any, bool]:
     """Sync, then return whether ``/master`` still holds this client's data."""
     yield from surely(Sync())
     try:
@@ -114,9 +114,7 @@ def is_still_master(mine: Any) -> Generator[Any, Any, bool]:
     return bool(node.data == mine)
 
 
-model = coordination(
-    "election", "Master election by one ephemeral node", run_for_master, lambda _scope: [Node(EPOCH)]
-)
+model = coordination("election", "Master election by one ephemeral node", serve, lambda _scope: [Node(EPOCH)])
 must_end(model)
 model.assertion(FENCING.name)
 

@@ -45,7 +45,7 @@ FOLDER = "/lock"
 HOLDS = Belief("holds the lock", FOLDER)
 
 
-def use_lock(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def lock(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Acquire the lock, use the protected resource with a fencing token, and release the lock."""
     mine = yield from acquire(me, scope)
     try:
@@ -74,14 +74,14 @@ def acquire(
     while True:
         try:
             name = me if "adopts-old-node" in scope.flaws else (yield MySession())
-            mine = yield from create_lock_node(Child(FOLDER, (kind, name) if kind else name), scope)
+            mine = yield from queue_up(Child(FOLDER, (kind, name) if kind else name), scope)
             yield from wait_for_turn(mine, scope, is_ahead)
         except SessionExpired:
             continue
         return mine
 
 
-def create_lock_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]:
+def queue_up(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]:
     """Create exactly one sequential ephemeral node, looking for it by its label after a connection loss."""
     while True:
         try:
@@ -91,11 +91,11 @@ def create_lock_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered]
                 raise
         else:
             return made
-        if "creates-again" not in scope.flaws and (found := (yield from find_own_node(path, scope))):
+        if "creates-again" not in scope.flaws and (found := (yield from find(path, scope))):
             return found
 
 
-def find_own_node(path: Child, scope: Scope) -> Generator[Any, Any, Numbered | None]:
+def find(path: Child, scope: Scope) -> Generator[Any, Any, Numbered | None]:
     """Return the lock node with the label of ``path``, if a create whose response was lost succeeded."""
     while True:
         try:
@@ -144,7 +144,7 @@ def release(mine: Numbered, scope: Scope) -> Generator[Any, Any, None]:
 model = coordination(
     "lock",
     "A distributed lock: each client waits for the one before it",
-    use_lock,
+    lock,
     lambda _scope: [Node(FOLDER)],
 )
 must_end(model)

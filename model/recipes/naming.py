@@ -33,7 +33,7 @@ FOLDER = "/jobs"
 NAMED = Belief("has a name", FOLDER, "UniqueNames")
 
 
-def obtain_name(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def name_a_job(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Create a sequential node and claim its number. A lost response leaves one number unused."""
     while True:
         try:
@@ -42,19 +42,19 @@ def obtain_name(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
         except (ConnectionLoss, SessionExpired):
             continue
         except NoNode:
-            yield from create_parent()
+            yield from make_folder()
     yield Say(NAMED, job.number)
     if scope.flaws:
-        yield from delete_job(job, scope)
+        yield from tidy_up(job, scope)
 
 
-def create_parent() -> Generator[Any, Any, None]:
+def make_folder() -> Generator[Any, Any, None]:
     """Recreate the parent node, ignoring failures."""
     with suppress(NodeExists, ConnectionLoss, SessionExpired):
         yield Create(FOLDER)
 
 
-def delete_job(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
+def tidy_up(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
     """Delete the job's node. The flaw ``tidies-up`` also deletes the empty parent, like a container node."""
     with suppress(NoNode, NotEmpty, ConnectionLoss, SessionExpired):
         yield Delete(job)
@@ -63,7 +63,7 @@ def delete_job(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "naming", "Unique names from sequential nodes", obtain_name, lambda _scope: [Node(FOLDER)]
+    "naming", "Unique names from sequential nodes", name_a_job, lambda _scope: [Node(FOLDER)]
 )
 must_end(model)
 

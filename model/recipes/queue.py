@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 SERVED = Belief("has been served", FOLDER, "FirstInFirstOut")
 
 
-def wait_in_queue(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def line_up(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     """Join the queue, wait to be served, and leave."""
     mine = yield from acquire(me, scope)
     yield Say(SERVED, mine.number)
@@ -30,7 +30,7 @@ def wait_in_queue(me: Id, scope: Scope) -> Generator[Any, Any, None]:
 
 
 model = coordination(
-    "queue", "A queue in which clients wait for their turn", wait_in_queue, lambda _scope: [Node(FOLDER)]
+    "queue", "A queue in which clients wait for their turn", line_up, lambda _scope: [Node(FOLDER)]
 )
 must_end(model)
 

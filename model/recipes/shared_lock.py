@@ -43,7 +43,7 @@ def list_writers(scope: Any) -> tuple[Id, ...]:
     return clients(scope)[scope.readers :]
 
 
-def use_shared_lock(me: Id, scope: Readers) -> Generator[Any, Any, None]:
+def work(me: Id, scope: Readers) -> Generator[Any, Any, None]:
     """Acquire the lock as a reader or writer, use the protected resource, and release the lock."""
     belief = READS if me in list_readers(scope) else WRITES
     mine = yield from acquire(me, scope, belief.text, is_ahead)
@@ -66,7 +66,7 @@ def is_ahead(other: Numbered, mine: Numbered, scope: Readers) -> bool:
 model = coordination(
     "shared-lock",
     "A lock that readers share: a reader waits for writers only",
-    use_shared_lock,
+    work,
     lambda _scope: [Node(FOLDER)],
     scope=Readers,
     alike=list_writers,

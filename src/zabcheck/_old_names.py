@@ -332,6 +332,17 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         },
     ),
     "zabcheck.checker.run": ("zabcheck.checker.run", {"answer": "run_query", "search": "run_search"}),
+    "zabcheck.checker.saved": (
+        "zabcheck.checker.native_engine.persistence.checkpoint",
+        {
+            "MAGIC": "SIGNATURE",
+            "OURS": "zabcheck.checker.native_engine.persistence.files:CHECKER_CLASSES",
+            "UNREADABLE": "zabcheck.checker.native_engine.persistence.files:UNPICKLING_ERRORS",
+            "key": "zabcheck.checker.native_engine.persistence.tables:make_table_key",
+            "load_tables": "zabcheck.checker.native_engine.persistence.tables:load_tables",
+            "store_tables": "zabcheck.checker.native_engine.persistence.tables:store_tables",
+        },
+    ),
     "zabcheck.checker.script": ("zabcheck.checker.stepping.scenario", {"MOST_STEPS": "MAX_LET_STEPS"}),
     "zabcheck.checker.search": (
         "zabcheck.checker.exploration.problem",
@@ -601,8 +612,6 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
     "zabcheck.cli.lists": (
         "zabcheck.cli.listings",
         {
-            "Described": "JsonObject",
-            "Entry": "ListingEntry",
             "models": "run_models",
             "names_of": "list_names",
             "properties": "run_properties",
@@ -735,7 +744,7 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
     "zabcheck.explorer": ("zabcheck.explorer", {}),
     "zabcheck.explorer.answers": (
         "zabcheck.explorer.endpoints",
-        {"Answers": "Endpoints", "Question": "Handler", "number": "require_int"},
+        {"Answers": "Endpoints", "number": "require_int"},
     ),
     "zabcheck.explorer.questions": ("zabcheck.explorer.model_endpoints", {"Questions": "ModelEndpoints"}),
     "zabcheck.explorer.recorded": (
@@ -959,10 +968,14 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         },
     ),
     "zabcheck.gate": ("zabcheck.gate", {}),
+    "zabcheck.gate.cache": (
+        "zabcheck.gate.cache",
+        {"NEEDED": "STORED_KEYS", "keep": "store_result", "key": "make_result_key", "known": "load_result"},
+    ),
     "zabcheck.gate.checks": ("zabcheck.gate.matrix", {"Check": "GateCheck", "checks": "expand_tables"}),
     "zabcheck.gate.command": (
         "zabcheck.gate.command",
-        {"EVIDENCE": "DEFAULT_EVIDENCE_DIRECTORY", "FILE": "DEFAULT_GATE_FILE"},
+        {"EVIDENCE": "DEFAULT_EVIDENCE_DIRECTORY", "FILE": "DEFAULT_GATE_FILE", "parser": "build_parser"},
     ),
     "zabcheck.gate.expectation": (
         "zabcheck.gate.expectation",
@@ -1706,52 +1719,26 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         {"OF_MODELS": "MODEL_GLOSSARY", "OF_RECORDINGS": "RECORDING_GLOSSARY"},
     ),
     "zabcheck.model.recipes": ("zabcheck.model.recipes", {}),
-    "zabcheck.model.recipes.barrier": (
-        "zabcheck.model.recipes.barrier",
-        {"meet": "pass_barrier", "together": "nobody_passes_early"},
-    ),
+    "zabcheck.model.recipes.barrier": ("zabcheck.model.recipes.barrier", {"together": "nobody_passes_early"}),
     "zabcheck.model.recipes.collectors": (
         "zabcheck.model.recipes.collectors",
         {
             "collecting": "make_claim",
             "collectors": "list_collectors",
-            "divide": "coordinate",
             "divided": "rebalance",
             "everything": "list_source_names",
-            "follow": "follow_assignment",
-            "give": "release_source",
             "sources": "list_sources",
-            "take": "acquire_source",
-            "take_part": "run_client",
             "two_collectors": "list_collector_pairs",
         },
     ),
     "zabcheck.model.recipes.configuration": (
         "zabcheck.model.recipes.configuration",
-        {
-            "follow": "subscribe",
-            "followers": "list_subscribers",
-            "never_back": "never_regresses",
-            "take_part": "run_client",
-        },
+        {"followers": "list_subscribers", "never_back": "never_regresses"},
     ),
     "zabcheck.model.recipes.double_barrier": (
         "zabcheck.model.recipes.double_barrier",
-        {"in_first_session": "is_in_first_session", "meet": "enter_and_leave"},
+        {"in_first_session": "is_in_first_session"},
     ),
-    "zabcheck.model.recipes.election": (
-        "zabcheck.model.recipes.election",
-        {"is_left": "is_still_master", "is_mine": "await_ownership", "serve": "run_for_master"},
-    ),
-    "zabcheck.model.recipes.lock": (
-        "zabcheck.model.recipes.lock",
-        {"find": "find_own_node", "lock": "use_lock", "queue_up": "create_lock_node"},
-    ),
-    "zabcheck.model.recipes.naming": (
-        "zabcheck.model.recipes.naming",
-        {"make_folder": "create_parent", "name_a_job": "obtain_name", "tidy_up": "delete_job"},
-    ),
-    "zabcheck.model.recipes.queue": ("zabcheck.model.recipes.queue", {"line_up": "wait_in_queue"}),
     "zabcheck.model.recipes.replica": (
         "zabcheck.model.recipes.replica",
         {"Told": "Response", "answer_to": "answer_read", "fired": "trigger_watches"},
@@ -1760,7 +1747,6 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
         "zabcheck.model.recipes.shared_lock",
         {
             "readers": "list_readers",
-            "work": "use_shared_lock",
             "writers": "list_writers",
             "writers_with_others": "list_conflicting_pairs",
         },
@@ -2000,6 +1986,10 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
     "zabcheck.model.zookeeper.prepared": (
         "zabcheck.model.zookeeper.scenario_setup",
         {"serve": "set_up_serving", "take_last": "remove_last_txn"},
+    ),
+    "zabcheck.model.zookeeper.presets": (
+        "zabcheck.model.zookeeper.presets",
+        {"make_preset": "zabcheck.model.zookeeper.presets.builder:make_preset"},
     ),
     "zabcheck.model.zookeeper.proposals": ("zabcheck.model.zookeeper.state.proposals", {}),
     "zabcheck.model.zookeeper.reconfiguration": (
@@ -2490,7 +2480,6 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
     "zabcheck.reports.releases": (
         "zabcheck.reports.commands.releases",
         {
-            "Described": "JsonObject",
             "HARMFUL": "DATA_HARM_PHRASE",
             "answer": "summarize_release",
             "show_bug": "print_bug",
@@ -3279,7 +3268,6 @@ OLD_NAMES: dict[str, tuple[str, dict[str, str]]] = {
             "Attempt": "MatchAttempt",
             "Attempted": "AccessSummary",
             "BoundError": "SearchLimitError",
-            "Edge": "EdgePredicate",
             "Frame": "SearchFrame",
             "KEPT": "MAX_FURTHEST_STATES",
             "PATIENCE": "RESTART_STATES_PER_STEP",

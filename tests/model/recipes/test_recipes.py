@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -114,7 +115,7 @@ def test_an_invalid_recipe_is_reported_with_its_line(body: str, tmp_path: Path, 
     file.write_text(RECIPE.format(arguments="me, scope", body=body))
     with pytest.raises(ContractError, match=rf"mine\.py:{INVALID_BODIES[body]}:") as error:
         check(file, {"losses": 0, "expiries": 0})
-    golden(error.value)
+    golden(re.sub(r"/\d\.[\de-]+", "/<random>", str(error.value)))
 
 
 def test_a_recipe_may_yield_in_a_finally_block(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:

@@ -101,7 +101,7 @@ def test_the_model_answers_writes_like_the_reference_server(earlier: int) -> Non
             code = 0 if isinstance(request, Transaction) else result.code  # its parts have their own
             expected = EXCEPTIONS[code] if code else True
             if not code and hasattr(request, "deserialize"):
-                expected = project_answer(request.deserialize(result.record(), 0))
+                expected = project_answer(request.deserialize(result.encode_response(), 0))
             assert change.answer is not None
             assert translate_answer(request, change.answer, reply) == expected, (seed, zxid, request)
             if earlier and request.type == 1 and request.path in FOLDERS and not result.code:
