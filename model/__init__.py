@@ -1,16 +1,27 @@
-"""The models of ZooKeeper's protocols: state, messages, transition functions, properties, faults and bounds.
+"""Models of ZooKeeper's protocols, and the types and properties that they share.
 
-A model declares a `Model` with its scope and registers plain functions with it:
+A model declares a `Model` with a *scope* (the bounds of a search) and registers functions with it:
 
-- *transitions* read fields of the state, assign to them, and send messages; guards are ``require(...)``;
-- *properties* look at states or steps and say, in words, which clause is false for whom;
-- *variants* turn a scope into one in which the protocol decides something differently.
+- *transitions* read and assign state fields and send messages; ``require(...)`` states their guards;
+- *properties* are predicates on states or steps, and return ``because(...)`` to explain a violation;
+- *variants* change the scope so that the protocol behaves differently, for example to inject a bug.
 
-An engine of `zabcheck.checker` explores it. The functions also run on the plain objects that the initial
-state is made of, one step at a time, which is how tests hold them against the paper.
+`zabcheck.checker` explores the state space. The same functions also run directly on ordinary state objects,
+which is how unit tests step through the protocol. Models do no I/O and keep no data outside the state.
 
-Rule of the house: a model imports of the checker only the words of its vocabulary, the names that
-`zabcheck.checker` lists; it does no input or output, and keeps nothing outside the state.
+==========================================  ===============================================
+`zab`                                       port of ``Zab.tla``
+`zookeeper`                                 model of the released Java code
+`abstract`                                  unbounded Zab, for the safety proof
+`recipes`, `examples`                       client recipes; textbook protocols
+`transaction`, `quorums`, `configuration`   shared value types
+`properties`                                catalog of property names and descriptions
+`broadcast_properties`                      atomic broadcast properties on sequences
+`formatting`                                server names and zxids in messages
+==========================================  ===============================================
+
+May import the modeling primitives of `zabcheck.checker` (its top-level names, `dsl`, and the formula modules
+of `proof`), and no third-party library.
 """
 
 from __future__ import annotations
@@ -21,6 +32,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from zabcheck.checker import Model
 
+# Client recipes, in the package `recipes`.
 RECIPES = (
     "lock",
     "shared-lock",
@@ -32,14 +44,14 @@ RECIPES = (
     "double-barrier",
     "collectors",
 )
-"""Models of what clients do with ZooKeeper, in the package `recipes`."""
 
+# Presets of the `zookeeper` model, in `zookeeper.presets`.
 PRESETS = ("failover", "fle")
-"""Presets of the model `zookeeper`, in its package."""
 
+# Models whose properties are described in `properties.PROPERTIES`.
 ZOOKEEPER_MODELS = ("zab", "zookeeper", *PRESETS, *RECIPES)
-"""Models whose properties are in the catalogue."""
 
+# Textbook protocols in the package `examples`, simplest first.
 EXAMPLES = (
     "hanoi",
     "peterson",
@@ -52,21 +64,20 @@ EXAMPLES = (
     "lamport-mutex",
     "paxos-commit",
 )
-"""Protocols that others published, the easiest first, in the package `examples`."""
 
+# All bundled models, by their command-line names.
 MODEL_NAMES = (*ZOOKEEPER_MODELS, *EXAMPLES)
-"""The models that come with the package, by the name that one types."""
 
 
 def shipped(name: str) -> Model[Any]:
-    """The model of this name; nothing of the others is loaded."""
+    """Import and return the bundled model ``name``, without loading the others."""
     packages = {"recipes.": RECIPES, "examples.": EXAMPLES, "zookeeper.presets.": PRESETS}
     package = next((package for package, names in packages.items() if name in names), "")
-    place = package + name.replace("-", "_")
-    made: Model[Any] = import_module(f"{__name__}.{place}").model
-    return made
+    module = package + name.replace("-", "_")
+    model: Model[Any] = import_module(f"{__name__}.{module}").model
+    return model
 
 
 def models() -> dict[str, Model[Any]]:
-    """The models of ZooKeeper's protocols, by name."""
+    """Load the models of ZooKeeper's protocols and recipes, keyed by name."""
     return {name: shipped(name) for name in ZOOKEEPER_MODELS}

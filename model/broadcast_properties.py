@@ -1,6 +1,8 @@
-"""The promises of atomic broadcast, decided on plain sequences of transactions.
+"""Atomic broadcast properties, checked on sequences of transactions.
 
-A model's property is a view: it says which sequences these are in its state. `properties` has the sentences.
+Each model extracts the sequences from its state and calls these functions. A ``check_*`` function returns ``True``
+or a falsy ``because(...)`` that explains the violation; its server arguments appear only in that message.
+`properties` has the definitions and their sources.
 """
 
 from __future__ import annotations
@@ -27,22 +29,22 @@ Verdict = bool | because
 
 
 def find_missing(txns: Iterable[Txn], known: Container[Txn]) -> Txns:
-    """The transactions among ``txns`` that are not ``known``, in their order."""
+    """Return the transactions of ``txns`` that are not in ``known``, in order."""
     return tuple(txn for txn in txns if txn not in known)
 
 
 def filter_before_epoch(txns: Iterable[Txn], epoch: int) -> Txns:
-    """The transactions among ``txns`` that were proposed before ``epoch``."""
+    """Return the transactions of ``txns`` that were proposed in an epoch before ``epoch``."""
     return tuple(txn for txn in txns if txn.zxid.epoch < epoch)
 
 
 def is_prefix(first: Sequence[Txn], second: Sequence[Txn]) -> bool:
-    """True if ``second`` begins with ``first``."""
+    """Return whether ``first`` is a prefix of ``second``."""
     return second[: len(first)] == first
 
 
 def check_integrity(server: object, delivered: Txns, broadcast: Container[Txn]) -> Verdict:
-    """Integrity of the deliveries of one server."""
+    """Check that a server delivered only transactions that were broadcast."""
     unknown = find_missing(delivered, broadcast)
     return not unknown or because(
         f"{format_server_name(server)} delivered {join_with_and(unknown)}, which no leader broadcast"
@@ -50,18 +52,18 @@ def check_integrity(server: object, delivered: Txns, broadcast: Container[Txn]) 
 
 
 def check_prefix_consistency(one: object, first: Txns, other: object, second: Txns) -> Verdict:
-    """Prefix consistency of the deliveries of two servers."""
-    for number, (a, b) in enumerate(zip(first, second, strict=False), start=1):
+    """Check that one of two delivered sequences is a prefix of the other."""
+    for position, (a, b) in enumerate(zip(first, second, strict=False), start=1):
         if a != b:
-            mine, theirs = format_txn_pair(a, b)
+            first_text, second_text = format_txn_pair(a, b)
             return because(
-                f"transaction {number} of {format_server_name(one)} is {mine}, and of {format_server_name(other)} {theirs}"
+                f"transaction {position} of {format_server_name(one)} is {first_text}, and of {format_server_name(other)} {second_text}"
             )
     return True
 
 
 def check_agreement(one: object, first: Txns, other: object, second: Txns) -> Verdict:
-    """Agreement of the deliveries of two servers."""
+    """Check that one of two servers delivered every transaction that the other delivered."""
     only_first, only_second = find_missing(first, second), find_missing(second, first)
     if only_first and only_second:
         a, b = format_txn_pair(only_first[0], only_second[0])
@@ -72,9 +74,9 @@ def check_agreement(one: object, first: Txns, other: object, second: Txns) -> Ve
 
 
 def check_total_order(one: object, first: Txns, other: object, second: Txns) -> Verdict:
-    """Total order of the deliveries of two servers, with ``first`` as the measure: ask for both directions.
+    """Check that, in ``second``, each common transaction comes after all its predecessors in ``first``.
 
-    A transaction that is delivered again counts where it was delivered first.
+    The check is asymmetric, so call it in both directions. Only the first delivery of a duplicate counts.
     """
     for b in first:
         if b in second:
@@ -87,7 +89,10 @@ def check_total_order(one: object, first: Txns, other: object, second: Txns) -> 
 
 
 def find_skipped_pair(delivered: Txns, before: Callable[[Txn], Iterable[Txn]]) -> Txns:
-    """The first delivered transaction without all that its primary broadcast ``before`` it: that one, and it."""
+    """Return the first ``(a, b)`` where ``b`` was delivered without ``a`` before it, or ``()``.
+
+    ``before(b)`` gives the transactions that the primary broadcast before ``b``.
+    """
     for position, b in enumerate(delivered):
         for a in find_missing(sorted(before(b)), delivered[:position]):
             return a, b
@@ -95,7 +100,7 @@ def find_skipped_pair(delivered: Txns, before: Callable[[Txn], Iterable[Txn]]) -
 
 
 def check_local_primary_order(server: object, skipped: Txns) -> Verdict:
-    """Local primary order of the deliveries of one server, given the pair that it `skipped`."""
+    """Report a violation of local primary order if `find_skipped_pair` found a pair."""
     if not skipped:
         return True
     early, late = format_txn_pair(*skipped)
@@ -105,7 +110,7 @@ def check_local_primary_order(server: object, skipped: Txns) -> Verdict:
 
 
 def check_global_primary_order(server: object, delivered: Txns) -> Verdict:
-    """Global primary order of the deliveries of one server."""
+    """Check that a server delivered transactions in non-decreasing epoch order."""
     for a, b in pairwise(delivered):
         if a.zxid.epoch > b.zxid.epoch:
             return because(
@@ -115,7 +120,10 @@ def check_global_primary_order(server: object, delivered: Txns) -> Verdict:
 
 
 def check_primary_integrity(server: object, delivered: Txns, epoch: int, known: Container[Txn]) -> Verdict:
-    """Primary integrity of the leader of ``epoch``; ``known`` are its deliveries when it first broadcast."""
+    """Check that the leader of ``epoch`` had every earlier-epoch transaction that ``server`` delivered.
+
+    ``known`` holds the transactions that the leader had delivered when it first broadcast.
+    """
     late = find_missing(filter_before_epoch(delivered, epoch), known)
     return not late or because(
         f"{format_server_name(server)} delivered {format_zxids(late)}, which the leader of epoch {epoch} lacked when it first broadcast"
@@ -123,13 +131,16 @@ def check_primary_integrity(server: object, delivered: Txns, epoch: int, known: 
 
 
 def check_p1s(epoch: int, initial: Container[Txn], committed: Iterable[Txn]) -> Verdict:
-    """P1s of an established epoch, its initial history, and the transactions ``committed`` before it."""
+    """Check P1s: the initial history of ``epoch`` contains every transaction committed before that epoch."""
     lost = find_missing(committed, initial)
     return not lost or because(f"epoch {epoch} began without {format_transactions(lost, 'committed')}")
 
 
 def check_p2(server: object, epoch: int, orphans: Txns, *, joined: bool) -> Verdict:
-    """P2 of a server that has ``orphans``: proposals of earlier epochs that ``epoch`` started without."""
+    """Check P2: a server has no ``orphans``, which are earlier proposals that ``epoch`` started without.
+
+    ``joined`` selects the wording: the orphans are in the log of a server that joined the epoch, or were delivered.
+    """
     return not orphans or because(
         f"{format_server_name(server)} {'kept' if joined else 'delivered'} {format_transactions(orphans)}, which epoch {epoch} "
         f"began without"
@@ -137,21 +148,21 @@ def check_p2(server: object, epoch: int, orphans: Txns, *, joined: bool) -> Verd
 
 
 def check_commit_consistency(server: object, epoch: int, initial: Txns, delivered: Txns) -> Verdict:
-    """Commit consistency of a server that serves in an established epoch with this initial history."""
+    """Check that a server serving in ``epoch`` delivered the epoch's initial history first."""
     return is_prefix(initial, delivered) or because(
         f"epoch {epoch} began with {format_zxids(initial)}; {format_server_name(server)} serves in it and delivered {format_zxids(delivered)}"
     )
 
 
-def check_process_consistency(learner: object, mine: Txns, leader: object, theirs: Txns) -> Verdict:
-    """Process consistency of the logs of a learner and its leader."""
-    return is_prefix(mine, theirs) or because(
-        f"{format_server_name(learner)} has {format_zxids(mine)} in its log, and its leader, {format_server_name(leader)}, {format_zxids(theirs)}"
+def check_process_consistency(learner: object, learner_log: Txns, leader: object, leader_log: Txns) -> Verdict:
+    """Check that a learner's log is a prefix of its leader's log."""
+    return is_prefix(learner_log, leader_log) or because(
+        f"{format_server_name(learner)} has {format_zxids(learner_log)} in its log, and its leader, {format_server_name(leader)}, {format_zxids(leader_log)}"
     )
 
 
 def check_leader_completeness(leader: object, epoch: int, lost: Txns) -> Verdict:
-    """The completeness of a leader that lacks the committed transactions ``lost``."""
+    """Check that ``lost``, the committed transactions that the leader of ``epoch`` lacks, is empty."""
     return not lost or because(
         f"{format_server_name(leader)} leads epoch {epoch} without {format_transactions(lost, 'committed')}"
     )

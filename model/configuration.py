@@ -1,4 +1,4 @@
-"""Configurations as values: the members of an ensemble in one version, and the changes that lead to another."""
+"""Ensemble configurations (versioned member lists) and the membership changes between them."""
 
 from __future__ import annotations
 
@@ -15,31 +15,30 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Configuration:
-    """Voters, observers and quorums (``QuorumVerifier``)."""
+    """One version of the ensemble's voters, observers and quorum system (``QuorumVerifier``)."""
 
     quorums: QuorumVerifier
     observers: frozenset[int] = frozenset()
+    # Zxid of the reconfig that created this configuration; `ZERO_ZXID` for a static list in zoo.cfg.
     version: Zxid = ZERO_ZXID
-    """the zxid of the change that made it; `NONE` for a list that somebody wrote into zoo.cfg"""
+    # Real servers only: (sid, quorum address, complete ``server.N`` line).
     lines: tuple[tuple[int, str, str], ...] = ()
-    """of real servers: each with its address for learners, and its whole line ``server.N``"""
 
     @property
     def voters(self) -> frozenset[int]:
-        """The servers that vote."""
         return self.quorums.voters
 
     @property
     def sids(self) -> frozenset[int]:
-        """All members."""
+        """The ids of all voters and observers."""
         return self.voters | self.observers
 
     def differs_from(self, other: Configuration) -> bool:
-        """True if two configurations differ in more than their versions (``QuorumVerifier.equals``)."""
+        """Return whether the configurations differ in anything but version (``QuorumVerifier.equals``)."""
         return (self.quorums, self.observers, self.lines) != (other.quorums, other.observers, other.lines)
 
     def keeps_leader(self, leader: int, before: Configuration) -> bool:
-        """True if a server can go on leading: it votes here and ``before``, at one address."""
+        """Return whether ``leader`` can keep leading: it votes here and in ``before``, at the same address."""
         addresses = {address for sid, address, _ in self.lines + before.lines if sid == leader}
         return leader in self.voters & before.voters and len(addresses) < 2
 
@@ -54,7 +53,7 @@ class Configuration:
 
 @dataclass(frozen=True)
 class Reconfig:
-    """The value of a transaction that changes the configuration."""
+    """The payload of a reconfig transaction."""
 
     configuration: Configuration
 
@@ -63,7 +62,8 @@ class Reconfig:
 
 
 def get_proposed_configuration(txn: Txn) -> Configuration | None:
-    """The configuration that a transaction proposes, if any; a real server's record has it as a `Reconfig` does."""
+    """Return the configuration that a reconfig transaction proposes, or ``None`` for other transactions."""
+    # Duck-typed: the payload is a `Reconfig` in the model and a log record in a real server.
     return getattr(txn.value, "configuration", None)
 
 
@@ -72,26 +72,25 @@ CHANGE_KINDS = ("add", "remove", "replace", "role", "weight")
 
 @dataclass(frozen=True)
 class Change:
-    """An operator's wish, of one of the `KINDS`."""
+    """A requested membership change; ``kind`` is one of `CHANGE_KINDS`."""
 
     kind: str
+    # The server that joins, leaves, switches between voter and observer, or gets a majority of the weight.
     sid: int
-    """the server that joins, leaves, takes the other role, or is to outweigh all others together"""
-    joiner: int = 0
-    """the server that takes its place"""
+    joiner: int = 0  # for "replace": the server that replaces `sid`
 
     def apply_to(self, old: Configuration) -> Configuration | None:
-        """The configuration after the change, without a version; ``None`` where it makes no sense."""
-        voters, observers, one = old.voters, old.observers, {self.sid}
+        """Return the unversioned configuration after this change, or ``None`` if it is invalid for ``old``."""
+        voters, observers, target = old.voters, old.observers, {self.sid}
         match self.kind:
             case "add" if self.sid not in old.sids:
-                voters |= one
+                voters |= target
             case "remove" if self.sid in old.sids:
-                voters, observers = voters - one, observers - one
+                voters, observers = voters - target, observers - target
             case "replace" if self.sid in voters and self.joiner not in old.sids:
-                voters = voters - one | {self.joiner}
+                voters = voters - target | {self.joiner}
             case "role" if self.sid in old.sids:
-                voters, observers = voters ^ one, observers ^ one
+                voters, observers = voters ^ target, observers ^ target
             case "weight" if self.sid in voters:
                 weights = frozenset({(self.sid, len(voters))})
                 return Configuration(Hierarchical(voters, (Group(1, voters),), weights), observers)

@@ -1,4 +1,4 @@
-"""Servers and transactions as sentences name them."""
+"""Formats server names and transactions for violation messages and step descriptions."""
 
 from __future__ import annotations
 
@@ -11,34 +11,34 @@ if TYPE_CHECKING:
 
 
 def join_with_and(items: Iterable[object]) -> str:
-    """``1, 2 and 3``; empty if there are none."""
+    """Join items as ``1, 2 and 3``; return an empty string if there are none."""
     *others, last = tuple(map(str, items)) or ("",)
     return f"{', '.join(others)} and {last}" if others else last
 
 
 def format_server_name(server: object) -> str:
-    """``server 3`` for what a model calls 3 or s3."""
+    """Format the server id ``3`` or ``s3`` as ``server 3``."""
     return f"server {str(server).removeprefix('s')}"
 
 
 def format_zxids(txns: Iterable[Txn]) -> str:
-    """``2.1 and 2.2``: transactions without their values; ``nothing`` if there are none."""
+    """Format the zxids of transactions as ``2.1 and 2.2``, or ``nothing`` if there are none."""
     return join_with_and(txn.zxid for txn in txns) or "nothing"
 
 
 def format_txn_pair(one: Txn, other: Txn) -> tuple[str, str]:
-    """Two transactions by their zxids, and with their values only if the zxids are equal."""
+    """Format two transactions as zxids, adding their values if the zxids are equal."""
     return (str(one), str(other)) if one.zxid == other.zxid else (str(one.zxid), str(other.zxid))
 
 
 def format_transactions(txns: Collection[Txn], were: str = "") -> str:
-    """``transaction 2.1``, or ``transactions 2.1 and 2.2, which were committed``."""
+    """Format as ``transaction 2.1`` or, with ``were="committed"``, ``transactions 2.1 and 2.2, which were ...``."""
     several = len(txns) > 1
-    that = f", which {'were' if several else 'was'} {were}" if were else ""
-    return f"transaction{'s' if several else ''} {format_zxids(txns)}{that}"
+    clause = f", which {'were' if several else 'was'} {were}" if were else ""
+    return f"transaction{'s' if several else ''} {format_zxids(txns)}{clause}"
 
 
 def format_disks(holders: Iterable[int]) -> str:
-    """The disks that have a transaction, where they are too few."""
+    """Format the holders of an under-replicated transaction as ``the disk of server 1 only`` or ``no disk``."""
     servers = join_with_and(map(format_server_name, sorted(holders)))
     return f"the disk of {servers} only" if servers else "no disk"

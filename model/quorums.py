@@ -1,11 +1,10 @@
-"""Quorums: a majority of the servers, or more than half of the weight in more than half of the groups.
+"""Quorum systems: simple majorities, and hierarchical quorums with groups and weights.
 
-Every decision of the protocol rests on this one: who leads, when an epoch starts, what is committed. It is written
-once, over *how much* of each server is in a set. With 0 and 1 that decides a set; with terms of a solver in their
-place it is the formula that the solver reasons about. Hence sums and comparisons, and ``&``, which both understand.
+`QuorumVerifier.is_quorum` is written over 0/1 membership indicators. With integers it decides one set; with solver
+terms it builds the formula for the quorum intersection proof. It therefore uses only sums, comparisons and ``&``.
 
-What counts is what ``QuorumMaj`` and ``QuorumHierarchical`` of Apache ZooKeeper compute, with its corners: groups
-without weight do not count, and division truncates as in Java, which shows when a weight is negative.
+The results match ZooKeeper's ``QuorumMaj`` and ``QuorumHierarchical``, including the corner cases: groups of
+weight zero do not count, and division truncates toward zero as in Java, which matters for negative weights.
 """
 
 from __future__ import annotations
@@ -20,42 +19,40 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class QuorumVerifier(ABC):
-    """A rule that says which sets of servers are a quorum; a value that a scope may hold.
+    """An immutable quorum system: decides which sets of servers form a quorum.
 
-    ``voters`` are the servers whose word counts: only they can be in a quorum.
+    Only ``voters`` count toward a quorum.
     """
 
     voters: frozenset[int]
 
     @abstractmethod
     def weight(self, sid: int) -> int:
-        """The weight of a voter's word; one of weight 0 is never elected."""
+        """Return a voter's weight. A voter of weight 0 is never elected."""
 
     @abstractmethod
     def is_quorum(self, inside: Mapping[int, Any]) -> Any:
-        """True if the voters whose ``inside[sid]`` is 1 are a quorum; with terms in there, the formula for that."""
+        """Return whether the voters with ``inside[sid] == 1`` form a quorum; given solver terms, return a formula."""
 
     def contains_quorum(self, sids: Container[int]) -> bool:
-        """True if the voters among ``sids`` are a quorum."""
+        """Return whether the voters among ``sids`` form a quorum."""
         return bool(self.is_quorum({sid: int(sid in sids) for sid in self.voters}))
 
 
 @dataclass(frozen=True)
 class Majority(QuorumVerifier):
-    """More than half of the voters."""
+    """Quorums of more than half of the voters (``QuorumMaj``)."""
 
-    def weight(self, sid: int) -> int:  # noqa: ARG002 - all count alike
-        """Every voter counts once."""
+    def weight(self, sid: int) -> int:  # noqa: ARG002 - all voters have the same weight
         return 1
 
     def is_quorum(self, inside: Mapping[int, Any]) -> Any:
-        """More than half."""
         return sum(inside[sid] for sid in self.voters) > len(self.voters) // 2
 
 
 @dataclass(frozen=True)
 class Group:
-    """Servers that decide together, and their number in ``group.N``."""
+    """A group of servers in a hierarchical quorum system (``group.N`` in zoo.cfg)."""
 
     number: int
     sids: frozenset[int]
@@ -63,33 +60,32 @@ class Group:
 
 @dataclass(frozen=True)
 class Hierarchical(QuorumVerifier):
-    """More than half of the weight in each of more than half of the groups.
+    """Quorums of more than half of the weight in more than half of the groups (``QuorumHierarchical``).
 
-    ``weights`` are pairs of server and weight; a server that is not named there has weight 1. A group may have members
-    that are no voters: their weight counts in the whole of the group, and nobody can win it.
+    ``weights`` holds (sid, weight) pairs; the default weight is 1. A non-voting member adds to the total weight of
+    its group but never contributes to a quorum.
     """
 
     groups: tuple[Group, ...]
     weights: frozenset[tuple[int, int]] = frozenset()
 
     def weight(self, sid: int) -> int:
-        """The weight that was given to a server, or 1."""
         return dict(self.weights).get(sid, 1)
 
     def group_weight(self, group: Group) -> int:
-        """The weight of all members of a group."""
+        """Return the total weight of a group's members."""
         return sum(map(self.weight, group.sids))
 
     def is_quorum(self, inside: Mapping[int, Any]) -> Any:
-        """More than half of the groups that have a weight are won."""
-        counting = sum(self.group_weight(group) != 0 for group in self.groups)
-        return sum(self._has_group_majority(group, inside) for group in self.groups) > counting // 2
+        """Return whether the set has a weighted majority in more than half of the groups of non-zero weight."""
+        weighted_groups = sum(self.group_weight(group) != 0 for group in self.groups)
+        return sum(self._has_group_majority(group, inside) for group in self.groups) > weighted_groups // 2
 
     def _has_group_majority(self, group: Group, inside: Mapping[int, Any]) -> Any:
-        """True, or the formula for it, if the set has members of the group with more than half of its weight."""
+        """Return whether (or the formula that) the set has a member of ``group`` and over half of its weight."""
         voters = group.sids & self.voters
         present = sum(inside[sid] for sid in voters)
         weight = sum(inside[sid] * self.weight(sid) for sid in voters)
-        whole = self.group_weight(group)
-        half = whole // 2 if whole >= 0 else -(-whole // 2)
+        total = self.group_weight(group)
+        half = total // 2 if total >= 0 else -(-total // 2)
         return (present > 0) & (weight > half)

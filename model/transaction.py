@@ -1,4 +1,4 @@
-"""Transactions and their identifiers, which both models speak of."""
+"""Transactions and zxids, shared by all ZooKeeper models."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 
 class Zxid(NamedTuple):
-    """The identifier of a transaction: the epoch it was proposed in and its number in that epoch."""
+    """A transaction id: the epoch of the proposal and a counter within that epoch."""
 
     epoch: int
     counter: int
@@ -16,26 +16,25 @@ class Zxid(NamedTuple):
         return f"{self.epoch}.{self.counter}"
 
 
+# Precedes every transaction; the last zxid of an empty log.
 ZERO_ZXID = Zxid(0, 0)
-"""The zxid that stands for "no transaction"."""
 
 
 def next_zxid(last: Zxid, epoch: int) -> Zxid:
-    """The zxid after ``last`` in ``epoch``: the next number, or the first where ``last`` is of another epoch."""
+    """Return the zxid that follows ``last`` in ``epoch``. The counter restarts at 1 in a new epoch."""
     return Zxid(epoch, last.counter + 1 if epoch == last.epoch else 1)
 
 
 def is_next_zxid(last: Zxid, zxid: Zxid) -> bool:
-    """True if ``zxid`` is the successor of ``last``, in its epoch or as the first of a later one."""
+    """Return whether ``zxid`` directly follows ``last``, in the same epoch or as the first of a later one."""
     return zxid == next_zxid(last, zxid.epoch) and zxid > last
 
 
 @dataclass(frozen=True, order=True)
 class Txn:
-    """A transaction. Two are the same only if both the zxid and the value are.
+    """A transaction, identified by both its zxid and its value.
 
-    What the value is, no function of a server asks: the checker numbers the writes, a real server puts there what it
-    writes to its log.
+    The value is opaque to the protocol: the checker uses the number of the write, and a real server its log record.
     """
 
     zxid: Zxid

@@ -1,34 +1,32 @@
-"""Zab with an election oracle, state for state what Apache ZooKeeper publishes as ``Zab.tla``.
+"""Zab with a leader oracle: a state-for-state port of Apache ZooKeeper's ``Zab.tla``.
 
-The protocol is that of the DSN'11 paper: *discovery* of a new epoch and of the most recent history, its
-*synchronization* to a quorum, *broadcast* of new transactions. The comments name the paper's steps (f.1.1 is
-the first step of the follower in phase 1, l.1.1 the leader's) or, for what the paper leaves out, the
-specification's action. A step is one server processing one message; a broken connection is noticed by both
-sides at once.
+The protocol is that of the DSN 2011 paper: *discovery* of a new epoch and the most recent history,
+*synchronization* of that history to a quorum, and *broadcast* of new transactions. Docstrings cite the paper's
+steps (f.1.1 is the follower's first step in phase 1, l.1.1 the leader's) or, where the paper has none, the
+specification's action. In one step, one server processes one message. Both ends notice a broken connection at once.
 
-What differs from the specification changes no state and no step:
+The differences from the specification add or remove no state and no step:
 
-- ``recorder.pc``, the label of the last action, is left out;
-- a transaction's ``epoch`` is that of its zxid, and no field of its own;
-- ``violatedInvariants`` are assertions, which the checker keeps with the state;
-- FilterNonexistentMessage is taken once for each sender.
+- ``recorder.pc``, the label of the last action, is omitted;
+- a transaction's ``epoch`` is taken from its zxid instead of being a separate field;
+- ``violatedInvariants`` become assertions, which the checker stores with the state;
+- FilterNonexistentMessage is instantiated once per sender.
 
-=====================  =======================================================
-`scope`                bounds, and what functions range over
-`history`, `messages`  values
-`state`                servers, channels, and what only properties look at
-`rules`, `variants`    the decisions of the protocol, and other ways to decide
-`election` … `faults`  the transitions, by phase
-`checks`               what must not happen in the middle of a step
-`order`, `logs`        properties that a state decides
-`guarantees`           properties that need the past, which `ghosts` records
-`published`            weaker forms, as the specification has them
-`goals`, `final`       what must be reached, and where a run may end
-`course`               what is told first of a run: where a transaction is
-=====================  =======================================================
+=========================  ==========================================================
+`scope`                    bounds, and the domains of transitions and properties
+`history`, `messages`      the log and the message types
+`state`, `ghosts`          servers and channels; history (ghost) variables
+`decisions`, `variants`    the protocol's decision points; mutants that override them
+`transitions`              one module per phase, and faults
+`assertions`               checks inside transitions
+`properties`               invariants, reachability goals, allowed terminal states
+`lifecycle`                per-transaction summary of a counterexample
+=========================  ==========================================================
+
+May import the shared modules of `zabcheck.model` and the modeling primitives of `zabcheck.checker`.
 """
 
-# In the order in which people see what these register:
+# Import order is registration order, which determines the order of listings and reports.
 # isort: off
 from zabcheck.model.zab.transitions import election, discovery  # noqa: F401
 from zabcheck.model.zab.transitions import synchronization, broadcast, faults  # noqa: F401

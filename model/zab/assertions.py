@@ -1,6 +1,6 @@
-"""Assertions in the middle of a step: the specification's ``violatedInvariants``.
+"""Assertions that transitions check: the specification's ``violatedInvariants``.
 
-A server of the real ZooKeeper meets such a situation with an exception or an exit.
+A real ZooKeeper server throws an exception or exits in these situations.
 """
 
 from __future__ import annotations

@@ -1,10 +1,9 @@
-"""The decisions of the protocol, each in one place: a variant of the model is a class that differs in one.
+"""The protocol's decision points, as methods that a variant can override.
 
-`Rules` is the protocol as specified: each method says what a server decides at one point. The variants and
-mutants in `variants` override one of them, rarely two.
+`Rules` implements the published protocol. Each subclass in `variants` overrides one or two methods.
 """
 
-# ruff: noqa: ARG002 - some arguments are what only a variant goes by
+# ruff: noqa: ARG002 - some arguments are used only by subclasses
 
 from __future__ import annotations
 
@@ -25,30 +24,31 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Rules:
-    """Zab as published."""
+    """The decisions of Zab as published. Subclass it to define a variant of the protocol."""
 
     # Discovery
 
     def is_quorum(self, members: int, servers: int) -> bool:
-        """More than half of all servers."""
+        """Return whether ``members`` servers are a majority of ``servers``."""
         return 2 * members > servers
 
     def new_epoch(self, accepted: tuple[int, ...]) -> int:
-        """An epoch above all that were accepted by the servers heard from (paper, l.1.1)."""
+        """Return an epoch greater than all the accepted epochs that a quorum reported (paper, l.1.1)."""
         return max(accepted) + 1
 
     def may_accept(self, offered: int, accepted: int) -> bool:
-        """A follower never goes back to an earlier epoch (paper, f.1.2)."""
+        """Return whether a follower accepts the offered epoch; it refuses an earlier one (paper, f.1.2)."""
         return offered >= accepted
 
     def promise(self, offered: int, accepted: int) -> int:
-        """The accepted epoch after NEWEPOCH: the follower will hear no leader of an earlier one."""
+        """Return the follower's accepted epoch after NEWEPOCH. It then rejects leaders of earlier epochs."""
         return offered
 
     def initial_history(self, leader: Id, reports: Mapping[Id, Report]) -> tuple[Txn, ...]:
-        """The log of a most recent server: highest current epoch, then highest last zxid (paper, l.1.2).
+        """Return the most recent reported log: highest current epoch, then highest last zxid (paper, l.1.2).
 
-        Servers that tie have the same transactions. Should they not, contents decide, never names.
+        Tied servers have equal logs, except in mutants. Ties are broken by content, not by server id,
+        to keep the model symmetric.
         """
         summaries = {server: report.summary for server, report in reports.items()}
         best = max(summaries.values())
@@ -57,76 +57,76 @@ class Rules:
     # Synchronization
 
     def history_to_send(self, leader: Server) -> Log:
-        """The history in NEWLEADER: the leader's log with its acknowledgements (paper, l.2.1, l.3.3)."""
+        """Return the history for NEWLEADER: the leader's log with its acknowledgements (paper, l.2.1, l.3.3)."""
         return leader.history.value
 
     def keeps_promise(self, offered: int, accepted: int) -> bool:
-        """NEWLEADER counts only in the epoch that the follower promised itself to (paper, f.2.1)."""
+        """Return whether NEWLEADER is for the epoch that the follower accepted (paper, f.2.1)."""
         return offered == accepted
 
     def adopt(self, history: History, received: Log) -> None:
-        """The follower's log becomes the leader's; its other transactions are gone (paper, f.2.1)."""
+        """Replace the follower's log with the leader's (paper, f.2.1)."""
         history.value = received
 
     def established_up_to(self, leader: Server) -> int:
-        """A leader whose epoch is established has delivered its whole log."""
+        """Return the index up to which a leader delivers when its epoch is established: its whole log."""
         return leader.history.length
 
     def announces_establishment(self) -> bool:
-        """The followers that adopted the initial history are told when a quorum has (paper, l.2.2)."""
+        """Return whether the leader sends COMMITLD once a quorum has acknowledged NEWLEADER (paper, l.2.2)."""
         return True
 
     def latecomer_delivers_up_to(self, acknowledged: Zxid, committed: Zxid) -> Zxid:
-        """A server that joins an established epoch delivers what the leader has committed by now (paper, l.3.4).
+        """Return the zxid in COMMITLD for a follower that joins an established epoch (paper, l.3.4).
 
-        The paper leaves the zxid open; issue 3 of the specification explains this choice.
+        The paper leaves this open. Issue 3 of the specification explains why it is the last committed zxid.
         """
         return committed
 
     def delivers_initial_history(self) -> bool:
-        """COMMITLD makes a follower deliver up to its zxid (paper, f.2.2)."""
+        """Return whether a follower delivers up to the zxid in COMMITLD (paper, f.2.2)."""
         return True
 
     # Broadcast
 
     def next_zxid(self, last: Zxid, epoch: int) -> Zxid:
-        """The counter goes on within the epoch and starts anew with each."""
+        """Return the zxid of the next proposal. The counter restarts in each epoch."""
         return next_zxid(last, epoch)
 
     def hears_proposals(self, peer: Peer) -> bool:
-        """Proposals go to all followers that were sent NEWLEADER (issue 1 of the specification)."""
+        """Return whether a follower is sent proposals: yes, once it was sent NEWLEADER (specification, issue 1)."""
         return peer.acke.connected
 
     def hears_commits(self, peer: Peer) -> bool:
-        """Commits go to every follower that acknowledged NEWLEADER."""
+        """Return whether a follower is sent commits: yes, once it has acknowledged NEWLEADER."""
         return peer.ackld.connected
 
     def is_next(self, last: Zxid, proposed: Zxid) -> bool:
-        """A follower logs a proposal only if it directly follows the last logged zxid."""
+        """Return whether a proposal directly follows the last logged zxid, so that a follower may log it."""
         return is_next_zxid(last, proposed)
 
     def redundant_proposal_is_legal(self) -> bool:
-        """A proposal may also be part of the NEWLEADER before it (issue 2 of the specification)."""
+        """Return whether a proposal may repeat a transaction of the preceding NEWLEADER (specification, issue 2)."""
         return True
 
     def acknowledges_redundant_proposal(self) -> bool:
-        """A proposal that was acknowledged with NEWLEADER is not acknowledged again."""
+        """Return whether a follower acknowledges a proposal that it already received in NEWLEADER."""
         return False
 
     def log(self, history: History, txn: Txn) -> None:
-        """A follower logs a proposal before it acknowledges it (paper, f.3.2)."""
+        """Append a proposal to a follower's log, before the follower acknowledges it (paper, f.3.2)."""
         history.append(LogEntry(txn, frozenset()))
 
     def may_commit(self, index: int, committed: int, acks: int, servers: int) -> bool:
-        """A quorum has it, and everything before it is committed (paper, l.3.2)."""
+        """Return whether entry ``index`` has a quorum and all earlier entries are committed (paper, l.3.2)."""
         return committed >= index - 1 and self.is_quorum(acks, servers)
 
     # Faults
 
     def forgets_messages_of_broken_connection(self) -> bool:
-        """Messages in transit are lost with the connection."""
+        """Return whether messages in transit are lost when their connection breaks."""
         return True
 
     def restart(self, server: Server) -> None:
-        """Epochs and log are on disk. What was delivered is not."""
+        """Reset the server's delivery position after a restart. Its epochs and log are durable."""
         server.forget_deliveries()

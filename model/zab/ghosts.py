@@ -1,7 +1,7 @@
-"""History that no server has, for the properties that speak of the past; with ``--ghosts 0`` it is left out.
+"""History (ghost) variables, which only properties read. ``--ghosts 0`` disables them.
 
-Without it the states are exactly those of the specification. What is recorded is the least that the
-properties need, so that it tells few states apart.
+Without them, the states are exactly those of the specification. They record as little as possible, because each
+recorded fact splits otherwise equal states.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Commitment:
-    """A transaction was committed: by the leader of ``epoch``, the earliest that did."""
+    """A committed transaction, with the earliest epoch whose leader committed it."""
 
     txn: Txn
     epoch: int
@@ -27,47 +27,48 @@ class Commitment:
 Commitments = frozenset[Commitment]
 
 
-def _commit(known: Commitments, transactions: tuple[Txn, ...], epoch: int) -> Commitments:
-    earliest = {commitment.txn: commitment.epoch for commitment in known}
+def _commit(commitments: Commitments, transactions: tuple[Txn, ...], epoch: int) -> Commitments:
+    """Add ``transactions`` as committed in ``epoch``, keeping the earliest epoch of each."""
+    earliest = {commitment.txn: commitment.epoch for commitment in commitments}
     for txn in transactions:
         earliest[txn] = min(epoch, earliest.get(txn, epoch))
-    return frozenset(Commitment(txn, number) for txn, number in earliest.items())
+    return frozenset(Commitment(txn, first_epoch) for txn, first_epoch in earliest.items())
 
 
-def _committed_before(known: Commitments, epoch: int) -> tuple[Txn, ...]:
-    return tuple(sorted(commitment.txn for commitment in known if commitment.epoch < epoch))
+def _committed_before(commitments: Commitments, epoch: int) -> tuple[Txn, ...]:
+    return tuple(sorted(commitment.txn for commitment in commitments if commitment.epoch < epoch))
 
 
 class CommitLog(Cell[Commitments]):
-    """The transactions that any leader ever committed."""
+    """The set of transactions that any leader has ever committed."""
 
     def add(self, transactions: tuple[Txn, ...], epoch: int) -> None:
-        """The leader of ``epoch`` committed ``transactions``."""
+        """Record that the leader of ``epoch`` committed ``transactions``."""
         self.apply(_commit, transactions, epoch)
 
     def before(self, epoch: int) -> tuple[Txn, ...]:
-        """The transactions that leaders of epochs before ``epoch`` committed, by zxid."""
+        """Return the transactions that leaders of epochs before ``epoch`` committed, sorted by zxid."""
         return self.view(_committed_before, epoch)
 
 
 @dataclass
 class Ghosts:
-    """The past, as far as properties need it. A family has an entry for each epoch, ``None`` until that happened."""
+    """The history variables. The dicts are keyed by epoch and hold ``None`` until the event has happened."""
 
     committed: CommitLog
+    # The initial history, recorded when a quorum acknowledges NEWLEADER.
     established: dict[int, tuple[Txn, ...] | None]
-    """the initial history, from when a quorum acknowledged NEWLEADER"""
+    # The transactions that the leader had delivered when it first broadcast in the epoch.
     opened: dict[int, tuple[Txn, ...] | None]
-    """the leader's deliveries at the moment when it first broadcast a transaction of the epoch"""
 
 
 def make_ghosts(epochs: tuple[int, ...]) -> Ghosts:
-    """The ghosts of an initial state; without ``epochs`` they record nothing."""
+    """Create empty history variables for ``epochs``. With no epochs, nothing is recorded."""
     return Ghosts(CommitLog(frozenset()), dict.fromkeys(epochs), dict.fromkeys(epochs))
 
 
 def record_established(state: State, leader: Server) -> None:
-    """A quorum has acknowledged the initial history of ``leader``'s epoch."""
+    """Record the leader's log as its epoch's initial history, and as committed, unless already recorded."""
     epoch, established = leader.current_epoch, state.ghosts.established
     if epoch in established and established[epoch] is None:
         initial_history = leader.history.txns
@@ -76,13 +77,13 @@ def record_established(state: State, leader: Server) -> None:
 
 
 def record_commit(state: State, leader: Server, index: int) -> None:
-    """``leader`` commits its log up to ``index``."""
+    """Record that ``leader`` committed its log up to ``index``."""
     if state.scope.ghosts:
         state.ghosts.committed.add(leader.history.first_txns(index), leader.current_epoch)
 
 
 def record_broadcast(state: State, leader: Server) -> None:
-    """``leader`` broadcasts a transaction of its epoch."""
+    """Record the leader's delivered transactions, if this is the first broadcast of its epoch."""
     epoch, opened = leader.current_epoch, state.ghosts.opened
     if epoch in opened and opened[epoch] is None:
         opened[epoch] = leader.history.first_txns(leader.last_committed.index)

@@ -1,7 +1,8 @@
-"""The log of a server, with the few questions asked of it.
+"""A server's transaction log.
 
-A step looks at the log through the views of `History`: at its length, its last zxid, one of its entries. That
-keeps a step independent of the rest, such as of who acknowledged what.
+Transitions read the log through the projections of `History` (length, last zxid, one entry). The checker memoizes
+a transition on the values that it read, so narrow reads give more cache hits. The private functions are those
+projections and updates; the methods of `History` document them.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LogEntry:
-    """An entry of a log: a transaction, and the servers that the log's owner knows to have it (``ackSid``)."""
+    """A logged transaction, and the servers known to have acknowledged it (``ackSid``)."""
 
     txn: Txn
     acks: frozenset[Id]
@@ -36,12 +37,12 @@ def _length(log: Log) -> int:
 
 
 def last_zxid(log: Log) -> Zxid:
-    """The zxid of the last entry, `NONE` when there is none."""
+    """Return the zxid of the last entry, or `ZERO_ZXID` for an empty log."""
     return log[-1].txn.zxid if log else ZERO_ZXID
 
 
 def txns(log: Log) -> tuple[Txn, ...]:
-    """The transactions, without their acknowledgements."""
+    """Return the log's transactions without their acknowledgements."""
     return tuple(entry.txn for entry in log)
 
 
@@ -58,10 +59,11 @@ def _txn_at(log: Log, index: int) -> Txn | None:
 
 
 def _index_of(log: Log, zxid: Zxid) -> int:
+    """Return the 1-based index of ``zxid``: 0 for `ZERO_ZXID`, -1 if ambiguous, one past the end if absent."""
     if zxid == ZERO_ZXID:
         return 0
-    found = [index for index, entry in enumerate(log, start=1) if entry.txn.zxid == zxid]
-    return -1 if len(found) > 1 else found[0] if found else len(log) + 1
+    matches = [index for index, entry in enumerate(log, start=1) if entry.txn.zxid == zxid]
+    return -1 if len(matches) > 1 else matches[0] if matches else len(log) + 1
 
 
 def _last_acked(log: Log, server: Id) -> int:
@@ -73,6 +75,7 @@ def _acks_at(log: Log, index: int) -> frozenset[Id]:
 
 
 def _came_late(log: Log, index: int, epoch: int) -> bool:
+    """Return whether an entry of ``epoch`` up to ``index`` has acks, which means that it came with NEWLEADER."""
     return any(entry.acks for entry in log[:index] if entry.txn.zxid.epoch == epoch)
 
 
@@ -95,7 +98,7 @@ def _acknowledge_up_to(log: Log, zxid: Zxid, server: Id) -> Log:
 
 
 def make_log_acked_by(transactions: tuple[Txn, ...], server: Id) -> Log:
-    """A log of ``transactions`` that ``server`` alone is known to have (``InitAcksid``)."""
+    """Build a log of ``transactions`` in which only ``server`` has acknowledged each (``InitAcksid``)."""
     return tuple(LogEntry(txn, frozenset({server})) for txn in transactions)
 
 
@@ -110,16 +113,15 @@ def _is_contiguous(log: Log) -> bool:
 
 
 class History(Cell[Log]):
-    """The log of a server (``history``), oldest entry first. Indices start at 1, as in the specification."""
+    """A server's log (``history``), oldest entry first. Indices start at 1, as in the specification."""
 
     @property
     def length(self) -> int:
-        """The number of entries."""
         return self.view(_length)
 
     @property
     def last_zxid(self) -> Zxid:
-        """The zxid of the last entry, `NONE` when there is none."""
+        """The zxid of the last entry, or `ZERO_ZXID` for an empty log."""
         return self.view(last_zxid)
 
     @property
@@ -129,55 +131,54 @@ class History(Cell[Log]):
 
     @property
     def is_contiguous(self) -> bool:
-        """True if the counters of each epoch run 1, 2, 3 and so on."""
+        """Whether the counters of each epoch run 1, 2, 3, ... without a gap."""
         return self.view(_is_contiguous)
 
     def first_txns(self, count: int) -> tuple[Txn, ...]:
-        """The first ``count`` transactions, or as many as there are."""
+        """Return up to ``count`` transactions from the start of the log."""
         return self.view(_first_txns, count)
 
     def txns_before(self, epoch: int) -> tuple[Txn, ...]:
-        """The transactions of epochs before ``epoch``."""
+        """Return the transactions of epochs before ``epoch``."""
         return self.view(_txns_before, epoch)
 
     def txn_at(self, index: int) -> Txn | None:
-        """The transaction at ``index``, or ``None`` where the log has no such index."""
+        """Return the transaction at ``index``, or ``None`` if the index is out of range."""
         return self.view(_txn_at, index)
 
     def index_of(self, zxid: Zxid) -> int:
-        """The index of ``zxid``: 0 for `NONE`, -1 if there are several, one past the end if it is nowhere."""
+        """Return the index of ``zxid``: 0 for `ZERO_ZXID`, -1 if ambiguous, one past the end if absent."""
         return self.view(_index_of, zxid)
 
     def last_acked(self, server: Id) -> int:
-        """The last index that ``server`` acknowledged, -1 if there is none."""
+        """Return the last index that ``server`` acknowledged, or -1."""
         return self.view(_last_acked, server)
 
     def acks_at(self, index: int) -> frozenset[Id]:
-        """The servers that are known to have the entry at ``index``."""
+        """Return the servers that acknowledged the entry at ``index``."""
         return self.view(_acks_at, index)
 
     def came_late(self, index: int, epoch: int) -> bool:
-        """True if a follower got one of the transactions of ``epoch`` up to ``index`` with NEWLEADER."""
+        """Return whether this follower received a transaction of ``epoch``, up to ``index``, in NEWLEADER."""
         return self.view(_came_late, index, epoch)
 
     def ack_count_with(self, index: int, server: Id) -> int:
-        """The number of servers that have the entry at ``index`` once ``server`` has it."""
+        """Return the number of acknowledgements of the entry at ``index``, including one from ``server``."""
         return self.view(_ack_count_with, index, server)
 
     def txn_with(self, zxid: Zxid) -> Txn:
-        """The transaction ``zxid``; not enabled where the log does not have it, once."""
+        """Return the transaction ``zxid``. Disables the transition unless the log has it exactly once."""
         txn = self.txn_at(self.index_of(zxid))
         require(txn is not None)
         return cast("Txn", txn)
 
     def append(self, entry: LogEntry) -> None:
-        """Put ``entry`` at the end."""
         self.apply(_append, entry)
 
     def acknowledge(self, index: int, server: Id) -> None:
-        """Note that ``server`` has the entry at ``index``."""
+        """Record that ``server`` acknowledged the entry at ``index``."""
         self.apply(_acknowledge, index, server)
 
     def acknowledge_up_to(self, zxid: Zxid, server: Id) -> None:
-        """Note that ``server`` has the entries before the first one whose zxid is above ``zxid``."""
+        """Record that ``server`` acknowledged all entries before the first one above ``zxid``."""
         self.apply(_acknowledge_up_to, zxid, server)

@@ -1,4 +1,4 @@
-"""A transaction followed through a run, from the leader's log to those of all, or to where it is lost."""
+"""Describes each server's role and its copy of one transaction, for the summary of a counterexample."""
 
 from __future__ import annotations
 
@@ -17,30 +17,30 @@ if TYPE_CHECKING:
 
 
 def list_transactions(state: State) -> dict[str, Txn]:
-    """All that are in a log, by zxid."""
-    known = {txn for server in state.servers.values() for txn in server.history.txns}
-    return {str(txn.zxid): txn for txn in sorted(known)}
+    """Return the transactions in any server's log, keyed by formatted zxid."""
+    logged = {txn for server in state.servers.values() for txn in server.history.txns}
+    return {str(txn.zxid): txn for txn in sorted(logged)}
 
 
 def describe_commit_status(state: State, txn: Txn) -> str:
-    """The news for the client who asked for it."""
-    recorded = any(commitment.txn == txn for commitment in state.ghosts.committed.value)
-    seen = any(txn in get_delivered(server) for server in state.servers.values())
-    return "committed" if recorded or seen else ""
+    """Return ``committed`` if the transaction was committed or delivered, else an empty string."""
+    is_recorded = any(commitment.txn == txn for commitment in state.ghosts.committed.value)
+    is_delivered = any(txn in get_delivered(server) for server in state.servers.values())
+    return "committed" if is_recorded or is_delivered else ""
 
 
 def explain_zxid(txn: Txn) -> str:
-    """The two numbers of its name."""
+    """Explain the ``epoch.counter`` notation of the transaction's zxid."""
     return f"{txn.zxid} is number {txn.zxid.counter} of epoch {txn.zxid.epoch}"
 
 
 @model.follow("transaction", among=list_transactions, status=describe_commit_status, meaning=explain_zxid)
 def describe_server(state: State, server: Id, txn: Txn | None = None) -> Standing:
-    """The part of a server with its epoch, and whether it has a transaction in its log, which is on disk."""
+    """Describe a server's role and epoch, and whether ``txn`` is in its (durable) log."""
     me = state.servers[server]
-    has_it = txn in me.history.txns
-    place, leads, looks = "in its log" if has_it else "", me.role is Role.LEADING, me.role is Role.LOOKING
-    return Standing(_describe_role(me), place, active=leads, idle=looks, durable=has_it)
+    is_logged = txn in me.history.txns
+    location, is_leading, is_looking = "in its log" if is_logged else "", me.role is Role.LEADING, me.role is Role.LOOKING
+    return Standing(_describe_role(me), location, active=is_leading, idle=is_looking, durable=is_logged)
 
 
 def _describe_role(me: Server) -> str:

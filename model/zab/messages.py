@@ -1,6 +1,6 @@
-"""The nine messages.
+"""The message types of ``Zab.tla``.
 
-``epoch`` and ``zxid`` are the specification's ``mepoch`` and ``mzxid``.
+``epoch`` and ``zxid`` correspond to the specification's ``mepoch`` and ``mzxid``.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Newepoch:
 
 @dataclass(frozen=True)
 class Ackepoch:
-    """Follower to leader: the epoch was accepted; the follower's current epoch and log (paper, f.1.2)."""
+    """Follower to leader: accepts the new epoch, and reports the current epoch and log (paper, f.1.2)."""
 
     epoch: int
     history: Log
@@ -37,7 +37,7 @@ class Ackepoch:
 
 @dataclass(frozen=True)
 class Newleader:
-    """Leader to follower: the history to start the epoch with (paper, l.2.1 and l.3.3)."""
+    """Leader to follower: the initial history of the epoch (paper, l.2.1 and l.3.3)."""
 
     epoch: int
     history: Log
@@ -45,7 +45,7 @@ class Newleader:
 
 @dataclass(frozen=True)
 class Ackld:
-    """Follower to leader: that history was adopted, up to ``zxid`` (paper, f.2.1)."""
+    """Follower to leader: acknowledges NEWLEADER, whose history ends at ``zxid`` (paper, f.2.1)."""
 
     zxid: Zxid
 

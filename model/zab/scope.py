@@ -1,4 +1,4 @@
-"""The bounds of an exploration, the model, and the domains that its functions range over."""
+"""The `zab` model object, its search bounds, and the domains (``over=``) of its transitions and properties."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ PUBLISHED_RULES = Rules()
 
 @dataclass(frozen=True)
 class Scope:
-    """The bounds of an exploration. Each is a guard on a step; no state is cut off or merged."""
+    """The bounds of a search. Each bound is a guard on a transition, so no state is pruned or merged."""
 
     servers: int = option(3, "the number of servers", minimum=1, maximum=9)
     timeouts: int = option(1, "the number of connections that may break; a restart counts as one too")
@@ -37,35 +37,35 @@ model = Model(
 
 @model.identities
 def server_ids(scope: Scope) -> tuple[Id, ...]:
-    """The servers. Their names have no order, so they may be permuted."""
+    """Return the server ids. They are unordered, which allows symmetry reduction."""
     return tuple(Id(f"s{number}") for number in range(1, scope.servers + 1))
 
 
 def server(scope: Scope) -> tuple[Id, ...]:
-    """Each server."""
+    """Return the domain of all server ids."""
     return server_ids(scope)
 
 
 def ordered_pair(scope: Scope) -> tuple[tuple[Id, Id], ...]:
-    """Each server with each other server."""
+    """Return the domain of ordered pairs of distinct servers."""
     return tuple(permutations(server_ids(scope), 2))
 
 
 def pair(scope: Scope) -> tuple[tuple[Id, Id], ...]:
-    """Each two servers, in one order."""
+    """Return the domain of unordered pairs of distinct servers."""
     return tuple(combinations(server_ids(scope), 2))
 
 
 def epoch(scope: Scope) -> tuple[int, ...]:
-    """Each epoch there may be."""
+    """Return the domain of all epochs within the bound."""
     return tuple(range(1, scope.epochs + 1))
 
 
 def epoch_pair(scope: Scope) -> tuple[tuple[int, int], ...]:
-    """Each epoch with each later one."""
+    """Return the domain of (earlier, later) pairs of epochs."""
     return tuple(combinations(epoch(scope), 2))
 
 
 def server_and_epoch(scope: Scope) -> tuple[tuple[Id, int], ...]:
-    """Each server with each epoch."""
+    """Return the domain of (server, epoch) pairs."""
     return tuple((one, number) for one in server_ids(scope) for number in epoch(scope))

@@ -1,8 +1,7 @@
-"""The state: the servers, the messages in transit, and the record that only properties look at.
+"""The global state of the `zab` model: servers, channels and history variables.
 
-Fields have the names of the specification's variables where those say what they are; the comment beside a
-field gives the specification's name where it differs. Everything is cut fine, one field per fact, because a
-step that reads little is a step that need not be run again.
+A comment gives the specification's name of a field where it differs. Fields are fine-grained because the checker
+memoizes a transition on the fields that it reads.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ T = TypeVar("T")
 
 
 class Role(Enum):
-    """The role that a server takes itself to have (``state``)."""
+    """A server's own view of its role (``state``)."""
 
     LOOKING = "looking"
     FOLLOWING = "following"
@@ -32,7 +31,7 @@ class Role(Enum):
 
 
 class Phase(Enum):
-    """The phase that a server has reached in its role (``zabState``)."""
+    """The protocol phase that a server is in (``zabState``)."""
 
     ELECTION = "election"
     DISCOVERY = "discovery"
@@ -42,7 +41,7 @@ class Phase(Enum):
 
 @dataclass(frozen=True)
 class LastCommitted:
-    """The end of a server's deliveries: the index in its log, and the zxid that it was told."""
+    """A server's last delivered transaction: its log index, and the zxid from the commit message."""
 
     index: int
     zxid: Zxid
@@ -53,7 +52,7 @@ NOTHING_COMMITTED = LastCommitted(0, ZERO_ZXID)
 
 @dataclass(frozen=True)
 class Received(Generic[T]):
-    """A follower's answer as its leader keeps it; it outlives the connection it came over."""
+    """A follower's reply as stored by the leader. It is kept after the follower disconnects."""
 
     connected: bool
     content: T
@@ -68,6 +67,7 @@ def _is_connected(received: Received[T] | None) -> bool:
 
 
 def _disconnected(received: Received[T] | None) -> Received[T] | None:
+    """Return the stored reply, marked as coming from a disconnected follower."""
     return None if received is None else Received(connected=False, content=received.content)
 
 
@@ -76,45 +76,46 @@ def _content(received: Received[T] | None) -> T | None:
 
 
 class FollowerAnswer(Cell[Received[T] | None]):
-    """The leader's record of one follower's answer, ``None`` while there is none.
+    """The leader's slot for one follower's reply; ``None`` until the reply arrives.
 
-    An answer counts for a quorum even after its sender has gone; only who is connected is sent anything.
+    A reply counts toward a quorum even after its sender disconnects, but only connected followers are sent messages.
     """
 
     @property
     def present(self) -> bool:
-        """True if there is an answer; these make quorums."""
+        """Whether a reply has arrived, and so counts toward a quorum."""
         return self.view(_is_present)
 
     @property
     def connected(self) -> bool:
-        """True if there is an answer and its sender has not gone since."""
+        """Whether a reply has arrived and its sender is still connected."""
         return self.view(_is_connected)
 
     @property
     def content(self) -> T | None:
-        """The answer, or ``None`` while there is none."""
+        """The reply, or ``None`` if none has arrived."""
         return self.view(_content)
 
     def record(self, content: T) -> None:
-        """Note the answer of a connected server, in place of an earlier one."""
+        """Store a connected follower's reply, replacing any earlier one."""
         self.value = Received(connected=True, content=content)
 
     def disconnect(self) -> None:
-        """Note that the sender has gone."""
+        """Mark the sender as disconnected, and keep its reply."""
         self.apply(_disconnected)
 
 
 @dataclass(frozen=True)
 class Reported:
-    """The content of ACKEPOCH: the last epoch that a server was synchronized in, and its log."""
+    """The content of ACKEPOCH: a server's current epoch and its log."""
 
     epoch: int
     history: Log
 
 
 def _summary(received: Received[Reported] | None) -> tuple[int, Zxid]:
-    assert received is not None  # noqa: S101 - the caller looked
+    """Return the (current epoch, last zxid) of a received ACKEPOCH."""
+    assert received is not None  # noqa: S101 - the caller checked `present`
     return received.content.epoch, last_zxid(received.content.history)
 
 
@@ -123,22 +124,22 @@ def _reported_txns(received: Received[Reported] | None) -> tuple[Txn, ...]:
 
 
 class Report(FollowerAnswer[Reported]):
-    """The leader's record of one follower's ACKEPOCH."""
+    """The leader's slot for one follower's ACKEPOCH."""
 
     @property
     def summary(self) -> tuple[int, Zxid]:
-        """The epoch and the last zxid, by which logs compare: the greatest is the most recent."""
+        """The (current epoch, last zxid) by which logs are compared; the greatest is the most recent."""
         return self.view(_summary)
 
     @property
     def txns(self) -> tuple[Txn, ...]:
-        """The transactions of the log."""
+        """The transactions of the reported log."""
         return self.view(_reported_txns)
 
 
 @dataclass
 class Peer:
-    """A leader's knowledge of one server, itself included."""
+    """A leader's record of one server's connection and replies. The leader also has one for itself."""
 
     learner: bool  # j ∈ learners[i]
     cepoch: FollowerAnswer[int]  # cepochRecv
@@ -149,7 +150,7 @@ class Peer:
 @durable("accepted_epoch", "current_epoch", "history")
 @dataclass
 class Server:
-    """A server, on disk and in memory."""
+    """The durable and volatile state of one server."""
 
     role: Role
     phase: Phase
@@ -162,13 +163,13 @@ class Server:
     peers: dict[Id, Peer]
 
     def forget_deliveries(self) -> None:
-        """Deliver anew from the start of the log."""
+        """Reset the delivery position to the start of the log."""
         self.last_committed = NOTHING_COMMITTED
 
 
 @dataclass(frozen=True)
 class Proposal:
-    """A transaction as a leader broadcast it, alone or within an initial history."""
+    """A transaction that ``source`` broadcast in ``epoch``, in PROPOSE or as part of NEWLEADER."""
 
     source: Id
     epoch: int
@@ -177,7 +178,7 @@ class Proposal:
 
 @dataclass
 class Spent:
-    """The part of the bounds that was used (``recorder``)."""
+    """Counters of how much of each bound a run has used (``recorder``)."""
 
     timeouts: int  # nTimeout
     restarts: int  # nRestart
@@ -188,26 +189,26 @@ class Spent:
 
 @dataclass
 class State:
-    """The whole state of a run."""
+    """The global state: servers, channels, the leader oracle and history variables."""
 
     scope: Scope
     servers: dict[Id, Server]
     channels: dict[Id, dict[Id, Channel[Message]]]
-    """by receiver, then sender"""
+    """FIFO channels, indexed by receiver and then sender."""
     oracle: Id | None
     spent: Spent
     proposals: SetOf[Proposal]
-    """the transactions that were ever broadcast"""
+    """Every proposal that was ever broadcast."""
     epoch_leaders: dict[int, SetOf[Id]]
-    """the servers that ever led each epoch"""
+    """The servers that ever led each epoch."""
     ghosts: Ghosts
 
     def send(self, sender: Id, receiver: Id, message: Message) -> None:
-        """Put ``message`` on its way."""
+        """Append ``message`` to the channel from ``sender`` to ``receiver``."""
         self.channels[receiver][sender].send(message)
 
     def has_quorum(self, members: int) -> bool:
-        """True if so many servers are a quorum of all."""
+        """Return whether ``members`` servers are enough for a quorum."""
         return self.scope.rules.is_quorum(members, self.scope.servers)
 
 
@@ -229,7 +230,7 @@ def _new_server(servers: tuple[Id, ...]) -> Server:
 
 @model.initial
 def initial(scope: Scope) -> State:
-    """All servers are looking for a leader, with empty logs."""
+    """Build the initial state: all servers are LOOKING, with empty logs."""
     servers = server_ids(scope)
     return State(
         scope=scope,

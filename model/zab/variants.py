@@ -1,10 +1,10 @@
-"""Deliberate changes of the protocol: its published ambiguities read the other way, and mutants.
+"""Variants of the protocol: other readings of the paper's ambiguities, and mutants.
 
-Each overrides a decision of `Rules`, and names the properties that catch it; the tests hold each to that, in
-a small scope. A property that no variant violates would be worth nothing.
+Each variant overrides a method of `Rules` and lists the properties that catch it. The tests verify those lists in
+small scopes, which shows that every property can fail.
 """
 
-# ruff: noqa: ARG002 - the class says what its method does differently; that may look at less
+# ruff: noqa: ARG002 - an override may ignore arguments
 
 from __future__ import annotations
 
@@ -25,19 +25,20 @@ if TYPE_CHECKING:
 
 SPEC_ISSUES = "zookeeper-specifications/protocol-spec/issues.md"
 
+# The reachability goals that need an established epoch.
 ESTABLISHED_EPOCH_GOALS = (
     "LeaderInBroadcast LaterEpochDelivers DeposedLeaderStays JoinsDuringBroadcast RedundantProposal OldLeaderCommits "
     "TwoEpochsEstablished"
 )
-"""The goals that need an established epoch."""
 
 
 def register_variant(
     name: str, caught_by: str, source: str = "", **needs: int
 ) -> Callable[[type[Rules]], type[Rules]]:
-    """Register a class of rules as a variant of the model; its docstring is the variant's sentence.
+    """Return a decorator that registers a `Rules` subclass as a variant, described by its docstring.
 
-    ``needs`` raises the default bounds that are too small for a property in ``caught_by`` to fail.
+    ``caught_by`` is a space-separated list of properties. ``needs`` raises the default bounds where they are too
+    small for those properties to fail.
     """
 
     def register(rules: type[Rules]) -> type[Rules]:
@@ -51,14 +52,14 @@ def register_variant(
     return register
 
 
-# The ambiguities of the paper, as first understood by the authors of the specification
+# Ambiguities in the paper, as the authors of the specification first read them
 
 
 @register_variant(
     "propose-to-established-only", "ProposalConsistent", source=f"{SPEC_ISSUES}, issue 1", transactions=2
 )
 class ProposeToEstablishedOnly(Rules):
-    """Proposals go only to followers that acknowledged NEWLEADER, so a latecomer misses those made meanwhile."""
+    """Proposals go only to followers that acknowledged NEWLEADER, so a late joiner misses those made meanwhile."""
 
     def hears_proposals(self, peer: Peer) -> bool:
         return peer.ackld.connected
@@ -66,7 +67,7 @@ class ProposeToEstablishedOnly(Rules):
 
 @register_variant("redundant-proposal-illegal", "ProposalConsistent", source=f"{SPEC_ISSUES}, issue 2")
 class RedundantProposalIllegal(Rules):
-    """A follower takes a proposal that it got with NEWLEADER already for an error."""
+    """A follower treats a proposal that it already received in NEWLEADER as an error."""
 
     def redundant_proposal_is_legal(self) -> bool:
         return False
@@ -76,7 +77,7 @@ class RedundantProposalIllegal(Rules):
     "latecomer-delivers-acknowledged", "CommitConsistent", source=f"{SPEC_ISSUES}, issue 3", transactions=2
 )
 class LatecomerDeliversAcknowledged(Rules):
-    """COMMITLD tells a latecomer to deliver all that it acknowledged, even if less is committed by then."""
+    """COMMITLD tells a late joiner to deliver everything it acknowledged, even uncommitted transactions."""
 
     def latecomer_delivers_up_to(self, acknowledged: Zxid, committed: Zxid) -> Zxid:
         return acknowledged
@@ -95,7 +96,7 @@ class HalfIsAQuorum(Rules):
 
 @register_variant("epoch-reused", "Leadership2")
 class EpochReused(Rules):
-    """A leader takes the highest epoch it hears of instead of one above it."""
+    """A leader reuses the highest reported epoch instead of incrementing it."""
 
     def new_epoch(self, accepted: tuple[int, ...]) -> int:
         return max(*accepted, 1)
@@ -111,7 +112,7 @@ class EarlierEpochAccepted(Rules):
 
 @register_variant("promise-forgotten", "EpochFiles")
 class PromiseForgotten(Rules):
-    """A follower does not keep the epoch that it accepts, nor hold NEWLEADER against it."""
+    """A follower neither stores its accepted epoch nor checks NEWLEADER against it."""
 
     def promise(self, offered: int, accepted: int) -> int:
         return accepted
@@ -122,7 +123,7 @@ class PromiseForgotten(Rules):
 
 @register_variant("promise-unrecorded", f"Leadership1 Leadership2 {ESTABLISHED_EPOCH_GOALS}")
 class PromiseUnrecorded(Rules):
-    """A follower does not keep the epoch that it accepts, and so takes NEWLEADER for another's."""
+    """A follower does not store its accepted epoch, and so rejects its leader's NEWLEADER."""
 
     def promise(self, offered: int, accepted: int) -> int:
         return accepted
@@ -149,7 +150,7 @@ class ZxidBeforeEpoch(Rules):
 
 @register_variant("histories-merged", "P2", timeouts=2, epochs=3)
 class HistoriesMerged(Rules):
-    """A leader puts transactions that only others have logged after the best log instead of dropping them."""
+    """A leader appends transactions from other logs to the most recent log instead of dropping them."""
 
     def initial_history(self, leader: Id, reports: Mapping[Id, Report]) -> tuple[Txn, ...]:
         best = super().initial_history(leader, reports)
@@ -167,7 +168,7 @@ class HistoriesMerged(Rules):
     transactions=2,
 )
 class SyncSkipsCommitted(Rules):
-    """NEWLEADER carries only transactions that are not committed yet, taking the rest to be known."""
+    """NEWLEADER omits committed transactions, on the assumption that the follower has them."""
 
     def history_to_send(self, leader: Server) -> Log:
         return leader.history.value[leader.last_committed.index :]
@@ -188,7 +189,7 @@ class FollowerKeepsItsTail(Rules):
     transactions=2,
 )
 class LeaderDeliversLate(Rules):
-    """A leader lets its followers deliver the initial history but does not itself."""
+    """A leader does not deliver the initial history, although its followers do."""
 
     def established_up_to(self, leader: Server) -> int:
         return leader.last_committed.index
@@ -196,7 +197,7 @@ class LeaderDeliversLate(Rules):
 
 @register_variant("follower-ignores-commitld", "CommitConsistency")
 class FollowerIgnoresCommitld(Rules):
-    """A follower starts to broadcast without delivering the initial history."""
+    """A follower enters the broadcast phase without delivering the initial history."""
 
     def delivers_initial_history(self) -> bool:
         return False
@@ -223,7 +224,7 @@ class EpochFalls(Rules):
 
 @register_variant("redundant-proposal-acknowledged", "AckConsistent")
 class RedundantProposalAcknowledged(Rules):
-    """A follower acknowledges a proposal again that it got with NEWLEADER already."""
+    """A follower acknowledges a proposal that it already received in NEWLEADER."""
 
     def acknowledges_redundant_proposal(self) -> bool:
         return True
@@ -239,7 +240,7 @@ class AcknowledgedBeforeLogged(Rules):
 
 @register_variant("value-mangled", "Integrity PublishedIntegrity")
 class ValueMangled(Rules):
-    """A follower logs another value under the zxid that it is proposed."""
+    """A follower logs a different value than the one proposed."""
 
     def log(self, history: History, txn: Txn) -> None:
         history.append(LogEntry(Txn(txn.zxid, -1), frozenset()))
@@ -247,7 +248,7 @@ class ValueMangled(Rules):
 
 @register_variant("committed-out-of-order", "CommitConsistent", transactions=2)
 class CommittedOutOfOrder(Rules):
-    """A leader commits any transaction that a quorum has, also before an earlier one."""
+    """A leader commits any transaction that has a quorum, even before an earlier one."""
 
     def may_commit(self, index: int, committed: int, acks: int, servers: int) -> bool:
         return self.is_quorum(acks, servers)
@@ -261,7 +262,7 @@ class NeverCommitted(Rules):
         return False
 
 
-# Mutants of what happens at faults
+# Mutants of fault handling
 
 
 @register_variant("messages-survive", "MessageLegal StateConsistent")
@@ -274,7 +275,7 @@ class MessagesSurvive(Rules):
 
 @register_variant("restart-loses-accepted-epoch", "EpochFiles EpochsMonotone", restarts=1)
 class RestartLosesAcceptedEpoch(Rules):
-    """The accepted epoch is not on disk."""
+    """The accepted epoch is lost on restart."""
 
     def restart(self, server: Server) -> None:
         super().restart(server)
@@ -283,7 +284,7 @@ class RestartLosesAcceptedEpoch(Rules):
 
 @register_variant("restart-loses-current-epoch", "EpochsMonotone EpochFiles", restarts=1)
 class RestartLosesCurrentEpoch(Rules):
-    """The current epoch is not on disk."""
+    """The current epoch is lost on restart."""
 
     def restart(self, server: Server) -> None:
         super().restart(server)
@@ -292,7 +293,7 @@ class RestartLosesCurrentEpoch(Rules):
 
 @register_variant("restart-loses-log", "P1s LeaderLogCompleteness CommittedLogKept", restarts=1)
 class RestartLosesLog(Rules):
-    """The log is not on disk."""
+    """The log is lost on restart."""
 
     def restart(self, server: Server) -> None:
         super().restart(server)

@@ -1,36 +1,31 @@
-"""FastLeaderElection and Zab 1.0 as ZooKeeper's releases run them.
+"""FastLeaderElection and Zab 1.0 as implemented by ZooKeeper's releases.
 
-What one server does with one input is a function of its record, the input and an outbox, and of nothing else.
-The transitions of the whole say who may act, and call these functions; a real server can call them as well.
-Names are those of the Java code, which the comments cite.
+The handlers in `protocol` are pure functions of one server's state, an input and an outbox. The checker's
+transitions decide which handler may run; the reference server and the trace validator call the same handlers.
+Docstrings cite the corresponding Java methods.
 
-================================  =======================================================
-`versions`, `releases`            names of releases, and what they do differently
-`switches`                        what can be done differently, one by one
-`scope`                           bounds, and what functions range over
-`log`, `files`, `messages`        values: transactions on disk and in memory, packets, votes
-`server`, `events`                the record of one server, its outbox, what it tells of itself
-`election`                        FastLeaderElection
-`learner`, `leader`               the two sides of discovery, synchronization and broadcast
-`synchronization`, `commitment`   DIFF, TRUNC or SNAP; counting acknowledgements
-`threads`                         the log and commit threads; shutdown, crash and start
-`ensemble`                        all servers, what is between them, what properties look at
-`steps`, `candidates`, `faults`   the transitions
-`starts`                          the initial states: cold, divergent or serving
-`reconfiguration`                 a server's part in a change
-`changes`, `membership`           the transitions and the properties of an ensemble that changes
-`telling`                         what they do, in words
-`checks`                          what must not happen in the middle of a step
-`guarantees`, `order`, `local`    properties of the whole, and of one server
-`goals`, `liveness`               what must be reached, what must follow when faults stop, where a run may end
-`bugs`, `variants`, `remarks`     known bugs, mutants, single switches; what the bounds of a search hide
-`course`                          what is told first of a run: where a transaction is
-`presets`, `failover`, `fle`      presets: other defaults, and their own goals
-`prepared`, `examples`            worked examples
-================================  =======================================================
+A *switch* is a flag for one behavior that differs between releases or that a bug changes. A *mutant* is a defect
+that no release has. *Fine* and *coarse* select whether an activity takes several steps or one atomic step.
+A server's *tree* is the sequence of transactions applied to its in-memory data tree.
+
+===============================  ==========================================================
+`catalog`                        releases, switches and known bugs
+`scope`                          bounds, and the domains of transitions and properties
+`state`                          the state of one server; messages and events
+`protocol`                       message handlers and server threads, without I/O
+`ensemble`, `starts`             the global state; initial states
+`transitions`                    guards that schedule the handlers; faults
+`assertions`, `properties`       checks inside handlers; properties of states and runs
+`variants`, `bug_attribution`    bugs as variants; the known bugs that a result shows or misses
+`lifecycle`                      per-transaction summary of a counterexample
+`presets`                        the models ``failover`` and ``fle``
+`scenarios`, `scenario_setup`    scripted demonstrations and their initial states
+===============================  ==========================================================
+
+May import the shared modules of `zabcheck.model` and the modeling primitives of `zabcheck.checker`.
 """
 
-# In the order in which people see what these register:
+# Import order is registration order, which determines the order of listings and reports.
 # isort: off
 from zabcheck.model.zookeeper.transitions import replication, election  # noqa: F401
 from zabcheck.model.zookeeper.transitions import faults, reconfiguration  # noqa: F401

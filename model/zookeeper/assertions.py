@@ -1,4 +1,4 @@
-"""Assertions in the middle of a step: the exceptions and error messages of the code (Remix, I-11 to I-14)."""
+"""Assertions that handlers check. Most are exceptions or error logs in the Java code (Remix, I-11 to I-14)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Remarks on a verdict: the known bug that was found, and those that the bounds are too narrow for."""
+"""Relates a result to known bugs: the bug behind a violation, and the bugs that need wider bounds to show."""
 
 from __future__ import annotations
 
@@ -18,37 +18,37 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import ViolationContext
     from zabcheck.model.zookeeper.catalog.bugs import Bug
 
+# A remark must fit two lines of an 80-column terminal.
 MAX_REMARK_LINES, REMARK_WIDTH = 2, 76
-"""The room for a sentence, as a terminal of 80 columns shows it."""
+# Options that have no effect without --reconfigurations.
 RECONFIG_ONLY_OPTIONS = ("spares", "change", "change_by")
-"""Options that mean nothing without ``--reconfigurations``."""
+# Options for which a smaller value allows more behaviors.
 SMALLER_IS_WIDER = ("window", "counter")
-"""Options of which a smaller number shows more."""
 
 
 @model.remarks
 def attribute_known_bugs(scope: Scope, violated: ViolationContext[Scope] | None) -> Iterator[str | KnownBug]:
-    """The known bug that was found, and the known bugs that are outside the bounds."""
-    found = {bug.name: bug for bug in _find_causing_bugs(scope, violated)} if violated else {}
-    yield from found.values()
+    """Yield the known bugs behind a violation, then a remark on the release's bugs that the bounds hide."""
+    causes = {bug.name: bug for bug in _find_causing_bugs(scope, violated)} if violated else {}
+    yield from causes.values()
     hidden = [
-        f"{bug.name} ({' '.join(lacking)})"
+        f"{bug.name} ({' '.join(options)})"
         for bug in list_release_bugs(scope.release)
-        if bug.name not in found
+        if bug.name not in causes
         if not bug.switches.keys() & dict(scope.changed)
-        and (lacking := _list_missing_options(scope, bug.needs))
+        and (options := _list_missing_options(scope, bug.needs))
     ]
     if hidden:
-        shown = sorted(hidden, key=len)
+        listed = sorted(hidden, key=len)
         while (
             len(
                 wrap(
-                    text := _format_hidden_bugs(scope.release, shown, len(hidden) - len(shown)), REMARK_WIDTH
+                    text := _format_hidden_bugs(scope.release, listed, len(hidden) - len(listed)), REMARK_WIDTH
                 )
             )
             > MAX_REMARK_LINES
         ):
-            shown.pop()
+            listed.pop()
         yield text
 
 
@@ -62,67 +62,69 @@ def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[str]:
         missed = []
         for bug in present:
             if name in bug.caught_by:
-                lacking = _list_missing_options(
+                options = _list_missing_options(
                     scope, {**bug.needs, **WIDER_BOUNDS.get((bug.name, name), {})}
                 )
-                missed.append(f"{bug.name} ({' '.join(lacking) or f'see zabcheck bugs {bug.name}'})")
+                missed.append(f"{bug.name} ({' '.join(options) or f'see zabcheck bugs {bug.name}'})")
         if missed:
             yield f"known bugs that violate {name} in wider bounds: {', '.join(missed)}"
 
 
 def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Iterator[KnownBug]:
-    """The bugs, of the release or switched on, that make the run possible with everything else fixed.
+    """Yield the bugs, of the release or enabled as variants, that each allow the counterexample on their own.
 
-    A release may come to grief before the property that a bug is known for is false: then those that the run needs.
-    The same mistake may have several reports, of several lines of releases: then the one that was asked for.
+    One defect can have a JIRA issue per release line; then prefer the bug that the user named. If no single bug
+    qualifies (a release can violate another property before the one that a bug is known for), yield the bugs
+    without which the counterexample is impossible.
     """
-    own, switched_on = list_release_bugs(scope.release), dict(scope.changed).items()
-    found = [
+    release_bugs, switched_on = list_release_bugs(scope.release), dict(scope.changed).items()
+    sufficient = [
         bug
         for bug in BUGS
-        if (bug in own and violated.property in bug.caught_by) or bug.switches.items() <= switched_on
+        if (bug in release_bugs and violated.property in bug.caught_by) or bug.switches.items() <= switched_on
         if violated.reproduces_in(replace(scope, release=FIXED, changed=tuple(bug.switches.items())))
     ]
     for bug in (
-        [bug for bug in found if bug.name in violated.variants]
-        or found
-        or [bug for bug in own if not violated.reproduces_in(_fix_bug(scope, bug))]
+        [bug for bug in sufficient if bug.name in violated.variants]
+        or sufficient
+        or [bug for bug in release_bugs if not violated.reproduces_in(_fix_bug(scope, bug))]
     ):
         yield KnownBug(bug.name, bug.history, bug.url)
 
 
 def _fix_bug(scope: Scope, bug: Bug) -> Scope:
-    """The release with one of its bugs fixed."""
+    """Return ``scope`` with the switches of ``bug`` reset to their fixed values."""
     fixed = tuple((switch, getattr(RELEASE_SWITCHES[FIXED], switch)) for switch in bug.switches)
     return replace(scope, changed=(*fixed, *scope.changed))
 
 
-def _format_hidden_bugs(release: str, shown: list[str], more: int) -> str:
+def _format_hidden_bugs(release: str, listed: list[str], more: int) -> str:
+    """Format the remark on bugs outside the bounds; ``more`` counts those that did not fit."""
     rest = [f"{more} more: zabcheck releases {release}"] if more else []
-    return f"known in {release}, outside these bounds: {', '.join([*shown, *rest])}"
+    return f"known in {release}, outside these bounds: {', '.join([*listed, *rest])}"
 
 
 def _list_missing_options(scope: Scope, needs: Mapping[str, Any]) -> list[str]:
-    """The options that ``scope`` lacks for a bug to show; those that ``needs`` does not name are as by default."""
-    shows = replace(Scope(), **needs)
-    lacking = {
+    """Return the command-line options that would widen ``scope`` to ``needs``; unnamed bounds take their defaults."""
+    required = replace(Scope(), **needs)
+    missing = {
         name: needed
-        for name, needed in vars(shows).items()
-        if shows.reconfigurations or name not in RECONFIG_ONLY_OPTIONS
+        for name, needed in vars(required).items()
+        if required.reconfigurations or name not in RECONFIG_ONLY_OPTIONS
         if isinstance(needed, (int, str))
         and name not in ("release", "reduced", "start")
         and not _covers(name, getattr(scope, name), needed)
     }
     # The coarse election has no rounds, and is far cheaper than a further round.
-    if shows.election == "coarse" and "rounds" in lacking:
-        del lacking["rounds"]
+    if required.election == "coarse" and "rounds" in missing:
+        del missing["rounds"]
         if scope.election == "fine":
-            lacking["election"] = "coarse"
-    return [f"--{name.replace('_', '-')} {needed}" for name, needed in lacking.items()]
+            missing["election"] = "coarse"
+    return [f"--{name.replace('_', '-')} {needed}" for name, needed in missing.items()]
 
 
 def _covers(name: str, value: Any, needed: int | str) -> bool:
-    """True if an option's value explores all that the ``needed`` one does."""
+    """Return whether ``value`` of option ``name`` explores every behavior that ``needed`` does."""
     if isinstance(needed, str):
         return value in (needed, "fine", "all", "any")
     return bool(value <= needed if name in SMALLER_IS_WIDER else value >= needed)

@@ -1,4 +1,4 @@
-"""The ensemble: servers, connections, the part of the bounds that was used, and the record that properties look at."""
+"""The global state of the `zookeeper` model: servers, network, fault counters and history variables."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class Spent:
-    """The part of the bounds that was used."""
+    """Counters of how much of each bound a run has used."""
 
     transactions: int = 0
     crashes: int = 0
@@ -49,71 +49,68 @@ class Spent:
 class CrashRecord:
     """The transactions that were at risk when a serving leader crashed."""
 
+    # Committed, but no other server had received the COMMIT.
     unannounced: SetOf[Txn]
-    """committed, and no other server had received the COMMIT"""
+    # On the leader's disk, but no other server had received the proposal.
     leader_only: SetOf[Txn]
-    """on the leader's disk, and no other server had received the proposal"""
 
 
 @dataclass
 class Ghosts:
-    """History that no server has, for the properties that speak of the past; the least that they need."""
+    """History (ghost) variables for the properties. They are minimal, because each one adds states."""
 
-    established_epoch: int
-    """the latest epoch that a quorum supported"""
-    initial_history: Log
-    """the transactions that it began with"""
-    committed: SetOf[Txn]
-    """the transactions that were ever committed"""
-    proposed: SetOf[Txn]
-    """the transactions that were ever proposed"""
-    led: SetOf[int]
-    """the epochs that a server began to lead"""
+    established_epoch: int  # the latest epoch whose NEWLEADER a quorum acknowledged
+    initial_history: Log  # of that epoch
+    committed: SetOf[Txn]  # every transaction ever committed
+    proposed: SetOf[Txn]  # every transaction ever proposed
+    led: SetOf[int]  # every epoch whose leader completed discovery
+    # With --election fine: the server started while a leader was serving, and has not yet become a learner.
     late: dict[int, bool]
-    """True for a server that started while a quorum followed a leader, until it finds that; with a fine election"""
     at_crash: CrashRecord | None = optional()
 
 
 @dataclass
 class Changes:
-    """The changes of the ensemble so far, which no server need know of."""
+    """The global history of membership changes, which individual servers may not know."""
 
-    latest: Configuration
-    """the last one that a leader has activated, or that an operator has decided on"""
+    latest: Configuration  # the last one that a leader activated or an operator chose
     activated: SetOf[Configuration]
     count: int = 0
 
 
 @dataclass
 class State:
-    """The whole ensemble."""
+    """The global state of the ensemble."""
 
     scope: Scope
     servers: dict[int, Server]
     links: dict[int, dict[int, Link]]
-    """connections between leaders and learners, by receiver, then sender"""
+    """Leader-learner connections, indexed by receiver and then sender."""
     mail: dict[int, dict[int, Mailbox]]
-    """notifications, by receiver, then sender"""
+    """Election notifications in transit, indexed by receiver and then sender."""
     last_votes: dict[int, dict[int, Notification | None]]
-    """the last notification by receiver, then sender, who repeats it over a new connection; empty without ``resets``"""
+    """The last notification sent, by receiver and sender, which a reconnect resends. Unused without ``resets``."""
     apart: dict[tuple[int, int], bool]
-    """True for two servers that cannot reach each other, the smaller number first"""
+    """Whether two servers are partitioned from each other, keyed by (smaller id, larger id)."""
     spent: Spent
     ghosts: Ghosts
     changes: Changes | None = optional()
 
     @property
     def changed(self) -> Changes:
-        """The `changes`, for the steps and properties of a scope that has some."""
-        assert self.changes is not None  # noqa: S101 - they range over nothing in any other
+        """`changes`, for transitions and properties that exist only in scopes with reconfigurations."""
+        assert self.changes is not None  # noqa: S101 - their domains are empty in other scopes
         return self.changes
 
     def are_apart(self, one: int, other: int) -> bool:
-        """True if two servers cannot reach each other."""
+        """Return whether two servers are partitioned from each other."""
         return self.apart[min(one, other), max(one, other)]
 
     def drop_futile(self, sid: int) -> None:
-        """Let votes that a server would ignore arrive at once, rather than at any time."""
+        """Discard notifications in transit that server ``sid`` would ignore.
+
+        This is a state-space reduction: delivering such a vote at any later time would change nothing.
+        """
         me, switches = self.servers[sid], self.scope.switches
         if (
             self.scope.reduced
@@ -125,7 +122,7 @@ class State:
                 box.apply(without_futile, sender, me.round, me.proposal, self.scope)
 
     def serves(self, leader: int) -> bool:
-        """True if a server leads, and serves with a quorum of followers."""
+        """Return whether ``leader`` and a quorum of its followers are in the broadcast phase."""
         me = self.servers[leader]
         if not (me.is_leading and me.phase is Phase.BROADCAST and me.may_commit):
             return False
@@ -134,7 +131,11 @@ class State:
         return me.is_quorum(frozenset({leader, *serving}))
 
     def act(self, sid: int, action: Callable[[Server, EnsembleOutbox], None]) -> None:
-        """Let one server act; in the coarse grain its threads then run until they have nothing left to do."""
+        """Run a handler on server ``sid``, then the work that belongs to the same atomic step.
+
+        With a fine election, a LOOKING server starts its next round. With a coarse grain, the server's threads run
+        until they are idle.
+        """
         me = self.servers[sid]
         self.let(me, action)
         if self.scope.election == "fine":
@@ -147,16 +148,16 @@ class State:
                 self.let(me, task)
 
     def let(self, me: Server, action: Callable[[Server, EnsembleOutbox], None]) -> None:
-        """Let a server do one thing."""
+        """Run one handler on a server, without the follow-up work of `act`."""
         action(me, EnsembleOutbox(self, me.sid))
 
     def requested(self, number: int) -> Any:
-        """The value that a client's write asks for, by its number; no decision depends on it."""
+        """Return the payload of client write ``number``. The protocol never inspects it."""
         return number
 
 
 def find_next_task(me: Server) -> Callable[[Server, EnsembleOutbox], None] | None:
-    """The next task of a server's threads, the packet thread first; ``None`` if they have come to rest."""
+    """Return the next task of the packet, log or commit thread, in that priority, or ``None`` if all are idle."""
     if me.steps:
         return continue_sync
     if not me.to_log.is_empty:
@@ -165,34 +166,34 @@ def find_next_task(me: Server) -> Callable[[Server, EnsembleOutbox], None] | Non
 
 
 class EnsembleOutbox:
-    """The outbox of one server of the ensemble: packets go to the links, votes to the mailboxes."""
+    """The model's `Outbox` for one server: writes to the links, mailboxes and history variables of a `State`."""
 
     def __init__(self, state: State, sid: int) -> None:
         self._state = state
         self._sid = sid
 
     def send(self, to: int, packet: Packet) -> None:
-        """Put a packet on the connection with a leader or learner; lost if that has ended."""
+        """Send a packet to a leader or learner. It is lost if the connection is closed."""
         self._state.links[to][self._sid].send(packet)
 
     def open(self, leader: int) -> None:
-        """Connect to a leader."""
+        """Open both directions of the connection to ``leader``."""
         self._state.links[leader][self._sid].open()
         self._state.links[self._sid][leader].open()
 
     def close(self, peer: int) -> None:
-        """End the connection with a leader or learner, and lose the packets in transit."""
+        """Close the connection to ``peer``, and drop the packets in transit."""
         self._state.links[peer][self._sid].cut()
         self._state.links[self._sid][peer].cut()
 
     def notify(self, to: int, notification: Notification) -> None:
-        """Send a vote, in place of one that has not arrived."""
+        """Send an election notification, replacing any undelivered one."""
         self._state.mail[to][self._sid].put(notification)
         if self._state.scope.resets:
             self._state.last_votes[to][self._sid] = notification
 
     def observe(self, event: Event) -> None:
-        """Record an event for the properties of the whole."""
+        """Record an event in the history variables, and check the assertions that depend on them."""
         ghosts = self._state.ghosts
         match event:
             case EpochLed(sid, epoch):
@@ -205,15 +206,15 @@ class EnsembleOutbox:
                 narrate(lambda: f"epoch {epoch} is established")
                 for txn in history:
                     ghosts.committed.add(txn)
-                latest = epoch > ghosts.established_epoch
-                shorter, longer = ghosts.initial_history, history
+                is_latest = epoch > ghosts.established_epoch
+                previous, current = ghosts.initial_history, history
                 initial_history_integrity.check(
-                    shorter.is_prefix_of(longer) if latest else longer.is_prefix_of(shorter),
+                    previous.is_prefix_of(current) if is_latest else current.is_prefix_of(previous),
                     lambda: (
-                        f"epoch {epoch} begins with {format_zxids(history)}, another one with {format_zxids(shorter)}"
+                        f"epoch {epoch} begins with {format_zxids(history)}, another one with {format_zxids(previous)}"
                     ),
                 )
-                if latest:
+                if is_latest:
                     ghosts.established_epoch = epoch
                     ghosts.initial_history = history
             case TxnCommitted(_, _, txn):
@@ -230,12 +231,12 @@ class EnsembleOutbox:
 
 
 def make_initial_log(scope: Scope) -> Log:
-    """The log that every server has on disk in the beginning: that of an epoch 1 in which all took part."""
+    """Build the epoch-1 log that all servers start with. Negative values distinguish it from client writes."""
     return make_log(*(Txn(Zxid(1, number), -number) for number in range(1, scope.history + 1)))
 
 
 def make_initial_configuration(scope: Scope, sid: int) -> Configuration:
-    """The configuration that a server begins with: a spare one lists itself beside the others, as the manual says."""
+    """Return a server's first configuration. A spare lists itself and the current voters, as the manual advises."""
     if sid in scope.members or scope.rolls:
         return scope.configuration
     listed = scope.voters if scope.switches.joiners_list_all else scope.voters[-1:]
@@ -250,15 +251,15 @@ class Disk(NamedTuple):
 
 
 def make_cold_disks(scope: Scope) -> dict[int, Disk]:
-    """Give every server the first history."""
+    """Give every server the same disk, holding the initial log."""
     return dict.fromkeys(scope.sids, Disk(1 if scope.history else 0, make_initial_log(scope)))
 
 
 def new_server(scope: Scope, sid: int, disk: Disk | None = None) -> Server:
-    """A server that has just started, by default with the first history."""
+    """Create the state of a freshly started server. ``disk`` defaults to the initial log."""
     peers = [other for other in scope.sids if other != sid]
     epoch, log = disk or make_cold_disks(scope)[sid]
-    listed = make_initial_configuration(scope, sid)
+    configuration = make_initial_configuration(scope, sid)
     return Server(
         scope=scope,
         handlers={peer: Handler() for peer in peers},
@@ -270,18 +271,18 @@ def new_server(scope: Scope, sid: int, disk: Disk | None = None) -> Server:
         disk=History(Files(log).restore() if scope.tells_files_apart else Stored(log, log.zxid)),
         tree=History(Stored(log, log.zxid)),
         committed_log=CommittedLog(log.txns[-scope.window :]),
-        role=Role.DOWN if sid in scope.missing or sid not in listed.sids else Role.LOOKING,
-        membership=Membership(listed, listed) if scope.reconfigurations else None,
+        role=Role.DOWN if sid in scope.missing or sid not in configuration.sids else Role.LOOKING,
+        membership=Membership(configuration, configuration) if scope.reconfigurations else None,
     )
 
 
 def initial(scope: Scope) -> State:
-    """All servers have just started, with the same log."""
+    """Build the cold-start state: all servers have just started, with equal logs."""
     return boot(scope, make_cold_disks(scope))
 
 
 def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
-    """Start all servers from ``disks``, whose logs are prefixes of the first history.
+    """Start all servers from ``disks``, whose logs must be prefixes of the initial log.
 
     A transaction on the disks of a quorum counts as committed.
     """

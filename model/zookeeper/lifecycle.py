@@ -1,4 +1,4 @@
-"""A transaction followed through a run, from the leader's memory to the disks, or to where it is lost."""
+"""Describes each server's role and its copy of one transaction, for the summary of a counterexample."""
 
 from __future__ import annotations
 
@@ -21,41 +21,41 @@ if TYPE_CHECKING:
 
 
 def list_transactions(state: State) -> dict[str, Txn]:
-    """All that were ever proposed, by zxid; those that everybody had from the start come first."""
+    """Return every transaction ever proposed, including the initial log, keyed by formatted zxid and in order."""
     return {str(txn.zxid): txn for txn in sorted(state.ghosts.proposed.value)}
 
 
 def describe_commit_status(state: State, txn: Txn) -> str:
-    """The news for the client who asked for it, and the danger that it is in."""
+    """Describe whether a transaction is committed and whether it is under-replicated; empty if uncommitted."""
     if txn not in state.ghosts.committed:
         return ""
-    where = describe_under_replication(state, txn)
-    return f"committed, but on {where}" if where else "committed"
+    disks = describe_under_replication(state, txn)
+    return f"committed, but on {disks}" if disks else "committed"
 
 
 def explain_zxid(txn: Txn) -> str:
-    """The name as ZooKeeper writes it."""
+    """Explain the ``epoch.counter`` notation of a zxid, and give ZooKeeper's hexadecimal form."""
     epoch, counter = txn.zxid
     return f"{txn.zxid} is number {counter} of epoch {epoch}, zxid 0x{epoch:x}{counter:08x}"
 
 
 @model.follow("transaction", among=list_transactions, status=describe_commit_status, meaning=explain_zxid)
 def describe_server(state: State, server: int, txn: Txn | None = None) -> Standing:
-    """The part of a server with its epoch, and where it has a transaction."""
+    """Describe a server's role and epoch, and where it holds ``txn``."""
     me = state.servers[server]
-    place = "" if txn is None else _describe_location(me, txn)
-    leads, looks = me.role is Role.LEADING, me.role is Role.LOOKING
+    location = "" if txn is None else _describe_location(me, txn)
+    is_leading, is_looking = me.role is Role.LEADING, me.role is Role.LOOKING
     return Standing(
         _describe_role(me) + _describe_membership(me),
-        place,
-        active=leads,
-        idle=looks,
+        location,
+        active=is_leading,
+        idle=is_looking,
         durable=txn in me.disk.log,
     )
 
 
 def _describe_role(me: Server) -> str:
-    """The epoch of a leader is the one that it proposes, of others the one in the file ``currentEpoch``."""
+    """Describe a server's role, with the proposed epoch for a leader and ``currentEpoch`` for the others."""
     match me.role:
         case Role.LEADING if me.phase is Phase.DISCOVERY:
             return "was elected"
@@ -69,13 +69,14 @@ def _describe_role(me: Server) -> str:
 
 
 def _describe_membership(me: Server) -> str:
-    """The configuration that a server goes by, once that is another than it began with."""
-    own = me.configuration
-    is_new = own.differs_from(me.scope.configuration) and own != make_initial_configuration(me.scope, me.sid)
-    return f" in {replace(own, version=ZERO_ZXID)}" if is_new else ""
+    """Describe a server's configuration if it differs from the initial one; otherwise return an empty string."""
+    configuration = me.configuration
+    is_new = configuration.differs_from(me.scope.configuration) and configuration != make_initial_configuration(me.scope, me.sid)
+    return f" in {replace(configuration, version=ZERO_ZXID)}" if is_new else ""
 
 
 def _describe_location(me: Server, txn: Txn) -> str:
+    """Describe where a server holds ``txn``: on disk, applied only, queued in memory, or nowhere (empty)."""
     if txn in me.disk.log:
         return "on disk"
     if txn in me.tree.log:
@@ -87,5 +88,5 @@ def _describe_location(me: Server, txn: Txn) -> str:
 
 @model.flawless
 def fix_all_bugs(scope: Scope) -> Scope:
-    """The same bounds, and every known bug fixed."""
+    """Return ``scope`` with the same bounds and all known bugs fixed."""
     return replace(scope, release=FIXED, changed=())

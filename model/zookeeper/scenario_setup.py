@@ -1,4 +1,4 @@
-"""States from which worked examples begin: logs, epochs and roles that a longer run would have led to."""
+"""Builds the initial states of the scenarios directly, instead of running the steps that lead to them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def keep_down(state: State, sid: int) -> None:
-    """Undo the start of a server, and withdraw its notifications."""
+    """Put a server in the DOWN state, and remove the notifications that it sent."""
     threads.crash(state.servers[sid])
     for boxes in state.mail.values():
         if sid in boxes:
@@ -22,7 +22,7 @@ def keep_down(state: State, sid: int) -> None:
 
 
 def remove_last_txn(state: State, *sids: int) -> None:
-    """Let these servers lack the last transaction of the first history."""
+    """Remove the last transaction of the initial log from the disks and trees of these servers."""
     before = Zxid(1, state.scope.history - 1)
     for sid in sids:
         me = state.servers[sid]
@@ -32,14 +32,14 @@ def remove_last_txn(state: State, *sids: int) -> None:
 
 
 def set_up_serving(state: State, leader: int, *followers: int, epoch: int = 1) -> None:
-    """Let one server lead an epoch that began with its log, and these followers serve in it.
+    """Make ``leader`` and ``followers`` serve in ``epoch``, whose initial history is the leader's log.
 
-    All others are about to join: they have accepted the epoch and are not synchronized yet.
+    All other servers have accepted the epoch but are not yet synchronized.
     """
     for boxes in state.mail.values():
         for box in boxes.values():
             box.clear()
-    begin = max(state.servers[leader].tree.zxid, Zxid(epoch, 0))
+    last_zxid = max(state.servers[leader].tree.zxid, Zxid(epoch, 0))
     for sid, me in state.servers.items():
         me.accepted_epoch = epoch
         me.proposal = None
@@ -54,13 +54,13 @@ def set_up_serving(state: State, leader: int, *followers: int, epoch: int = 1) -
             state.servers[leader].handlers[sid].stage = Stage.ACTIVE if sid in followers else Stage.EPOCH
             state.links[sid][leader].open()
             state.links[leader][sid].open()
-    lead = state.servers[leader]
-    lead.role = Role.LEADING
-    lead.epoch = epoch
-    lead.connecting = lead.electing = frozenset({leader, *followers})
-    lead.tree.set_zxid(begin)
-    lead.last_proposed = lead.last_committed = begin
+    leader_state = state.servers[leader]
+    leader_state.role = Role.LEADING
+    leader_state.epoch = epoch
+    leader_state.connecting = leader_state.electing = frozenset({leader, *followers})
+    leader_state.tree.set_zxid(last_zxid)
+    leader_state.last_proposed = leader_state.last_committed = last_zxid
     state.ghosts.established_epoch = epoch
-    state.ghosts.initial_history = lead.tree.log
-    state.ghosts.committed.value = frozenset(lead.tree.log)
+    state.ghosts.initial_history = leader_state.tree.log
+    state.ghosts.committed.value = frozenset(leader_state.tree.log)
     state.ghosts.led.add(epoch)

@@ -1,7 +1,7 @@
-"""Worked examples of elections and recovery: the stories that explain the protocol, played step by step.
+"""Scripted scenarios of election and recovery, which ``zabcheck demo`` shows step by step.
 
-Three elections, then the two guarantees: what was committed survives; what only a crashed leader has is discarded,
-unless that leader returns first. ``zabcheck demo`` shows them.
+Three show elections. The others show that committed transactions survive, and that a proposal held only by a
+crashed leader is discarded unless that leader is re-elected first.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.ensemble import State
 
+# Transitions that run only when a script names them: faults, timeouts, client writes and election outcomes.
 SCRIPTED_TRANSITIONS = frozenset(
     {
         "crash",
@@ -36,41 +37,42 @@ SCRIPTED_TRANSITIONS = frozenset(
         "join",
     }
 )
-"""Steps that do not happen by themselves: faults, impatience, clients, and elections that the script has to decide."""
 
 
 def _do(transition: str, *arguments: Any) -> Do:
+    """Return a script step that runs one transition."""
     return Do(transition, arguments)
 
 
 def _run_until_idle(*servers: int) -> Let:
+    """Return a script step that runs ``servers`` until only `SCRIPTED_TRANSITIONS` are enabled."""
     return Let(frozenset(servers), SCRIPTED_TRANSITIONS)
 
 
-# Predicates for the claims
+# Predicates for the expectations of the scripts
 
 
 def _are_following(state: State, leader: int, *followers: int) -> bool:
-    """True if these servers follow the leader, and it knows that it leads."""
+    """Return whether ``leader`` is LEADING and all ``followers`` follow it."""
     return state.servers[leader].role is Role.LEADING and all(
         state.servers[sid].leader == leader for sid in followers
     )
 
 
 def _make_proposal(number: int) -> Txn:
-    """The proposal that a client's write ``number`` was made into, by the leader of epoch 1."""
+    """Return the transaction that the leader of epoch 1 proposes for client write ``number``."""
     return Txn(Zxid(1, number), number)
 
 
 def _has_exactly(state: State, sid: int, *numbers: int) -> bool:
-    """True if exactly these proposals are in a server's tree and on its disk."""
+    """Return whether a server's tree and disk both hold exactly the client writes ``numbers``."""
     wanted = tuple(map(_make_proposal, numbers))
     me = state.servers[sid]
     return me.tree.log.txns == wanted == me.disk.log.txns
 
 
 def _serves_in(state: State, epoch: int, *sids: int) -> bool:
-    """True if these servers are in the broadcast phase of an epoch, the first of them as its leader."""
+    """Return whether all ``sids`` are serving in ``epoch``, the first as leader and the rest as its followers."""
     leader, *followers = (state.servers[sid] for sid in sids)
     return (
         state.ghosts.established_epoch == leader.epoch == epoch
@@ -120,14 +122,14 @@ STARTUP_ELECTION = Script(
 
 
 def _set_up_lagging_follower(state: State) -> None:
-    """2 leads epoch 1; 3 lacks the last transaction that was proposed in it."""
+    """Make server 2 lead epoch 1, with server 3 lacking the last transaction."""
     remove_last_txn(state, 3)
     set_up_serving(state, 2, 1, 3)
     state.ghosts.initial_history = state.servers[3].tree.log
 
 
 def _set_up_missed_epoch(state: State) -> None:
-    """2 and 3 are in epoch 2, which began without the last transaction of 1; 1 is about to join."""
+    """Make servers 2 and 3 serve in epoch 2, which omits the last transaction of the still unsynced server 1."""
     remove_last_txn(state, 2, 3)
     set_up_serving(state, 2, 3, epoch=2)
 
@@ -135,7 +137,7 @@ def _set_up_missed_epoch(state: State) -> None:
 def _make_runtime_election(
     name: str, sentence: str, prepare: Callable[[State], None], winner: int, before: str, reason: str
 ) -> Script:
-    """Leader 2 dies; 1 has zxid 123, 3 has 122."""
+    """Build a scenario in which leader 2 crashes, and servers 1 (zxid 123) and 3 (zxid 122) hold an election."""
     loser = 4 - winner
     return Script(
         name,
@@ -309,4 +311,3 @@ SCENARIOS = {
         ORPHAN_SURVIVES,
     )
 }
-"""All of them, by name."""

@@ -1,4 +1,4 @@
-"""The bounds of an exploration, the model, and the domains that its functions range over."""
+"""The `zookeeper` model object, its search bounds, and the domains (``over=``) of transitions and properties."""
 
 from __future__ import annotations
 
@@ -23,24 +23,23 @@ if TYPE_CHECKING:
 
 
 class AtLeastHalf(Majority):
-    """Not a quorum system: with an even number of voters, two halves do not meet."""
+    """A faulty quorum system for a mutant: half of the voters suffice, so two quorums can be disjoint."""
 
     def is_quorum(self, inside: Mapping[int, Any]) -> Any:
-        """At least half."""
         return 2 * sum(inside[sid] for sid in self.voters) >= len(self.voters)
 
 
 class Anybody(Majority):
-    """Not a quorum system either: servers that do not vote count as well."""
+    """A faulty quorum system for a mutant: non-voters count toward the majority."""
 
     def contains_quorum(self, sids: Container[int]) -> bool:
-        """True if the servers, voters or not, are as many as a majority of the voters."""
+        """Return whether ``sids``, voters or not, are as many as a majority of the voters."""
         return isinstance(sids, frozenset) and 2 * len(sids) > len(self.voters)
 
 
 @dataclass(frozen=True)
 class Scope:
-    """The bounds of an exploration. Each is a guard on a step; no state is cut off or merged."""
+    """The bounds of a search. Each bound is a guard on a transition, so no state is pruned or merged."""
 
     servers: int = option(3, "the number of servers that vote", minimum=1, maximum=9)
     observers: int = option(0, "the number of observers besides them", maximum=3, minor=True)
@@ -119,28 +118,28 @@ class Scope:
         choices=("cold", "divergent", "serving"),
     )
     reduced: bool = field(default=True, kw_only=True)
-    """leave out what no step and no property can tell apart; the tests compare with the full search"""
+    """Enables reductions that no transition or property can observe. Tests compare with the unreduced search."""
     quorum_system: QuorumVerifier | None = field(default=None, kw_only=True)
-    """the voters with their weights and groups, in place of a majority of ``servers``"""
+    """Voters with weights and groups, replacing the majority of ``servers``."""
     observer_numbers: tuple[int, ...] = field(default=(), kw_only=True)
-    """the numbers of the observers, if they are others than those after the last voter"""
+    """The observers' ids, if they do not directly follow the last voter's."""
     changed: tuple[tuple[str, object], ...] = field(default=(), kw_only=True)
-    """switches that differ from those of the release"""
+    """(name, value) pairs that override the release's switches."""
 
     @cached_property
     def switches(self) -> Switches:
-        """The switches of the release, with those that were ``changed``."""
+        """The release's switches, with the overrides in ``changed``."""
         changed: dict[str, Any] = dict(self.changed)
         return replace(RELEASE_SWITCHES[self.release], **changed)
 
     @cached_property
     def quorums(self) -> QuorumVerifier:
-        """The rule that says which sets of servers decide."""
-        kind = AtLeastHalf if self.switches.half_is_a_quorum else Majority
-        kind = Anybody if self.switches.counts_observers else kind
+        """The initial quorum system."""
+        verifier_class = AtLeastHalf if self.switches.half_is_a_quorum else Majority
+        verifier_class = Anybody if self.switches.counts_observers else verifier_class
         if self.quorum_system is None or isinstance(self.quorum_system, Majority):
-            return kind(frozenset(self.voters))
-        if kind is not Majority:
+            return verifier_class(frozenset(self.voters))
+        if verifier_class is not Majority:
             raise UsageError(
                 "half-is-a-quorum and observers-count are about majorities, not weights and groups"
             )
@@ -148,35 +147,35 @@ class Scope:
 
     @cached_property
     def voters(self) -> tuple[int, ...]:
-        """The servers that vote, in the beginning."""
+        """The ids of the initial voters."""
         if self.quorum_system is not None:
             return tuple(sorted(self.quorum_system.voters))
         return tuple(range(1, self.servers + 1))
 
     @cached_property
     def members(self) -> tuple[int, ...]:
-        """The voters and the observers, in the beginning."""
+        """The ids of the initial voters and observers."""
         last = self.voters[-1]
         observers = self.observer_numbers or range(last + 1, last + self.observers + 1)
         return tuple(sorted((*self.voters, *observers)))
 
     @cached_property
     def sids(self) -> tuple[int, ...]:
-        """All servers; spare ones only where they can join."""
+        """The ids of all servers, including spares if a reconfiguration can add them."""
         may_join = self.reconfigurations and self.change in ("any", "add", "replace")
         first = max(self.members, default=0) + 1
         return (*self.members, *range(first, first + self.spares if may_join else 0))
 
     @cached_property
     def configuration(self) -> Configuration:
-        """The first configuration; it has a version if the leader of an epoch 1 has given it one."""
+        """The initial configuration. It has version (1, 0) if a leader of epoch 1 would have assigned one."""
         is_numbered = self.reconfig_enabled and self.history and self.switches.numbers_first_list
         observers = frozenset(self.members) - frozenset(self.voters)
         return Configuration(self.quorums, observers, Zxid(1, 0) if is_numbered else ZERO_ZXID)
 
     @cached_property
     def changes(self) -> tuple[Change, ...]:
-        """The changes that can be asked for, in some configuration."""
+        """All membership changes to try. Each is valid only in some configurations."""
         return tuple(
             Change(kind, sid, joiner)
             for kind in CHANGE_KINDS
@@ -187,17 +186,17 @@ class Scope:
 
     @property
     def reconfig_enabled(self) -> bool:
-        """True if clients may change the ensemble (``reconfigEnabled``)."""
+        """Whether clients may send ``reconfig`` (``reconfigEnabled``)."""
         return bool(self.reconfigurations) and self.change_by == "reconfig"
 
     @property
     def is_fine(self) -> bool:
-        """True if the threads of a server interleave."""
+        """Whether a server's threads interleave (``--grain fine``)."""
         return self.grain == "fine"
 
     @property
     def rolls(self) -> bool:
-        """True if the ensemble is changed by rolling restarts."""
+        """Whether membership changes are made by rolling restarts."""
         return bool(self.reconfigurations) and self.change_by == "restart"
 
     @property
@@ -207,16 +206,16 @@ class Scope:
 
     @cached_property
     def missing(self) -> tuple[int, ...]:
-        """The servers that never run."""
+        """The ids of the voters that never run (``--absent``)."""
         return self.voters[: self.absent]
 
     @property
     def tells_files_apart(self) -> bool:
-        """True if snapshots and the log are files of their own."""
+        """Whether snapshots and the txn log are modeled as separate files (``--storage fine``)."""
         return self.storage == "fine"
 
     def is_quorum(self, sids: frozenset[int]) -> bool:
-        """True if these servers contain a quorum."""
+        """Return whether ``sids`` contains a quorum of the initial configuration."""
         return self.quorums.contains_quorum(sids)
 
 
@@ -227,54 +226,54 @@ model = Model(
 
 @model.called("release")
 def describe_release(scope: Scope) -> str:
-    """The release, which has no number where all known bugs are fixed but those that were switched on."""
+    """Name the modeled release for reports. The pseudo-release ``fixed`` has no version number."""
     if scope.release != FIXED:
         return f"ZooKeeper {scope.release}"
     return "ZooKeeper" if scope.changed else "ZooKeeper without its known bugs"
 
 
 def server(scope: Scope) -> tuple[int, ...]:
-    """Each server."""
+    """Return the domain of all server ids."""
     return scope.sids
 
 
 def voter(scope: Scope) -> tuple[int, ...]:
-    """Each server that votes, or may come to."""
+    """Return the domain of servers that vote, or may become voters by reconfiguration."""
     return scope.sids if scope.reconfigurations else scope.voters
 
 
 def ordered_pair(scope: Scope) -> tuple[tuple[int, int], ...]:
-    """Each server with each other one."""
+    """Return the domain of ordered pairs of distinct servers."""
     return tuple(permutations(scope.sids, 2))
 
 
 def leader_and_learner(scope: Scope) -> tuple[tuple[int, int], ...]:
-    """Each server that can lead with each other one."""
+    """Return the domain of (potential leader, other server) pairs."""
     return tuple((one, other) for one in voter(scope) for other in scope.sids if one != other)
 
 
 def learner_and_leader(scope: Scope) -> tuple[tuple[int, int], ...]:
-    """Each server with each other one that can lead."""
+    """Return the domain of (other server, potential leader) pairs."""
     return tuple((learner, leader) for leader, learner in leader_and_learner(scope))
 
 
 def ordered_voters(scope: Scope) -> tuple[tuple[int, int], ...]:
-    """Each server that votes with each other one."""
+    """Return the domain of ordered pairs of distinct potential voters."""
     return tuple(permutations(voter(scope), 2))
 
 
 def pair(scope: Scope) -> tuple[tuple[int, int], ...]:
-    """Each two servers, in one order."""
+    """Return the domain of unordered pairs of distinct servers."""
     return tuple(combinations(scope.sids, 2))
 
 
 def nonempty_subsets(sids: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
-    """All sets of these servers but the empty one, the smallest first."""
+    """Yield all non-empty subsets of ``sids``, smallest first."""
     return chain.from_iterable(combinations(sids, size) for size in range(1, len(sids) + 1))
 
 
 def leader_and_supporters(scope: Scope) -> tuple[tuple[int, tuple[int, ...]], ...]:
-    """Each set that is a quorum, or may come to be one, with each of its members."""
+    """Return the domain of (leader, potential quorum containing that leader) pairs."""
     quorums = (
         sids
         for sids in nonempty_subsets(voter(scope))

@@ -1,7 +1,7 @@
-"""The initial states of each value of ``--start``.
+"""The initial states for each value of ``--start``.
 
-A start is a disk for every server and a sequence of ordinary transitions. A serving ensemble is therefore reachable
-by construction, and real servers can be brought into the same state.
+A `Start` is a disk for each server and a sequence of ordinary transitions. A serving initial state is therefore
+reachable by construction, and real servers can be driven into the same state.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.model.zookeeper.ensemble import State
 
+# Client writes, and timeouts that a prompt start-up does not reach.
 NOT_AT_STARTUP = frozenset({"leader_process_request", "leader_lose_quorum", "learner_find_no_leader"})
-"""Client writes, and timeouts that a prompt start-up does not reach."""
+# Ends a start-up in which a mutant resends votes forever; a correct one needs fewer than 20.
 MAX_SWEEPS = 50
-"""Ends a start-up in which a mutant resends votes for ever; a correct one needs fewer than 20."""
 
 
 @dataclass(frozen=True)
@@ -67,11 +67,12 @@ def list_starts(scope: Scope) -> list[Start]:
 
 
 def _make_disks(scope: Scope, sid: int, own: Disk, others: Disk) -> dict[int, Disk]:
+    """Give server ``sid`` the disk ``own``, and every other server the disk ``others``."""
     return dict.fromkeys(scope.sids, others) | {sid: own}
 
 
 def _split_history(scope: Scope) -> tuple[Disk, Disk]:
-    """Return a disk of epoch 1 with the whole first history, and one without its last transaction."""
+    """Return two disks of epoch 1: one with the whole initial log, and one without its last transaction."""
     log = make_initial_log(scope)
     return Disk(1, log), Disk(1, make_log(*log.txns[:-1]))
 
@@ -122,9 +123,9 @@ def _run_startup(state: State, leader: int) -> list[Instance]:
     ]
     steps: list[Instance] = []
     if scope.is_quorum(frozenset(supporters).intersection(scope.voters)):
-        for group in ([each for each in instances if _list_servers(each) <= supporters], instances):
+        for group in ([step for step in instances if _list_servers(step) <= supporters], instances):
             for _ in range(MAX_SWEEPS):
-                taken = [each for each in group if try_step(each.function, state, *each.arguments)]
+                taken = [step for step in group if try_step(step.function, state, *step.arguments)]
                 steps += taken
                 if not taken:
                     break
@@ -132,9 +133,11 @@ def _run_startup(state: State, leader: int) -> list[Instance]:
 
 
 def _list_servers(step: Instance) -> set[int]:
+    """Return the ids of the servers that take part in a step."""
     return set(step.arguments[1] if step.name == "elect" else step.arguments)
 
 
 def _has_started(state: State, leader: int) -> bool:
+    """Return whether start-up has completed with ``leader`` leading."""
     is_complete = is_election_complete if state.scope.phases == "election" else is_recovered
     return state.servers[leader].is_leading and is_complete(state)

@@ -1,4 +1,4 @@
-"""Known bugs, mistakes that no release has made, and single switches, as variants of the model."""
+"""Registers each known bug, mutant and individual switch setting as a variant of the model."""
 
 from __future__ import annotations
 
@@ -15,19 +15,20 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.scope import Scope
 
+# For each variant that only sets one switch: the bugs and mutants that use the same setting.
 SWITCH_USERS = {
     name: tuple(bug.name for bug in (*BUGS, *MUTANTS) if setting in bug.switches.items())
     for name, setting in SWITCH_SETTINGS.items()
 }
-"""The variants that only set a configuration switch, each with the bugs and mutants that use the same setting."""
 SWITCH_USERS["log-writes-fail=yes"] = SWITCH_USERS["stops-when-log-fails=no"]
 
 
-def _register(name: str, sentence: str, changed: Mapping[str, Any], **more: Any) -> None:
+def _register(name: str, sentence: str, changed: Mapping[str, Any], **metadata: Any) -> None:
+    """Register a variant that overrides the switches in ``changed``."""
     def apply(scope: Scope) -> Scope:
         return replace(scope, changed=(*scope.changed, *changed.items()))
 
-    model.variant(name, sentence, **more)(apply)
+    model.variant(name, sentence, **metadata)(apply)
 
 
 for _bug in (*BUGS, *MUTANTS):
@@ -38,15 +39,15 @@ for _bug in (*BUGS, *MUTANTS):
         _bug.sentence,
         _bug.switches,
         caught_by=_bug.caught_by,
-        needs={"release": FIXED, **_bug.needs},  # so nothing else is found, unless another release is named
+        needs={"release": FIXED, **_bug.needs},  # by default, no other bug is enabled
         source=_bug.source,
         affects=f"{_releases} (open)" if _is_open else _releases,
         harmless=_bug.reason if isinstance(_bug, HarmlessMutant) else "",
     )
 
-for _words, (_switch, _value) in SWITCH_SETTINGS.items():
-    _sentence = f"The switch {_switch} is {_words.partition('=')[2]}, whatever the release."
-    _register(_words, _sentence, {_switch: _value})
+for _setting, (_switch, _value) in SWITCH_SETTINGS.items():
+    _sentence = f"The switch {_switch} is {_setting.partition('=')[2]}, whatever the release."
+    _register(_setting, _sentence, {_switch: _value})
 
 
 @model.variant("log-writes-fail=yes", "Alias of stops-when-log-fails=no, with at least one write failure.")

@@ -1,4 +1,4 @@
-"""The states that may have no successor: everything unfinished there waits for a bound of the scope."""
+"""Allowed terminal states. A state without successors is a deadlock unless a bound blocks all remaining work."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 
 @model.final
 def at_rest(state: State) -> Verdict:
-    """Every server leads or follows, and all that a leader and the followers it has heard can do is done.
+    """Every server leads or follows, and each leader has finished all work with its unblocked followers.
 
-    A follower is not heard while its CEPOCH waits at the bound on epochs. A leader that hears no quorum waits
-    for one; where timeouts are used up, or all others lead too, it waits for ever.
+    A follower is blocked while the bound on epochs holds back its CEPOCH. A leader without a quorum of unblocked
+    followers waits, and does so forever if the timeouts are used up or all other servers also lead.
     """
     for name, server in state.servers.items():
         if server.role is Role.LOOKING:
@@ -34,39 +34,39 @@ def at_rest(state: State) -> Verdict:
 
 
 def list_unblocked_followers(state: State, leader: Id) -> list[Id]:
-    """The followers of ``leader`` that no bound keeps it from hearing."""
+    """Return the leader's connected followers, except those whose CEPOCH is blocked by the bound on epochs."""
     return [
         peer
-        for peer, known in state.servers[leader].peers.items()
+        for peer, peer_state in state.servers[leader].peers.items()
         if peer != leader
-        and known.learner
+        and peer_state.learner
         and not (state.channels[leader][peer].next_is(Cepoch) and state.spent.epochs >= state.scope.epochs)
     ]
 
 
 def _has_missed_commit(state: State, leader: Id, followers: list[Id]) -> bool:
-    """True if the leader missed the moment to commit its first outstanding transaction.
+    """Return whether the leader missed its only chance to commit its first outstanding transaction.
 
-    As the specification has it, a leader tries to commit a transaction when an ACK of that one arrives: not
-    when an ACKLD completes the quorum, and not when the transaction before is committed at last. So a
-    transaction that a latecomer got with NEWLEADER, and those after it, may stay uncommitted until the next
-    epoch, though everyone has them. A follower's log tells how it got an entry: with NEWLEADER come
-    acknowledgements, with a proposal none.
+    In the specification, a leader tries to commit a transaction only when an ACK for it arrives. It does not retry
+    when an ACKLD completes the quorum, or when the preceding transaction commits. A transaction that a late joiner
+    received in NEWLEADER, and all later ones, can therefore stay uncommitted until the next epoch although every
+    server has them. Entries received in NEWLEADER carry acknowledgements; proposed entries do not.
     """
     me = state.servers[leader]
     first = me.last_committed.index + 1
-    voters = me.history.acks_at(first) - {leader}
-    if not voters.issuperset(followers):
+    acked_by = me.history.acks_at(first) - {leader}
+    if not acked_by.issuperset(followers):
         return False
-    # Not in the order of the set: two equal sets may differ in that, and so in what is read first.
+    # Iterate over the servers, not the set: equal sets can iterate differently, and reads must be deterministic.
     return any(
         server.history.came_late(first, me.current_epoch)
         for name, server in state.servers.items()
-        if name in voters
+        if name in acked_by
     )
 
 
 def _check_leader_quiescent(state: State, leader: Id) -> Verdict:
+    """Check that ``leader`` has no work left with its unblocked followers."""
     me, followers = state.servers[leader], list_unblocked_followers(state, leader)
     if me.phase is Phase.BROADCAST:
         for peer in followers:
@@ -78,7 +78,7 @@ def _check_leader_quiescent(state: State, leader: Id) -> Verdict:
             if follower.history.txns != me.history.txns or follower.last_committed != me.last_committed:
                 return because(f"{format_server_name(peer)} has not delivered all that its leader has")
     if not followers or not state.has_quorum(1 + len(followers)):
-        return True  # a leader moves only on what followers answer, even one that is a quorum by itself
+        return True  # a leader advances only on replies from followers, even if it is a quorum by itself
     if me.phase is not Phase.BROADCAST:
         return because(f"{format_server_name(leader)} hears a quorum and does not broadcast")
     if me.last_committed.index < me.history.length and not _has_missed_commit(state, leader, followers):

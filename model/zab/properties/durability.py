@@ -1,7 +1,7 @@
-"""The guarantees about the past: committed transactions survive, discarded ones stay away.
+"""Durability: committed transactions survive a leader change, and discarded proposals never reappear.
 
-They look at `ghosts`, so ``--ghosts 0`` leaves them out. An epoch is *established* when a quorum has acknowledged
-its NEWLEADER; its *initial history* is the leader's log at that moment.
+These properties read the history variables in `ghosts`, so ``--ghosts 0`` skips them. An epoch is *established*
+when a quorum has acknowledged its NEWLEADER. Its *initial history* is the leader's log at that moment.
 """
 
 from __future__ import annotations
@@ -26,7 +26,10 @@ NEEDS_GHOSTS = {"ghosts": 1}
 
 @model.invariant(name="P1s", over=epoch, needs=NEEDS_GHOSTS, exercised_by="LaterEpochDelivers")
 def p1s(state: State, epoch: int) -> Verdict:
-    """Checked from the moment an epoch is established, and at each commit that an earlier leader still makes."""
+    """Check that the initial history of an established epoch has all transactions committed in earlier epochs.
+
+    This includes commits that an earlier leader makes after ``epoch`` was established.
+    """
     initial = state.ghosts.established[epoch]
     return initial is None or broadcast_properties.check_p1s(
         epoch, initial, state.ghosts.committed.before(epoch)
@@ -35,10 +38,10 @@ def p1s(state: State, epoch: int) -> Verdict:
 
 @model.invariant(name="P2", over=server_and_epoch, needs=NEEDS_GHOSTS, exercised_by="OrphanDiscarded")
 def p2(state: State, server: Id, epoch: int) -> Verdict:
-    """Nothing is claimed while no epoch is established without the proposal.
+    """Check that a server neither keeps nor delivers an earlier proposal that ``epoch`` was established without.
 
-    If its leader returns first, it may win again, and the proposal is rightly committed. What was committed is the
-    concern of P1s.
+    Until such an epoch exists, the proposal's leader may be re-elected and legally commit it. Committed transactions
+    are left to P1s.
     """
     initial = state.ghosts.established[epoch]
     if initial is None:
@@ -58,6 +61,7 @@ def p2(state: State, server: Id, epoch: int) -> Verdict:
 
 @model.invariant(name="InitialHistoryIntegrity", over=epoch_pair, needs=NEEDS_GHOSTS)
 def initial_history_integrity(state: State, earlier: int, later: int) -> Verdict:
+    """Check that the initial history of the earlier epoch is a prefix of that of the later one."""
     first, second = state.ghosts.established[earlier], state.ghosts.established[later]
     if first is None or second is None or broadcast_properties.is_prefix(first, second):
         return True
@@ -68,6 +72,7 @@ def initial_history_integrity(state: State, earlier: int, later: int) -> Verdict
 
 @model.invariant(name="CommitConsistency", over=server, needs=NEEDS_GHOSTS)
 def commit_consistency(state: State, server: Id) -> Verdict:
+    """Check that a server in the broadcast phase has delivered the initial history of its epoch."""
     me = state.servers[server]
     if me.phase is not Phase.BROADCAST:
         return True
@@ -80,29 +85,31 @@ def commit_consistency(state: State, server: Id) -> Verdict:
 
 @model.invariant(name="LeaderLogCompleteness", over=server, needs=NEEDS_GHOSTS)
 def leader_log_completeness(state: State, server: Id) -> Verdict:
-    """The leader's own epoch counts as well."""
+    """Check that an established leader's log has all transactions committed up to and including its epoch."""
     me = state.servers[server]
     if not is_established(me):
         return True
-    known, epoch = me.history.txns, me.current_epoch
+    logged, epoch = me.history.txns, me.current_epoch
     return broadcast_properties.check_leader_completeness(
-        server, epoch, find_missing(state.ghosts.committed.before(epoch + 1), known)
+        server, epoch, find_missing(state.ghosts.committed.before(epoch + 1), logged)
     )
 
 
 @model.invariant(name="CommittedLogMonotonicity", over=server, needs=NEEDS_GHOSTS)
 def committed_log_monotonicity(state: State, server: Id) -> Verdict:
+    """Check that a broadcasting leader has delivered all transactions committed up to and including its epoch."""
     me = state.servers[server]
     if me.role is not Role.LEADING or me.phase is not Phase.BROADCAST:
         return True
-    known, epoch = get_delivered(me), me.current_epoch
+    leader_delivered, epoch = get_delivered(me), me.current_epoch
     return broadcast_properties.check_leader_completeness(
-        server, epoch, find_missing(state.ghosts.committed.before(epoch + 1), known)
+        server, epoch, find_missing(state.ghosts.committed.before(epoch + 1), leader_delivered)
     )
 
 
 @model.step_property(name="CommittedLogKept", over=server, needs=NEEDS_GHOSTS)
 def committed_log_kept(before: State, after: State, server: Id) -> Verdict:
+    """Check that a step removes no committed transaction from a server's log."""
     removed = find_missing(before.servers[server].history.txns, after.servers[server].history.txns)
     if not removed:
         return True
@@ -115,7 +122,8 @@ def committed_log_kept(before: State, after: State, server: Id) -> Verdict:
 
 @model.invariant(name="PrimaryIntegrity", over=server_and_epoch, needs=NEEDS_GHOSTS)
 def primary_integrity(state: State, server: Id, epoch: int) -> Verdict:
-    known = state.ghosts.opened[epoch]
-    return known is None or broadcast_properties.check_primary_integrity(
-        server, get_delivered(state.servers[server]), epoch, known
+    """Check that the leader of ``epoch`` had delivered, before broadcasting, all older deliveries of ``server``."""
+    leader_delivered = state.ghosts.opened[epoch]
+    return leader_delivered is None or broadcast_properties.check_primary_integrity(
+        server, get_delivered(state.servers[server]), epoch, leader_delivered
     )

@@ -1,4 +1,4 @@
-"""The logs and epochs of a server, and of the participants of an epoch, in a state."""
+"""Invariants on the log and epochs of one server, and on the logs of servers in the same epoch."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 @model.invariant(name="EpochFiles", over=server)
 def epoch_files(state: State, server: Id) -> Verdict:
+    """Check that acceptedEpoch >= currentEpoch >= the epoch of the last logged zxid."""
     me = state.servers[server]
     accepted, current, last = me.accepted_epoch, me.current_epoch, me.history.last_zxid
     return accepted >= current >= last.epoch or because(
@@ -28,12 +29,14 @@ def epoch_files(state: State, server: Id) -> Verdict:
 
 @model.step_property(name="EpochsMonotone", over=server)
 def epochs_monotone(before: State, after: State, server: Id) -> Verdict:
+    """Check that a step decreases neither acceptedEpoch nor currentEpoch."""
     old, new = before.servers[server], after.servers[server]
     return old.accepted_epoch <= new.accepted_epoch and old.current_epoch <= new.current_epoch
 
 
 @model.invariant(name="LogContiguity", over=server)
 def log_contiguity(state: State, server: Id) -> Verdict:
+    """Check that a server's log has no gap within an epoch."""
     history = state.servers[server].history
     return history.is_contiguous or because(
         f"{format_server_name(server)} has {format_zxids(history.txns)} in its log, with a gap"
@@ -42,6 +45,7 @@ def log_contiguity(state: State, server: Id) -> Verdict:
 
 @model.invariant(name="HistoryConsistency", over=pair)
 def history_consistency(state: State, one: Id, other: Id) -> Verdict:
+    """Check that, of two servers in the same epoch, one's log is a prefix of the other's."""
     a, b = state.servers[one], state.servers[other]
     if a.current_epoch != b.current_epoch or a.current_epoch == 0:
         return True
@@ -57,6 +61,7 @@ def history_consistency(state: State, one: Id, other: Id) -> Verdict:
 
 @model.invariant(name="ProcessConsistency", over=ordered_pair)
 def process_consistency(state: State, leader: Id, follower: Id) -> Verdict:
+    """Check that a synchronized follower's log is a prefix of its leader's log."""
     me, other = state.servers[follower], state.servers[leader]
     if me.leader != leader or not is_established(other) or me.current_epoch != other.current_epoch:
         return True

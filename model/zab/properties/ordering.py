@@ -1,8 +1,7 @@
-"""The order of deliveries, and the uniqueness of leaders, in a state.
+"""Delivery order and leader uniqueness.
 
-Each property is judged as the paper means it, for every server. Where `Zab.tla` publishes a weaker form, that
-one is in `published`. "Delivers" is always about the sequence that the server has delivered since it last
-started.
+These are the paper's properties, checked for every server; `tla_spec` has the weaker forms of ``Zab.tla``.
+A server's *delivered* sequence contains only transactions delivered since its last restart.
 """
 
 from __future__ import annotations
@@ -23,18 +22,19 @@ if TYPE_CHECKING:
 
 
 def get_delivered(server: Server) -> Txns:
-    """The transactions that ``server`` has delivered, in order."""
+    """Return the transactions that ``server`` has delivered, in order."""
     count = server.last_committed.index
     return server.history.first_txns(count) if count > 0 else ()
 
 
 def is_established(server: Server) -> bool:
-    """True if ``server`` leads an epoch and has chosen its initial history."""
+    """Return whether ``server`` leads an epoch and has chosen its initial history."""
     return server.role is Role.LEADING and server.phase in (Phase.SYNCHRONIZATION, Phase.BROADCAST)
 
 
 @model.invariant(name="Leadership1", over=pair)
 def leadership1(state: State, one: Id, other: Id) -> Verdict:
+    """Check that two servers do not lead the same epoch at the same time."""
     a, b = state.servers[one], state.servers[other]
     if is_established(a) and is_established(b) and a.current_epoch == b.current_epoch:
         return because(
@@ -49,6 +49,7 @@ def _count(servers: frozenset[Id]) -> int:
 
 @model.invariant(name="Leadership2", over=epoch)
 def leadership2(state: State, epoch: int) -> Verdict:
+    """Check that at most one server has ever led ``epoch``."""
     if state.epoch_leaders[epoch].view(_count) <= 1:
         return True
     leaders = map(format_server_name, sorted(state.epoch_leaders[epoch].value, key=str))
@@ -56,7 +57,10 @@ def leadership2(state: State, epoch: int) -> Verdict:
 
 
 def get_delivered_pair(state: State, one: Id, other: Id) -> tuple[Id, Txns, Id, Txns]:
-    """Two servers and their deliveries; two times none, without a look at the logs, if one has delivered nothing."""
+    """Return both servers, each followed by its delivered sequence.
+
+    If either has delivered nothing, both sequences are empty, which avoids reading the logs.
+    """
     a, b = state.servers[one], state.servers[other]
     if a.last_committed.index <= 0 or b.last_committed.index <= 0:
         return one, (), other, ()
@@ -65,26 +69,31 @@ def get_delivered_pair(state: State, one: Id, other: Id) -> tuple[Id, Txns, Id, 
 
 @model.invariant(name="PrefixConsistency", over=pair)
 def prefix_consistency(state: State, one: Id, other: Id) -> Verdict:
+    """Check that one server's delivered sequence is a prefix of the other's."""
     return broadcast_properties.check_prefix_consistency(*get_delivered_pair(state, one, other))
 
 
 def _among(proposals: frozenset[Proposal], transactions: Txns) -> frozenset[Txn]:
+    """Return those of ``transactions`` that were broadcast."""
     return frozenset(transactions) & {proposal.txn for proposal in proposals}
 
 
 @model.invariant(name="Integrity", over=server)
 def integrity(state: State, server: Id) -> Verdict:
+    """Check that a server delivered only transactions that a leader broadcast."""
     txns = get_delivered(state.servers[server])
     return not txns or broadcast_properties.check_integrity(server, txns, state.proposals.view(_among, txns))
 
 
 @model.invariant(name="Agreement", over=pair)
 def agreement(state: State, one: Id, other: Id) -> Verdict:
+    """Check that one of two servers delivered every transaction that the other delivered."""
     return broadcast_properties.check_agreement(*get_delivered_pair(state, one, other))
 
 
 @model.invariant(name="TotalOrder", over=pair)
 def total_order(state: State, one: Id, other: Id) -> Verdict:
+    """Check that two servers delivered the same transactions before each common one."""
     one, first, other, second = get_delivered_pair(state, one, other)
     return broadcast_properties.check_total_order(
         one, first, other, second
@@ -92,6 +101,8 @@ def total_order(state: State, one: Id, other: Id) -> Verdict:
 
 
 def _skipped(proposals: frozenset[Proposal], transactions: Txns) -> Txns:
+    """Return the first pair of one primary's transactions that was delivered out of broadcast order, or ``()``."""
+
     def before(b: Txn) -> set[Txn]:
         primaries = {(p.source, p.epoch) for p in proposals if p.txn == b}
         return {p.txn for p in proposals if p.txn.zxid < b.zxid and (p.source, p.epoch) in primaries}
@@ -101,7 +112,10 @@ def _skipped(proposals: frozenset[Proposal], transactions: Txns) -> Txns:
 
 @model.invariant(name="LocalPrimaryOrder", over=server)
 def local_primary_order(state: State, server: Id) -> Verdict:
-    """For all a and b that a primary broadcast; the published form says "for some" (see `published`)."""
+    """Check that a server delivered each primary's transactions in broadcast order, without skipping any.
+
+    This quantifies over all pairs of transactions; the form in `tla_spec` only asks for some pair.
+    """
     txns = get_delivered(state.servers[server])
     return not txns or broadcast_properties.check_local_primary_order(
         server, state.proposals.view(_skipped, txns)
@@ -110,4 +124,5 @@ def local_primary_order(state: State, server: Id) -> Verdict:
 
 @model.invariant(name="GlobalPrimaryOrder", over=server)
 def global_primary_order(state: State, server: Id) -> Verdict:
+    """Check that a server delivered transactions in non-decreasing epoch order."""
     return broadcast_properties.check_global_primary_order(server, get_delivered(state.servers[server]))

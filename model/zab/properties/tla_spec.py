@@ -1,6 +1,6 @@
-"""Properties in the form that `Zab.tla` publishes, where that form is weaker than the paper's.
+"""The properties that ``Zab.tla`` states in a weaker form than the paper.
 
-They say what a run of TLC on that specification says. `order` has the full forms.
+They give the same results as TLC on that specification. `ordering` has the full forms.
 """
 
 from __future__ import annotations
@@ -23,35 +23,39 @@ if TYPE_CHECKING:
 
 @model.invariant(name="PublishedIntegrity", over=server)
 def published_integrity(state: State, server: Id) -> Verdict:
+    """Check Integrity for followers only."""
     return state.servers[server].role is not Role.FOLLOWING or integrity(state, server)
 
 
 @model.invariant(name="PublishedAgreement", over=pair)
 def published_agreement(state: State, one: Id, other: Id) -> Verdict:
-    for each in (state.servers[one], state.servers[other]):
-        if each.role is not Role.FOLLOWING:
+    """Check Agreement between followers only."""
+    for me in (state.servers[one], state.servers[other]):
+        if me.role is not Role.FOLLOWING:
             return True
     return agreement(state, one, other)
 
 
 @model.invariant(name="PublishedTotalOrder", over=pair)
 def published_total_order(state: State, one: Id, other: Id) -> Verdict:
-    for each in (state.servers[one], state.servers[other]):
-        if each.last_committed.index < 2:
+    """Check TotalOrder only between servers that delivered at least two transactions."""
+    for me in (state.servers[one], state.servers[other]):
+        if me.last_committed.index < 2:
             return True
     return total_order(state, one, other)
 
 
 def _broadcast_by(proposals: frozenset[Proposal], source: Id, epoch: int) -> Txns:
+    """Return the transactions that ``source`` broadcast in ``epoch``, sorted by zxid."""
     return tuple(sorted(p.txn for p in proposals if p.source == source and p.epoch == epoch))
 
 
 @model.invariant(name="PublishedLocalPrimaryOrder", over=server_and_epoch)
 def published_local_primary_order(state: State, primary: Id, epoch: int) -> Verdict:
-    """This is true for any deliveries.
+    """Check LocalPrimaryOrder as ``Zab.tla`` states it, which is vacuously true.
 
-    It asks for two transactions that are equal, or that everyone delivers in order. Where anything was
-    broadcast, the choice of a transaction and itself makes it true; there is no need to look at deliveries.
+    The formula asks for *some* two transactions that are equal or delivered in order. Pairing any transaction with
+    itself satisfies it, so the deliveries need not be read.
     """
     if epoch > state.servers[primary].current_epoch:
         return True
@@ -61,6 +65,7 @@ def published_local_primary_order(state: State, primary: Id, epoch: int) -> Verd
 
 @model.invariant(name="PublishedPrimaryIntegrity", over=ordered_pair)
 def published_primary_integrity(state: State, primary: Id, server: Id) -> Verdict:
+    """Check that a broadcasting leader delivered every earlier-epoch transaction that its follower delivered."""
     me, other = state.servers[primary], state.servers[server]
     if other.leader != primary or other.phase is not Phase.BROADCAST or me.phase is not Phase.BROADCAST:
         return True

@@ -1,4 +1,4 @@
-"""Phase 3: the leader turns requests into transactions, followers log them, a quorum of logs commits them."""
+"""Phase 3, broadcast: the leader proposes transactions and commits each once a quorum has logged it."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ def leader_broadcast_propose(state: State, leader: Id) -> None:
     txn = me.history.txn_with(Zxid(me.current_epoch, counter))
     narrate(lambda: f"{format_server_name(leader)} proposes {txn.zxid}")
     me.send_counter = counter
-    for peer, known in me.peers.items():
-        if peer != leader and known.learner and state.scope.rules.hears_proposals(known):
+    for peer, peer_state in me.peers.items():
+        if peer != leader and peer_state.learner and state.scope.rules.hears_proposals(peer_state):
             state.send(leader, peer, Propose(txn))
     state.proposals.add(Proposal(leader, me.current_epoch, txn))
     record_broadcast(state, me)
@@ -54,7 +54,7 @@ def leader_broadcast_propose(state: State, leader: Id) -> None:
 
 @model.transition(over=ordered_pair)
 def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
-    """A follower logs a proposal and acknowledges it; one that it has already it drops (f.3.2)."""
+    """A follower logs and acknowledges a proposal, or drops it if it is a duplicate (f.3.2)."""
     me, rules = state.servers[follower], state.scope.rules
     txn = state.channels[follower][leader].take(Propose).txn
     require(me.role is Role.FOLLOWING)
@@ -70,14 +70,14 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
         state.send(follower, leader, Ack(txn.zxid))
         return
 
-    known = 0 < me.history.index_of(txn.zxid) <= me.history.length
+    is_duplicate = 0 < me.history.index_of(txn.zxid) <= me.history.length
     narrate(
         lambda: (
-            f"{format_server_name(follower)} gets {txn.zxid}, which {'it has' if known else 'does not fit its log'}"
+            f"{format_server_name(follower)} gets {txn.zxid}, which {'it has' if is_duplicate else 'does not fit its log'}"
         )
     )
     proposal_consistent.check(
-        known and rules.redundant_proposal_is_legal(),
+        is_duplicate and rules.redundant_proposal_is_legal(),
         lambda: (
             f"{format_server_name(follower)} is proposed {txn.zxid}, and its log ends in {me.history.last_zxid}"
         ),
@@ -96,8 +96,8 @@ def leader_process_ack(state: State, leader: Id, follower: Id) -> None:
 
     narrate(lambda: f"{format_server_name(leader)} gets ACK of {zxid} from {format_server_name(follower)}")
     index, length = me.history.index_of(zxid), me.history.length
-    before = me.history.last_acked(follower)
-    legal = 1 <= index <= length and before in (-1, index - 1)
+    last_acked = me.history.last_acked(follower)
+    legal = 1 <= index <= length and last_acked in (-1, index - 1)
     ack_consistent.check(
         legal, lambda: f"{format_server_name(follower)} acknowledges {zxid}, which is not its next proposal"
     )
@@ -115,10 +115,10 @@ def leader_process_ack(state: State, leader: Id, follower: Id) -> None:
 
 
 def commit_up_to(state: State, leader: Id, me: Server, upto: LastCommitted) -> None:
-    """Deliver up to a transaction, and tell the followers that acknowledged NEWLEADER to."""
+    """Deliver up to ``upto`` on the leader, and send COMMIT to the followers that acknowledged NEWLEADER."""
     me.last_committed = upto
-    for peer, known in me.peers.items():
-        if peer != leader and known.learner and state.scope.rules.hears_commits(known):
+    for peer, peer_state in me.peers.items():
+        if peer != leader and peer_state.learner and state.scope.rules.hears_commits(peer_state):
             state.send(leader, peer, Commit(upto.zxid))
     record_commit(state, me, upto.index)
     narrate(lambda: f"{upto.zxid} is committed")
@@ -126,7 +126,7 @@ def commit_up_to(state: State, leader: Id, me: Server, upto: LastCommitted) -> N
 
 @model.transition(over=ordered_pair)
 def follower_process_commit(state: State, follower: Id, leader: Id) -> None:
-    """A follower delivers the next transaction of its log, which is the committed one (f.3.3)."""
+    """A follower receives COMMIT and delivers the next transaction in its log (f.3.3)."""
     me = state.servers[follower]
     zxid = state.channels[follower][leader].take(Commit).zxid
     require(me.role is Role.FOLLOWING)

@@ -1,4 +1,4 @@
-"""Phase 1: a prospective leader and a quorum agree on a new epoch, and the leader learns their histories."""
+"""Phase 1, discovery: a prospective leader agrees on a new epoch with a quorum and collects its histories."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ if TYPE_CHECKING:
 
 @model.transition(over=ordered_pair)
 def connect_and_follower_send_cepoch(state: State, leader: Id, follower: Id) -> None:
-    """A follower connects to the leader the oracle names, with its accepted epoch (f.1.1)."""
-    me, known = state.servers[follower], state.servers[leader].peers[follower]
+    """A follower connects to the oracle's leader and sends its accepted epoch (f.1.1)."""
+    me, peer_state = state.servers[follower], state.servers[leader].peers[follower]
     require(state.oracle == leader)
     require(me.role is Role.FOLLOWING)
     require(me.leader is None)
     require(state.servers[leader].role is Role.LEADING)
-    require(not known.learner)
-    known.learner = True
+    require(not peer_state.learner)
+    peer_state.learner = True
     me.leader = leader
     state.send(follower, leader, Cepoch(me.accepted_epoch))
     narrate(
@@ -41,14 +41,14 @@ def connect_and_follower_send_cepoch(state: State, leader: Id, follower: Id) -> 
 
 @model.transition(over=ordered_pair)
 def leader_process_cepoch(state: State, leader: Id, follower: Id) -> None:
-    """A leader hears a follower's epoch; with a quorum of them it proposes a new one (l.1.1, l.3.3)."""
+    """A leader receives CEPOCH, and proposes a new epoch once it has a quorum (l.1.1, l.3.3)."""
     me = state.servers[leader]
     cepoch = state.channels[leader][follower].take(Cepoch)
     require(me.role is Role.LEADING)
     require(state.spent.epochs < state.scope.epochs)
     require(me.peers[follower].learner)
 
-    decided = state.has_quorum(sum(known.cepoch.present for known in me.peers.values()))
+    decided = state.has_quorum(sum(peer_state.cepoch.present for peer_state in me.peers.values()))
     me.peers[follower].cepoch.record(cepoch.epoch)
     if decided:
         state.send(leader, follower, Newepoch(me.accepted_epoch))
@@ -64,22 +64,22 @@ def leader_process_cepoch(state: State, leader: Id, follower: Id) -> None:
         me.phase is Phase.DISCOVERY,
         lambda: f"{format_server_name(leader)} gets CEPOCH in phase {me.phase.value}",
     )
-    answers = [known.cepoch.content for known in me.peers.values()]
-    heard = tuple(epoch for epoch in answers if epoch is not None)
-    if state.has_quorum(len(heard)):
-        epoch = state.scope.rules.new_epoch(heard)
+    replies = [peer_state.cepoch.content for peer_state in me.peers.values()]
+    accepted_epochs = tuple(epoch for epoch in replies if epoch is not None)
+    if state.has_quorum(len(accepted_epochs)):
+        epoch = state.scope.rules.new_epoch(accepted_epochs)
         me.accepted_epoch = epoch
-        # Accepted epochs never fall, so this is the highest of all servers', as the specification has it.
+        # Accepted epochs never decrease, so this equals the specification's maximum over all servers.
         state.spent.epochs = max(state.spent.epochs, epoch)
-        for peer, known in me.peers.items():
-            if peer != leader and known.learner and known.cepoch.connected:
+        for peer, peer_state in me.peers.items():
+            if peer != leader and peer_state.learner and peer_state.cepoch.connected:
                 state.send(leader, peer, Newepoch(epoch))
         narrate(lambda: f"it proposes epoch {epoch} (NEWEPOCH)")
 
 
 @model.transition(over=ordered_pair)
 def follower_process_newepoch(state: State, follower: Id, leader: Id) -> None:
-    """A follower accepts the epoch and reports its history, or leaves if it knows a later epoch (f.1.2)."""
+    """A follower accepts the epoch and reports its history, or leaves if it accepted a later one (f.1.2)."""
     me, rules = state.servers[follower], state.scope.rules
     newepoch = state.channels[follower][leader].take(Newepoch)
     require(me.role is Role.FOLLOWING)
@@ -107,13 +107,13 @@ def follower_process_newepoch(state: State, follower: Id, leader: Id) -> None:
 
 @model.transition(over=ordered_pair)
 def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
-    """A leader learns a follower's history; with a quorum of them it chooses one (l.1.2, l.2.1, l.3.3)."""
+    """A leader receives ACKEPOCH, and selects the initial history once it has a quorum (l.1.2, l.2.1, l.3.3)."""
     me, rules = state.servers[leader], state.scope.rules
     ackepoch = state.channels[leader][follower].take(Ackepoch)
     require(me.role is Role.LEADING)
     require(me.peers[follower].learner)
 
-    decided = state.has_quorum(sum(known.acke.present for known in me.peers.values()))
+    decided = state.has_quorum(sum(peer_state.acke.present for peer_state in me.peers.values()))
     me.peers[follower].acke.record(Reported(ackepoch.epoch, ackepoch.history))
     narrate(lambda: f"{format_server_name(leader)} gets ACKEPOCH from {format_server_name(follower)}")
     if decided:
@@ -125,7 +125,7 @@ def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
         me.phase is Phase.DISCOVERY,
         lambda: f"{format_server_name(leader)} gets ACKEPOCH in phase {me.phase.value}",
     )
-    reports = {peer: known.acke for peer, known in me.peers.items() if known.acke.present}
+    reports = {peer: peer_state.acke for peer, peer_state in me.peers.items() if peer_state.acke.present}
     if state.has_quorum(len(reports)):
         epoch = me.accepted_epoch
         me.current_epoch = epoch
@@ -136,14 +136,14 @@ def leader_process_ackepoch(state: State, leader: Id, follower: Id) -> None:
         narrate(lambda: f"it leads epoch {epoch} and has {format_zxids(me.history.txns)}")
         connected = (
             peer
-            for peer, known in me.peers.items()
-            if peer != leader and known.learner and known.acke.connected
+            for peer, peer_state in me.peers.items()
+            if peer != leader and peer_state.learner and peer_state.acke.connected
         )
         send_newleader(state, leader, connected)
 
 
 def send_newleader(state: State, leader: Id, followers: Iterable[Id]) -> None:
-    """Propose the leader's history as the initial history of its epoch."""
+    """Send the leader's log to ``followers`` as the initial history, and record its entries as proposed."""
     me = state.servers[leader]
     history = state.scope.rules.history_to_send(me)
     for follower in followers:

@@ -1,4 +1,4 @@
-"""Phase 0: an oracle names the leader, and may change its mind whenever a server is looking."""
+"""Phase 0, election: an oracle names the leader, and may switch to any LOOKING server at any time."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @model.transition(over=server)
 def update_leader(state: State, server: Id) -> None:
-    """The oracle turns to a looking server, which starts to lead (UpdateLeader)."""
+    """The oracle selects a LOOKING server, which starts to lead (UpdateLeader)."""
     me = state.servers[server]
     require(me.role is Role.LOOKING)
     require(state.oracle != server)
@@ -27,7 +27,7 @@ def update_leader(state: State, server: Id) -> None:
 
 @model.transition(over=server)
 def follow_leader(state: State, server: Id) -> None:
-    """A looking server takes the role that the oracle gives it (FollowLeader)."""
+    """A LOOKING server leads or follows, as the oracle dictates (FollowLeader)."""
     me = state.servers[server]
     require(me.role is Role.LOOKING)
     require(state.oracle is not None)
@@ -40,17 +40,17 @@ def follow_leader(state: State, server: Id) -> None:
         me.phase = Phase.DISCOVERY
 
 
-def start_leading(leader: Server, name: Id) -> None:
-    """Become a prospective leader: its own first follower, which has answered itself (SwitchToLeader)."""
+def start_leading(leader: Server, leader_id: Id) -> None:
+    """Make a server a prospective leader, and count its own replies toward each quorum (SwitchToLeader)."""
     leader.role = Role.LEADING
     leader.phase = Phase.DISCOVERY
     leader.send_counter = 0
-    for peer, known in leader.peers.items():
-        if peer == name:
-            known.learner = True
-            known.cepoch.record(leader.accepted_epoch)
-            known.acke.record(Reported(leader.current_epoch, leader.history.value))
-            known.ackld.record(None)
+    for peer, peer_state in leader.peers.items():
+        if peer == leader_id:
+            peer_state.learner = True
+            peer_state.cepoch.record(leader.accepted_epoch)
+            peer_state.acke.record(Reported(leader.current_epoch, leader.history.value))
+            peer_state.ackld.record(None)
         else:
-            known.learner = False
-            known.cepoch.value = known.acke.value = known.ackld.value = None
+            peer_state.learner = False
+            peer_state.cepoch.value = peer_state.acke.value = peer_state.ackld.value = None

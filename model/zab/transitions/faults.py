@@ -1,6 +1,6 @@
-"""Faults within bounds: broken connections and restarts, and the ways in which servers give up.
+"""Bounded faults (broken connections and restarts), and the resulting return to the election.
 
-There is no crash: a restarted server that takes no further step is a crashed one.
+There is no separate crash transition: a crashed server is one that restarts and takes no further step.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def timeout(state: State, leader: Id, follower: Id) -> None:
 
 @model.transition(over=server)
 def restart(state: State, server: Id) -> None:
-    """A server crashes and starts again, looking; its connections break (Restart)."""
+    """A server crashes and restarts in LOOKING; its connections break (Restart)."""
     require(state.spent.restarts < state.scope.restarts)
     require(state.spent.timeouts < state.scope.timeouts)
     state.spent.restarts += 1
@@ -54,9 +54,9 @@ def restart(state: State, server: Id) -> None:
 
 
 def lose_follower(state: State, leader: Id, follower: Id) -> None:
-    """A follower gives up; so does the leader with all its followers, if it has no quorum left."""
+    """Disconnect a follower, and shut down the leader if that leaves it without a quorum."""
     peers = state.servers[leader].peers
-    learners = sum(known.learner for peer, known in peers.items() if peer != follower)
+    learners = sum(peer_state.learner for peer, peer_state in peers.items() if peer != follower)
     if state.has_quorum(learners):
         disconnect_follower(state, leader, follower)
     else:
@@ -64,12 +64,12 @@ def lose_follower(state: State, leader: Id, follower: Id) -> None:
 
 
 def disconnect_follower(state: State, leader: Id, follower: Id) -> None:
-    """A follower leaves a leader that goes on, and that keeps its answers as those of a disconnected server."""
-    known = state.servers[leader].peers[follower]
-    known.learner = False
-    known.cepoch.disconnect()
-    known.acke.disconnect()
-    known.ackld.disconnect()
+    """Send a follower back to the election. The leader continues, and keeps the follower's replies."""
+    peer_state = state.servers[leader].peers[follower]
+    peer_state.learner = False
+    peer_state.cepoch.disconnect()
+    peer_state.acke.disconnect()
+    peer_state.ackld.disconnect()
     become_looking(state.servers[follower])
     if state.scope.rules.forgets_messages_of_broken_connection():
         state.channels[leader][follower].clear()
@@ -77,24 +77,23 @@ def disconnect_follower(state: State, leader: Id, follower: Id) -> None:
 
 
 def stop_leading(state: State, leader: Id) -> None:
-    """A leader and its followers start looking; the leader keeps their answers (LeaderShutdown)."""
+    """Send a leader and its followers back to the election. The leader keeps their replies (LeaderShutdown)."""
     narrate(lambda: f"{format_server_name(leader)} stops leading")
-    for peer, known in state.servers[leader].peers.items():
-        if known.learner:
-            known.learner = False
+    for peer, peer_state in state.servers[leader].peers.items():
+        if peer_state.learner:
+            peer_state.learner = False
             become_looking(state.servers[peer])
             drop_messages_to(state, peer)
 
 
 def become_looking(server: Server) -> None:
-    """Start looking for a leader."""
     server.role = Role.LOOKING
     server.phase = Phase.ELECTION
     server.leader = None
 
 
 def drop_messages_to(state: State, receiver: Id) -> None:
-    """Lose all that is in transit to ``receiver`` (CleanInputBuffer)."""
+    """Drop all messages in transit to ``receiver`` (CleanInputBuffer)."""
     if state.scope.rules.forgets_messages_of_broken_connection():
         for channel in state.channels[receiver].values():
             channel.clear()

@@ -1,4 +1,4 @@
-"""Phase 2: followers adopt the leader's history; once a quorum has, the epoch is established."""
+"""Phase 2, synchronization: the epoch is established once a quorum has adopted the leader's history."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @model.transition(over=ordered_pair)
 def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
-    """A follower adopts the leader's history and epoch, or leaves if it promised another (f.2.1)."""
+    """A follower adopts the leader's history and epoch, or leaves if it accepted another epoch (f.2.1)."""
     me, rules = state.servers[follower], state.scope.rules
     newleader = state.channels[follower][leader].take(Newleader)
     require(me.role is Role.FOLLOWING)
@@ -51,13 +51,13 @@ def follower_process_newleader(state: State, follower: Id, leader: Id) -> None:
 
 @model.transition(over=ordered_pair)
 def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
-    """A follower has adopted the history; with a quorum of them the epoch is established (l.2.2, l.3.4)."""
+    """A leader receives ACKLD, and establishes the epoch once it has a quorum (l.2.2, l.3.4)."""
     me, rules = state.servers[leader], state.scope.rules
     ackld = state.channels[leader][follower].take(Ackld)
     require(me.role is Role.LEADING)
     require(me.peers[follower].learner)
 
-    decided = state.has_quorum(sum(known.ackld.present for known in me.peers.values()))
+    decided = state.has_quorum(sum(peer_state.ackld.present for peer_state in me.peers.values()))
     me.peers[follower].ackld.record(None)
     me.history.acknowledge_up_to(ackld.zxid, follower)
     narrate(lambda: f"{format_server_name(leader)} gets ACKLD from {format_server_name(follower)}")
@@ -75,20 +75,20 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
         me.phase is Phase.SYNCHRONIZATION,
         lambda: f"{format_server_name(leader)} gets ACKLD in phase {me.phase.value}",
     )
-    if state.has_quorum(sum(known.ackld.present for known in me.peers.values())):
+    if state.has_quorum(sum(peer_state.ackld.present for peer_state in me.peers.values())):
         zxid = me.history.last_zxid
         me.last_committed = LastCommitted(rules.established_up_to(me), zxid)
         me.phase = Phase.BROADCAST
         record_established(state, me)
         narrate(lambda: f"epoch {me.current_epoch} is established")
-        for peer, known in me.peers.items():
-            if peer != leader and known.learner and known.ackld.connected and rules.announces_establishment():
+        for peer, peer_state in me.peers.items():
+            if peer != leader and peer_state.learner and peer_state.ackld.connected and rules.announces_establishment():
                 state.send(leader, peer, Commitld(zxid))
 
 
 @model.transition(over=ordered_pair)
 def follower_process_commitld(state: State, follower: Id, leader: Id) -> None:
-    """The epoch is established: a follower delivers its history up to the zxid it is told (f.2.2)."""
+    """A follower receives COMMITLD and delivers its history up to that zxid (f.2.2)."""
     me = state.servers[follower]
     commitld = state.channels[follower][leader].take(Commitld)
     require(me.role is Role.FOLLOWING)

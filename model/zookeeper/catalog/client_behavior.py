@@ -1,7 +1,6 @@
-"""The differences between releases that clients notice: what a server answers them, not what servers agree on.
+"""Differences between releases in how a server responds to clients.
 
-Beside each stand the releases that do so, by the tags of ZooKeeper's repository. `releases` has the switches of the
-protocol.
+The ranges come from the tags in ZooKeeper's repository. `releases` covers differences in the replication protocol.
 """
 
 from __future__ import annotations
@@ -10,6 +9,7 @@ from dataclasses import dataclass
 
 from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER, is_in_ranges
 
+# The releases in which each field of `Answers` is true.
 BEHAVIOR_RELEASES = {
     "exists_needs_read": "3.8.4-3.8.6, since 3.9.2",
     "events_need_read": "3.8.4-3.8.6, since 3.9.2",
@@ -19,6 +19,7 @@ BEHAVIOR_RELEASES = {
     "versions_skip_minus_one": "since master",
 }
 
+# The releases that support each of the newer request types (``Request.isValid``).
 REQUEST_RELEASES = {
     "CREATE_2 RECONFIG CHECK_WATCHES REMOVE_WATCHES": "since 3.5.0",
     "CREATE_CONTAINER DELETE_CONTAINER": "since 3.5.1",
@@ -26,31 +27,30 @@ REQUEST_RELEASES = {
     "MULTI_READ SET_WATCHES_2 ADD_WATCH GET_EPHEMERALS GET_ALL_CHILDREN_NUMBER": "since 3.6.0",
     "WHO_AM_I": "since 3.7.0",
 }
-"""Requests that not every release knows (``Request.isValid``)."""
 
 
 @dataclass(frozen=True)
 class Answers:
-    """The answers of one release, where releases differ."""
+    """The client-visible behavior of one release, where releases differ."""
 
+    # ``exists`` requires READ permission on the node (ZOOKEEPER-2590).
     exists_needs_read: bool
-    """``exists`` of a node that the client may not read is refused (ZOOKEEPER-2590)"""
+    # Watch events are sent only to clients with READ permission (ZOOKEEPER-4799).
     events_need_read: bool
-    """no event is told of a node that the client may not read (ZOOKEEPER-4799)"""
+    # A watch event's header carries the zxid of the change instead of -1 (ZOOKEEPER-4655).
     events_have_zxid: bool
-    """the header of an event has the zxid of the change, else -1 (ZOOKEEPER-4655)"""
+    # Watches of different modes on one node coexist; otherwise the last one wins (ZOOKEEPER-4466).
     watches_keep_modes: bool
-    """watches of several modes at one node stand side by side, else the last one counts (ZOOKEEPER-4466)"""
+    # ``create2`` inside a multi returns a stat; otherwise it becomes ``create`` (ZOOKEEPER-4026).
     multi_creates_with_stat: bool
-    """``create2`` stays what it is inside of a multi, else it becomes ``create`` (ZOOKEEPER-4026)"""
+    # The version after -2 is 0, because -1 matches any version (ZOOKEEPER-4743).
     versions_skip_minus_one: bool
-    """the version after -2 is 0, since -1 means any (ZOOKEEPER-4743)"""
+    # Request types from `REQUEST_RELEASES` that the server rejects by closing the connection.
     unknown: frozenset[str]
-    """types of requests, by the names in `KNOWN_SINCE`, that are refused and end the connection"""
 
 
 def get_client_behavior(release: str) -> Answers:
-    """The answers of a release; one with every known bug fixed answers as ``master`` does."""
+    """Return the client-visible behavior of a release. ``fixed`` behaves like ``master``."""
     release = MASTER if release == FIXED else release
     unknown = (
         kinds.split() for kinds, ranges in REQUEST_RELEASES.items() if not is_in_ranges(release, ranges)

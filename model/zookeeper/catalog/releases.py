@@ -1,4 +1,4 @@
-"""The releases of ZooKeeper as sets of switches: their known bugs, and the other differences between their tags."""
+"""The switch values of each release, derived from its known bugs and from other differences between tags."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASE_NAMES, is_i
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.catalog.bugs import Bug
 
+# Differences that are not known bugs, and the values of switches that several bugs share.
 SWITCHES_BY_RANGE = {
     "3.4.0-3.4.9, 3.5.0-3.5.2": "newleader=3.4.0 diff-takes-snapshot=yes retains-database=no",
     "3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2": "newleader=3.4.0",
@@ -23,22 +24,22 @@ SWITCHES_BY_RANGE = {
     "3.4.0-3.4.3": "empty-diff-always=no",
     "3.4.6-3.4.14": "saves-before-leading=no truncs-snapshots=no",
 }
-"""Differences between releases besides known bugs, and the value of a switch in which several bugs meet."""
 
 
 def list_release_bugs(release: str) -> tuple[Bug, ...]:
-    """The known bugs of a release."""
+    """Return the known bugs that affect ``release``."""
     return tuple(bug for bug in BUGS if release != FIXED and is_in_ranges(release, bug.affects))
 
 
 def find_upgrade_target(release: str) -> str | None:
-    """The first later release that has none but open bugs, or ``None`` where that is so already."""
+    """Return the first later release whose known bugs are all still open, or ``None`` if ``release`` qualifies."""
     later = RELEASE_NAMES[RELEASE_NAMES.index(release) :]
     first = next(name for name in later if all(bug.is_open for bug in list_release_bugs(name)))
     return None if first == release else first
 
 
 def _build_switches(release: str) -> Switches:
+    """Compute a release's switches: apply its bugs to the defaults, then `SWITCHES_BY_RANGE`."""
     changes: dict[str, Any] = {}
     for bug in list_release_bugs(release):
         changes |= bug.switches
@@ -48,28 +49,27 @@ def _build_switches(release: str) -> Switches:
     return dataclasses.replace(Switches(), **changes)
 
 
+# Oldest release first.
 RELEASE_SWITCHES = {name: _build_switches(name) for name in RELEASE_NAMES}
-"""The switches of each release, oldest first."""
 DEFAULT_RELEASE = "3.9.4"
-"""The release that is asked about where none is named."""
 
 
 def describe_releases() -> list[dict[str, Any]]:
-    """Every release as plain data: the one that it behaves like, its bugs, the one to take instead, its switches."""
-    fixed, listed = RELEASE_SWITCHES[FIXED], []
-    first: dict[tuple[str, Switches], str] = {}
+    """Return each release as JSON data: its bugs, upgrade target, switches and the first equivalent release."""
+    fixed, rows = RELEASE_SWITCHES[FIXED], []
+    first_with_switches: dict[tuple[str, Switches], str] = {}
     for name, switches in RELEASE_SWITCHES.items():
-        same = first.setdefault((name.rpartition(".")[0] or name, switches), name)
+        equivalent = first_with_switches.setdefault((name.rpartition(".")[0] or name, switches), name)
         values = {f.name: getattr(switches, f.name) for f in dataclasses.fields(switches)}
         aliases = {"log_writes_fail": not switches.stops_when_log_fails}
-        listed.append(
+        rows.append(
             {
                 "name": name,
-                "same_as": None if same == name else same,
+                "same_as": None if equivalent == name else equivalent,
                 "bugs": [bug.name for bug in list_release_bugs(name)],
                 "upgrade_to": find_upgrade_target(name),
                 "differs": {k: format_switch_value(v) for k, v in values.items() if v != getattr(fixed, k)},
                 "switches": {k: format_switch_value(v) for k, v in (values | aliases).items()},
             }
         )
-    return listed
+    return rows

@@ -1,7 +1,7 @@
-"""The differences between releases of ZooKeeper: every decision that changed, as a value.
+"""Switches: one flag for each protocol behavior that differs between releases, or that a bug or mutant changes.
 
-A release is a set of these values, a known bug another value for one or two of them. The functions that run a
-server look at the switches where the code of the releases differs, and nowhere else.
+A release is a set of switch values, and a known bug changes one to three of them. The handlers in `protocol`
+read a switch exactly where the Java code differs.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import Any
 
 
 class Sync(Enum):
-    """One step of a learner's answer to NEWLEADER or UPTODATE; a crash can fall between any two."""
+    """One step in a learner's handling of NEWLEADER or UPTODATE. A crash can occur between any two steps."""
 
     SNAPSHOT = "write a snapshot of the tree, if the sync was not a DIFF"
     EPOCH = "write the current epoch"
@@ -26,24 +26,24 @@ class Sync(Enum):
     COMMIT_REST = "commit what was committed meanwhile"
 
 
+# The released ways to handle NEWLEADER, keyed by the release or JIRA issue that introduced each.
 NEWLEADER_STEPS = {
     # After a DIFF nothing is on disk yet; up to 3.4.9 and 3.5.2 with `Switches.diff_takes_snapshot`.
     "3.4.0": (Sync.SNAPSHOT, Sync.EPOCH, Sync.ACK_NEWLEADER),
-    # The log thread has the proposals before the acknowledgement, and writes them later.
+    # Proposals are queued for the log thread before the acknowledgement, but may be written after it.
     "zookeeper-3911": (Sync.SNAPSHOT, Sync.EPOCH, Sync.QUEUE_ALL, Sync.ACK_NEWLEADER),
-    # Everything is on disk first.
+    # All proposals are on disk before the acknowledgement.
     "zookeeper-4785": (Sync.SNAPSHOT, Sync.LOG_ALL, Sync.EPOCH, Sync.ACK_NEWLEADER),
-    # What is committed is on disk first; the rest stays until UPTODATE.
+    # Committed proposals are on disk before the acknowledgement; the rest wait for UPTODATE.
     "zookeeper-4394": (Sync.SNAPSHOT, Sync.LOG_COMMITTED, Sync.EPOCH, Sync.ACK_NEWLEADER),
 }
-"""The answers to NEWLEADER that were released, by the release or issue that brought each."""
 UPTODATE_STEPS = (Sync.ACK_UPTODATE, Sync.START, Sync.LOG_REST, Sync.COMMIT_REST)
+# The NEWLEADER steps that observers skip.
 FOLLOWER_ONLY_STEPS = frozenset({Sync.QUEUE_ALL, Sync.LOG_ALL, Sync.LOG_COMMITTED})
-"""The steps of an answer to NEWLEADER that only a follower takes."""
 
 
 class LogThread(Enum):
-    """The fate of a follower's log thread when the follower leaves its leader (``Learner.shutdown``)."""
+    """How a follower's log thread is stopped when the follower leaves its leader (``Learner.shutdown``)."""
 
     STOPPED_FIRST = "it writes what is queued, then the tree is brought up to the log"
     STOPPED_AFTER = "the tree is brought up to the log, then the thread writes what is queued"
@@ -51,7 +51,7 @@ class LogThread(Enum):
 
 
 class VoteOrder(Enum):
-    """The order of votes (``totalOrderPredicate``)."""
+    """How votes are compared (``totalOrderPredicate``)."""
 
     EPOCH_ZXID_SID = "by epoch, then zxid, then sid"
     SID_WITHOUT_EPOCH = "a larger sid wins over an equal zxid, whatever the epochs"
@@ -60,14 +60,14 @@ class VoteOrder(Enum):
 
 
 class VoteEquality(Enum):
-    """The equality of votes of servers that have a leader (``Vote.equals``)."""
+    """When the votes of servers that have finished the election count as equal (``Vote.equals``)."""
 
     RELAXED = "same leader and epoch"
     STRICT = "same leader, zxid, round and epoch"
 
 
 class CommitOrder(Enum):
-    """The moment at which a proposal that a quorum has is committed (``tryToCommit``)."""
+    """When a leader commits a proposal that has a quorum (``tryToCommit``)."""
 
     IN_ORDER = "when nothing before it is outstanding"
     ANY_ORDER = "at once"
@@ -75,133 +75,142 @@ class CommitOrder(Enum):
 
 @dataclass(frozen=True)
 class Switches:
-    """One behaviour of ZooKeeper. The defaults are the latest release with every known bug fixed."""
+    """A complete set of protocol behavior flags. The defaults are the latest release with all known bugs fixed."""
 
-    # election
+    # Election
+
     vote_order: VoteOrder = VoteOrder.EPOCH_ZXID_SID
     vote_equality: VoteEquality = VoteEquality.RELAXED
+    # A server accepts votes for itself as leader only from its own round (ZOOKEEPER-1514).
     checks_round: bool = True
-    """a server takes itself for the leader only by votes of its own round (ZOOKEEPER-1514)"""
+    # An election ends on a quorum, not as soon as every voter has cast some vote (ZOOKEEPER-975).
     decides_by_quorum: bool = True
-    """an election ends with a quorum, not as soon as every voter has voted for anybody (ZOOKEEPER-975)"""
-
+    # A truncated notification does not kill the receiver thread (ZOOKEEPER-3769).
     ignores_cut_votes: bool = True
-    """half a notification does not end the thread that receives them (ZOOKEEPER-3769)"""
+    # A server that has a leader replies to notifications from LOOKING servers.
     answers_candidates: bool = True
-    """a server that has a leader names it to one that looks for one"""
+    # Exactly half of the voters form a quorum.
     half_is_a_quorum: bool = False
-    """half of the voters suffices, rather than more than half"""
 
-    # discovery
+    # Discovery
+
+    # acceptedEpoch and currentEpoch are persisted, and collected from a quorum (ZOOKEEPER-335, 1081, 1082).
     epoch_files: bool = True
-    """accepted and current epoch are on disk, and a quorum is asked for them (ZOOKEEPER-335, 1081, 1082)"""
     persists_accepted_epoch: bool = True
+    # acceptedEpoch is written to its file before it is updated in memory (ZOOKEEPER-2307).
     writes_epoch_first: bool = True
-    """an accepted epoch is in its file before the server goes by it (ZOOKEEPER-2307)"""
+    # A learner leaves a leader whose epoch is lower than its accepted epoch.
     refuses_earlier_epochs: bool = True
-    """a learner goes away from a leader whose epoch is earlier than one it accepted"""
+    # A leader drops a follower whose history is more recent than its own (``waitForEpochAck``).
     checks_recency: bool = True
-    """a leader does without followers that know more than it does (``waitForEpochAck``)"""
 
-    # synchronization, at the leader
+    # Synchronization, leader side
+
+    # An up-to-date learner gets a DIFF even if the committedLog is empty (ZOOKEEPER-1465).
     empty_diff_always: bool = True
-    """a learner with the leader's last zxid gets a DIFF even when no proposal is kept (ZOOKEEPER-1465)"""
+    # TRUNC never goes to or across an epoch boundary. 3.4 has no such rule.
     respects_epochs: bool = True
-    """no TRUNC to or across the beginning of an epoch; 3.4 knows no such rule"""
+    # A learner's extra tail is truncated even if the leader has later proposals (ZOOKEEPER-1154).
     truncs_inside_window: bool = True
-    """a tail that only the learner has is cut also where the leader has later proposals (ZOOKEEPER-1154)"""
+    # TRUNC keeps the whole common prefix, not one transaction less (ZOOKEEPER-1156).
     truncs_exactly: bool = True
-    """TRUNC keeps what both have, not one less (ZOOKEEPER-1156)"""
+    # With --storage fine, a learner behind the committedLog can be synced from the txn log (ZOOKEEPER-1413).
     sends_log: bool = True
-    """with ``--storage fine``, a learner that the kept proposals do not reach is sent the log (ZOOKEEPER-1413)"""
+    # The txn log is sent only if there is no gap between it and the committedLog (ZOOKEEPER-2418).
     joins_log: bool = True
-    """the log is only sent if it ends no earlier than the kept proposals begin (ZOOKEEPER-2418)"""
+    # The txn log is sent only if it matches the leader's history exactly (ZOOKEEPER-2846, open).
     sends_whole_log: bool = True
-    """the log is only sent if it has all that the leader has, and no more (ZOOKEEPER-2846, open)"""
+    # A learner that is ahead of the leader gets TRUNC.
     truncs: bool = True
+    # TRUNC spares transactions that are committed but not yet applied, and the leader discards the learner's
+    # acknowledgements of truncated proposals. No release is known to do this.
     spares_committed: bool = True
-    """no TRUNC of what is committed and not applied yet, and what is cut no longer counts as acknowledged; no
-    release is known to see to that"""
+    # A new leader advances its last zxid to the new epoch before it has any follower (ZOOKEEPER-790).
     leader_zxid_early: bool = False
-    """the leader calls itself complete up to the new epoch before anybody follows (ZOOKEEPER-790)"""
+    # NEWLEADER is queued behind the sync packets instead of overtaking them (ZOOKEEPER-1136).
     queues_newleader: bool = True
-    """NEWLEADER comes after what it is the end of, not before (ZOOKEEPER-1136)"""
+    # A joining learner is also sent the outstanding proposals (ZOOKEEPER-962, 1319).
     forwards_outstanding: bool = True
-    """a learner is also sent what is proposed and not committed yet (ZOOKEEPER-962, 1319)"""
+    # The leader sends UPTODATE.
     announces_establishment: bool = True
+    # The epoch is established only after a quorum has acknowledged NEWLEADER.
     acknowledgement_establishes: bool = True
-    """UPTODATE waits for a quorum of acknowledgements of NEWLEADER"""
 
-    # synchronization, at the learner
+    # Synchronization, learner side
+
     newleader: tuple[Sync, ...] = NEWLEADER_STEPS["zookeeper-4394"]
+    # Up to 3.4.9: a DIFF is applied immediately and persisted by a snapshot.
     diff_takes_snapshot: bool = False
-    """up to 3.4.9: what a DIFF brings is applied at once and saved with a snapshot"""
+    # DIFF advances the learner's last zxid before the transactions arrive (ZOOKEEPER-2355).
     diff_sets_zxid: bool = False
-    """DIFF makes the learner call itself complete before it is (ZOOKEEPER-2355)"""
+    # Transactions applied during synchronization are added to the committedLog (ZOOKEEPER-4925).
     sync_feeds_committed_log: bool = True
-    """transactions that were applied while synchronizing can be sent on later (ZOOKEEPER-4925)"""
+    # An observer logs the transactions that arrive between NEWLEADER and UPTODATE (ZOOKEEPER-1551).
     logs_informs: bool = True
-    """an observer logs what comes between NEWLEADER and UPTODATE (ZOOKEEPER-1551)"""
+    # After an interrupted SNAP sync, the tree is reloaded from disk (ZOOKEEPER-3642).
     clears_partial_snap: bool = True
-    """a tree from an unfinished SNAP is given up for what is on disk (ZOOKEEPER-3642)"""
+    # After an interrupted TRUNC sync, the tree is reloaded from disk (ZOOKEEPER-5094, open).
     clears_partial_trunc: bool = True
-    """a tree after an unfinished TRUNC is given up as well (ZOOKEEPER-5094, open)"""
 
-    # broadcast
+    # Broadcast
+
     commit_order: CommitOrder = CommitOrder.IN_ORDER
     zxid_has_epoch: bool = True
     logs_before_ack: bool = True
     logs_what_was_proposed: bool = True
+    # A server stops if it cannot write a log record (ZOOKEEPER-4882, open).
     stops_when_log_fails: bool = True
-    """a server that cannot write a record to its log does not go on without it (ZOOKEEPER-4882, open)"""
+    # Observers count toward quorums.
     counts_observers: bool = False
+    # The leader ends its epoch when the zxid counter is exhausted (ZOOKEEPER-1277).
     guards_rollover: bool = True
-    """a full counter ends the epoch (ZOOKEEPER-1277)"""
 
-    # going back to the election
+    # Leader change and restart
+
+    # With --storage fine, a new leader takes a snapshot before it has any follower (ZOOKEEPER-1558).
     saves_before_leading: bool = True
-    """with ``--storage fine``, a new leader saves a snapshot before anybody follows it (ZOOKEEPER-1558)"""
+    # With --storage fine, TRUNC also removes the truncated transactions from snapshots (ZOOKEEPER-1549, open).
     truncs_snapshots: bool = True
-    """with ``--storage fine``, TRUNC gives up snapshots that have what is cut (ZOOKEEPER-1549, open)"""
+    # The tree stays in memory across elections (ZOOKEEPER-2678).
     retains_database: bool = True
-    """the tree stays in memory between elections (ZOOKEEPER-2678)"""
+    # Logged transactions are applied to the tree before the next election (ZOOKEEPER-2845).
     fast_forwards: bool = True
-    """the tree is brought up to the log before the next election (ZOOKEEPER-2845)"""
+    # By default, a follower's log thread does not outlive its server (ZOOKEEPER-4712).
     log_thread: LogThread = LogThread.STOPPED_FIRST
-    """a follower's log thread does not outlive its server (ZOOKEEPER-4712)"""
+    # A server can start after crashing between writing the snapshot and currentEpoch (ZOOKEEPER-1653).
     epoch_marker: bool = True
-    """a server can start that crashed between snapshot and epoch (ZOOKEEPER-1653)"""
 
-    # changes of the ensemble
+    # Reconfiguration
+
+    # While a reconfig is pending, decisions need a quorum of both the old and the new configuration.
     needs_both_quorums: bool = True
-    """while a change is pending, the new quorum does not decide alone"""
     changes_one_at_a_time: bool = True
+    # A reconfig is refused unless a quorum of the new configuration is connected to the leader.
     awaits_new_quorum: bool = True
-    """a change is refused unless a quorum of the new configuration follows the leader"""
+    # NEWLEADER can replace the last seen configuration with an older version.
     takes_back_seen: bool = True
-    """NEWLEADER replaces the last seen configuration by an earlier one too"""
+    # The first leader assigns a version to the static server list from zoo.cfg (ZOOKEEPER-1783).
     numbers_first_list: bool = True
-    """the first leader gives a version to the list from zoo.cfg (ZOOKEEPER-1783)"""
+    # A joining server's zoo.cfg lists all current members, not only one (ZOOKEEPER-2865).
     joiners_list_all: bool = True
-    """the zoo.cfg of a new server names all members, not just one (ZOOKEEPER-2865)"""
+    # The leader's configuration is stored as last seen even with reconfigEnabled=false (ZOOKEEPER-3829).
     sees_while_disabled: bool = False
-    """the leader's configuration is kept as the last seen one even with reconfigEnabled=false (ZOOKEEPER-3829)"""
+    # COMMITANDACTIVATE takes effect between NEWLEADER and UPTODATE (ZOOKEEPER-2172).
     activates_after_newleader: bool = True
-    """COMMITANDACTIVATE between NEWLEADER and UPTODATE activates (ZOOKEEPER-2172)"""
+    # Before UPTODATE, it takes effect even if other proposals precede the reconfig. No release does this.
     activates_behind_others: bool = True
-    """before UPTODATE it does so also where other proposals wait before the change; no release does"""
+    # Startup keeps zoo.cfg.dynamic.next after reading it. Every release deletes the file.
     keeps_next_file: bool = True
-    """a start does not delete zoo.cfg.dynamic.next once it has read it; every release does"""
+    # After a reconfig commits, later outstanding proposals need only the new quorum. Releases require both.
     drops_old_quorum: bool = True
-    """once a change is committed, the proposals behind it need the new quorum alone; releases still ask for both"""
+    # Joining a leader needs only a quorum of the committed configuration. Releases also require the pending one.
     joins_by_committed: bool = True
-    """a server joins a leader whom a quorum of its committed configuration follows; releases ask the pending one too"""
+    # UPTODATE does not activate an uncommitted reconfig. No release checks this.
     activates_committed_only: bool = True
-    """UPTODATE does not activate a change that is still a proposal; no release sees to that"""
 
 
 def format_switch_value(value: Any) -> str:
-    """A switch's value in a word, as it is typed and listed."""
+    """Format a switch value as it appears on the command line, such as ``yes`` or ``stopped-after``."""
     if isinstance(value, tuple):
         return next(name for name, steps in NEWLEADER_STEPS.items() if steps == value)
     if isinstance(value, bool):
@@ -210,18 +219,18 @@ def format_switch_value(value: Any) -> str:
 
 
 def _list_values(default: object) -> tuple[object, ...]:
-    """The values that a switch can have; of a yes or no, the one that it does not have by default."""
+    """Return the settable values of a switch with this default; for a boolean, only the non-default one."""
     if isinstance(default, bool):
         return (not default,)
     return tuple(type(default)) if isinstance(default, Enum) else tuple(NEWLEADER_STEPS.values())
 
 
+# Maps each command-line setting, such as ``checks-round=no``, to a field of `Switches` and its value.
 SWITCH_SETTINGS = {
     f"{f.name.replace('_', '-')}={format_switch_value(value)}": (f.name, value)
     for f in fields(Switches)
     for value in _list_values(f.default)
 }
-"""Each value of each switch, by the words with which it is typed: ``checks-round=no``."""
 
 
 def switched(words: str) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""The versions of ZooKeeper: their names, as people and logs write them, their order, and ranges of them."""
+"""Parses and compares ZooKeeper release names and ranges of releases."""
 
 from __future__ import annotations
 
@@ -8,33 +8,33 @@ import re
 from zabcheck.checker import UsageError
 from zabcheck.model.formatting import join_with_and
 
+# The latest patch number of each release line. Every release since 3.4.0 is covered.
 LATEST_PATCH = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 6, "3.9": 5}
-"""The last release of each line; all from 3.4.0 on are known."""
+# Pseudo-releases: the development branch, and that branch with all known bugs fixed.
 MASTER, FIXED = "master", "fixed"
-"""The next release, and that one with all known bugs fixed."""
+# Former names, which older gate files and reports still contain.
 RELEASE_ALIASES = {"mended": FIXED}
-"""Names that gate files and reports of earlier days have."""
 NUMBERED_RELEASES = tuple(
     f"{line}.{patch}" for line, last in LATEST_PATCH.items() for patch in range(last + 1)
 )
+# Every valid value of --release, oldest first.
 RELEASE_NAMES = (*NUMBERED_RELEASES, MASTER, FIXED)
-"""All that can be asked for, oldest first."""
 
 
 def resolve_release(version: str) -> tuple[str, str]:
-    """The release in `RELEASED` that a version stands for, and a remark where it is another one.
+    """Map a version string to a name in `RELEASE_NAMES`; also return a note on the substitution, or ``""``.
 
-    Vendors and candidates (``3.8.4-cdh7``, ``v3.9.5-rc1``) are the release that they were made from; a patch that is
-    not known yet is the last one of its line, and a later line is ``master``.
+    Vendor builds and release candidates (``3.8.4-cdh7``, ``v3.9.5-rc1``) map to their base release. An unknown
+    patch maps to the latest patch of its line, and a later 3.x line to ``master``.
 
     Raises:
-        UsageError: no version, or one of a line of which nothing is known.
+        UsageError: the string is not a version, or its release line is not covered.
     """
-    word = version.strip().removeprefix("v")
-    if (name := RELEASE_ALIASES.get(word, word)) in RELEASE_NAMES:
+    text = version.strip().removeprefix("v")
+    if (name := RELEASE_ALIASES.get(text, text)) in RELEASE_NAMES:
         return name, ""
-    written = re.match(r"(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?", word)
-    line, patch = (f"{written[1]}.{written[2]}", written[3]) if written else ("", None)
+    match = re.match(r"(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?", text)
+    line, patch = (f"{match[1]}.{match[2]}", match[3]) if match else ("", None)
     if line in LATEST_PATCH:
         name = f"{line}.{min(int(patch or LATEST_PATCH[line]), LATEST_PATCH[line])}"
         is_later = version_key(f"{line}.{patch or 0}") > version_key(name)
@@ -49,12 +49,15 @@ def resolve_release(version: str) -> tuple[str, str]:
 
 
 def version_key(release: str) -> tuple[float, ...]:
-    """A release as numbers that compare; ``master`` is later than any."""
+    """Return a sort key for a release name. ``master`` sorts last."""
     return (math.inf,) if release == MASTER else tuple(int(part) for part in re.findall(r"\d+", release))
 
 
 def is_in_ranges(release: str, ranges: str) -> bool:
-    """True if ``release`` is in one of ``ranges``: ``3.9.3``, ``3.5.0-3.5.9``, ``up to 3.4.3``, ``since 3.5.0``."""
+    """Return whether ``release`` is in one of the comma-separated ``ranges``.
+
+    A range is written ``3.9.3``, ``3.5.0-3.5.9``, ``up to 3.4.3`` or ``since 3.5.0``; both ends are inclusive.
+    """
     for part in ranges.split(", "):
         if part.startswith("since "):
             first, last = part.removeprefix("since "), MASTER
@@ -68,23 +71,23 @@ def is_in_ranges(release: str, ranges: str) -> bool:
 
 
 def list_fix_releases(ranges: str) -> tuple[str, ...]:
-    """The releases that end ``ranges``, one of each line that was in them and has a later release that is not.
+    """Return, per release line, the first release after the affected ``ranges``, if there is one.
 
-    A line that is left later on, such as 3.6 by a bug that came with 3.6.3, is not ended by its first release.
+    A line's x.y.0 release is listed only if the line is unaffected and the previous line ended affected.
     """
-    ends, was_among = [], is_in_ranges("3.3", ranges)
+    fixes, was_affected = [], is_in_ranges("3.3", ranges)
     for line, last in LATEST_PATCH.items():
         patches = [f"{line}.{patch}" for patch in range(last + 1)]
-        among = [is_in_ranges(release, ranges) for release in patches]
-        later = len(among) - among[::-1].index(True) if True in among else 0
-        if later < len(patches) and (later or was_among):
-            ends.append(patches[later])
-        was_among = among[-1]
-    return tuple(ends)
+        affected = [is_in_ranges(release, ranges) for release in patches]
+        fix_index = len(affected) - affected[::-1].index(True) if True in affected else 0
+        if fix_index < len(patches) and (fix_index or was_affected):
+            fixes.append(patches[fix_index])
+        was_affected = affected[-1]
+    return tuple(fixes)
 
 
 def format_ranges(ranges: str) -> str:
-    """Ranges in words: ``3.5.10, 3.6.3 to 3.8.4, 3.9.0 and 3.9.1``."""
+    """Format version ranges as prose, such as ``3.5.10, 3.6.3 to 3.8.4, 3.9.0 and 3.9.1``."""
     parts = []
     for part in ranges.split(", "):
         first, _, last = part.partition("-")

@@ -19,14 +19,14 @@ S = TypeVar("S", bound=Scope)
 def make_preset(
     name: str, sentence: str, scope: type[S], caught: Mapping[str, Mapping[str, int | str]]
 ) -> Model[S]:
-    """Create a preset. ``caught`` lists the variants that it catches, with any further options that they need.
+    """Create a preset. ``caught`` maps the variants that it catches to any extra options that they need.
 
-    Other bugs and mutants take the defaults of `zookeeper`, to which their own needs refer.
+    Other bugs and mutants revert to the defaults of `zookeeper`, to which their required bounds are relative.
     """
     preset = model.make_preset(name, f"{sentence} (a preset of {model.name})", scope)
-    base, own = Scope(), scope()
+    base, preset_defaults = Scope(), scope()
     defaults = {
-        f.name: value for f in fields(Scope) if (value := getattr(base, f.name)) != getattr(own, f.name)
+        f.name: value for f in fields(Scope) if (value := getattr(base, f.name)) != getattr(preset_defaults, f.name)
     }
     for variant in model.variants.values():
         if variant.caught_by:

@@ -1,4 +1,4 @@
-"""The preset ``failover``: both guarantees across a crash and a vote-by-vote election, from a serving ensemble."""
+"""The preset ``failover``: checks P1s and P2 across a crash and a vote-by-vote election, from a serving state."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class FailoverScope(Scope):
-    """The start-up election uses round 1, so two rounds allow one more election."""
+    """The bounds of ``failover``. The start-up election uses round 1, so two rounds allow one more election."""
 
     rounds: int = override_default(Scope, "rounds", 2)
     grain: str = override_default(Scope, "grain", "coarse")
@@ -37,10 +37,11 @@ class FailoverScope(Scope):
 
     @property
     def records_crashes(self) -> bool:
-        """The preset's coverage goals read the record."""
+        """Always true, because the preset's coverage goals read `Ghosts.at_crash`."""
         return True
 
 
+# The variants that this preset catches, with the extra options that each needs.
 CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
     **{
         name: {}
@@ -68,8 +69,8 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
         )
     },
 }
+# The options with which the bug trunc-of-committed loses a write.
 LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
-"""The options with which trunc-of-committed loses a write."""
 
 model = make_preset(
     "failover",
@@ -95,7 +96,7 @@ for _property in model.base.properties.values():
 
 @model.pass_remarks
 def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator[str | Suggestion]:
-    """Keep readers from taking a pass of release ``fixed`` for a statement about a real release."""
+    """Yield remarks on a pass: the bugs that need wider bounds, and that ``fixed`` is not a real release."""
     yield from list_missed_bugs(scope, selected)
     if scope.release == FIXED:
         latest = NUMBERED_RELEASES[-1]
@@ -107,6 +108,7 @@ def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator
 
 @model.goal(name="UnannouncedCommitSurvives", needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
 def has_kept_unannounced_commit(state: State) -> bool:
+    """Return whether a commit that only a crashed leader knew of is in a later epoch's initial history."""
     ghosts = state.ghosts
     at_risk = sorted(ghosts.at_crash.unannounced.value) if ghosts.at_crash else ()
     return any(txn.zxid.epoch < ghosts.established_epoch and txn in ghosts.initial_history for txn in at_risk)
@@ -118,7 +120,10 @@ def has_kept_unannounced_commit(state: State) -> bool:
     reached_with=LEADER_CHANGE_BOUNDS | {"servers": 3},
 )
 def has_truncated_leader_only_proposal(state: State) -> bool:
-    """All servers must have joined the later epoch: P2 constrains a log from then on."""
+    """Return whether a proposal that only a crashed leader had is gone from every voter's log.
+
+    All voters must have joined a later epoch, because P2 constrains a log only from then on.
+    """
     at_risk = sorted(state.ghosts.at_crash.leader_only.value) if state.ghosts.at_crash else ()
     servers = [
         me

@@ -19,15 +19,15 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
 NEEDS_ELECTION_ONLY: dict[str, int | str] = {"phases": "election"}
+# The properties of the `zookeeper` model that an election alone exercises.
 ELECTION_PROPERTIES = frozenset(
     {"NoVoteCircle", "DecisionSupport", "OwnRound", "LeaderElected", "Deadlock", "ElectionTerminates", "Join"}
 )
-"""The properties of the model `zookeeper` that the election alone exercises."""
 
 
 @dataclass(frozen=True)
 class ElectionScope(Scope):
-    """Two rounds allow one failed election and a retry."""
+    """The bounds of ``fle``. Two rounds allow one failed election and a retry."""
 
     crashes: int = override_default(Scope, "crashes", 0)
     rounds: int = override_default(Scope, "rounds", 2)
@@ -37,6 +37,7 @@ class ElectionScope(Scope):
     start: str = override_default(Scope, "start", "divergent")
 
 
+# The variants that this preset catches, with the extra options that each needs.
 CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
     name: {}
     for name in (
@@ -66,12 +67,17 @@ model.properties["ElectionTerminates"] = replace(
 
 
 def _get_recency(me: Server) -> tuple[int, Zxid]:
+    """Return the (current epoch, last logged zxid) by which histories are compared."""
     return me.current_epoch, me.disk.zxid
 
 
 @model.invariant(name="LeaderUpToDate", over=voter, needs=NEEDS_ELECTION_ONLY, exercised_by="LongerLogLoses")
 def is_leader_up_to_date(state: State, leader: int) -> Verdict:
-    """Disks do not change in the election. With later phases, a delayed vote can elect an outdated leader."""
+    """Check that an elected leader's history is at least as recent as that of a quorum.
+
+    This holds only for the election alone, where disks do not change. With the later phases, a delayed vote can
+    elect an outdated leader.
+    """
     me = state.servers[leader]
     if not me.is_leading:
         return True
@@ -88,6 +94,7 @@ def is_leader_up_to_date(state: State, leader: int) -> Verdict:
     reached_with={"start": "divergent", "servers": 3, "epochs": 2},
 )
 def is_longer_log_following(state: State, learner: int, leader: int) -> bool:
+    """Return whether a server with a higher zxid follows a leader with a higher epoch."""
     me, other = state.servers[learner], state.servers[leader]
     return (
         me.leader == leader
@@ -104,4 +111,5 @@ def has_election_ended(state: State) -> bool:
 
 @model.eventually(name="ElectionEndsEventually", needs=NEEDS_ELECTION_ONLY, exercised_by="ElectionEnded")
 def ends_eventually(state: State) -> bool:
+    """Return whether the election has ended, which every fair run must reach once faults stop."""
     return is_election_complete(state)

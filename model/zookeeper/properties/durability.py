@@ -1,7 +1,7 @@
-"""The guarantees about the past: committed transactions survive, discarded ones stay away.
+"""Durability: committed transactions survive a leader change, and discarded proposals never reappear.
 
-An epoch is *established* when a quorum has acknowledged its NEWLEADER; its *initial history* is what its leader
-has then. All of that is committed. Properties of epochs are judged for the latest one.
+An epoch is *established* when a quorum has acknowledged its NEWLEADER. Its *initial history* is the leader's
+history at that moment, all of which is then committed. The properties refer to the latest established epoch.
 """
 
 from __future__ import annotations
@@ -25,13 +25,16 @@ if TYPE_CHECKING:
 
 
 def list_committed_before(state: State, epoch: int) -> Txns:
-    """The committed transactions of epochs before ``epoch``, by zxid."""
+    """Return the committed transactions of epochs before ``epoch``, sorted by zxid."""
     return filter_before_epoch(sorted(state.ghosts.committed.value), epoch)
 
 
 @model.invariant(name="P1s", exercised_by="OldProposalCommitted")
 def p1s(state: State) -> Verdict:
-    """`InitialHistoryIntegrity` compares the initial histories themselves."""
+    """Check that the latest epoch's initial history has every committed transaction of earlier epochs.
+
+    The assertion InitialHistoryIntegrity compares the initial histories with each other.
+    """
     epoch = state.ghosts.established_epoch
     return broadcast_properties.check_p1s(
         epoch, state.ghosts.initial_history, list_committed_before(state, epoch)
@@ -40,9 +43,9 @@ def p1s(state: State) -> Verdict:
 
 @model.invariant(name="P2", over=server, exercised_by="OrphanDiscarded")
 def p2(state: State, server: int) -> Verdict:
-    """Nothing is claimed while no epoch is established without the proposal.
+    """Check that a server neither keeps nor delivers an earlier proposal that the latest epoch started without.
 
-    If the leader that has it returns first, it may win again, and the proposal is rightly committed.
+    Until such an epoch is established, the proposal's leader may be re-elected and legally commit it.
     """
     me, ghosts = state.servers[server], state.ghosts
     epoch = ghosts.established_epoch
@@ -55,7 +58,7 @@ def p2(state: State, server: int) -> Verdict:
 
 @model.invariant(name="LeaderLogCompleteness", over=voter)
 def leader_log_completeness(state: State, server: int) -> Verdict:
-    """A leader that a later one supersedes is not asked."""
+    """Check that a leader past discovery has all commits of earlier epochs. A superseded leader is exempt."""
     me, ghosts = state.servers[server], state.ghosts
     if me.role is not Role.LEADING or me.phase is Phase.DISCOVERY or me.epoch < ghosts.established_epoch:
         return True
@@ -66,36 +69,44 @@ def leader_log_completeness(state: State, server: int) -> Verdict:
 
 @model.invariant(name="CommittedLogMonotonicity", over=voter)
 def committed_log_monotonicity(state: State, server: int) -> Verdict:
+    """Check that the serving leader has applied, or queued to apply, every committed transaction."""
     me, ghosts = state.servers[server], state.ghosts
     if me.role is not Role.LEADING or me.phase is not Phase.BROADCAST or me.epoch != ghosts.established_epoch:
         return True
-    known = me.tree.log.extend(me.to_apply.value)
+    applied_or_queued = me.tree.log.extend(me.to_apply.value)
     return broadcast_properties.check_leader_completeness(
-        server, me.epoch, find_missing(sorted(ghosts.committed.value), known)
+        server, me.epoch, find_missing(sorted(ghosts.committed.value), applied_or_queued)
     )
 
 
 @model.invariant(name="CommittedLogDurability")
 def committed_log_durability(state: State) -> Verdict:
-    """One server may rightly be told to cut a transaction that others commit meanwhile; a quorum may not."""
+    """Check that every committed transaction is on the disks of a quorum.
+
+    A single server may legally truncate a transaction that the others commit meanwhile.
+    """
     for txn in sorted(state.ghosts.committed.value):
-        if where := describe_under_replication(state, txn):
-            return because(f"transaction {txn.zxid} was committed, and is on {where}")
+        if disks := describe_under_replication(state, txn):
+            return because(f"transaction {txn.zxid} was committed, and is on {disks}")
     return True
 
 
 def describe_under_replication(state: State, txn: Txn) -> str:
-    """The disks that have a transaction, in words; empty if they are a quorum's."""
+    """Describe the disks that hold ``txn`` if they are not a quorum; otherwise return an empty string."""
     holders = frozenset(sid for sid in voter(state.scope) if txn in state.servers[sid].disk.log)
     latest = state.changes.latest if state.changes else state.scope.configuration
-    if state.scope.rolls:  # a new list has no moment from which it counts: no quorum may be without
+    # A rolling restart has no activation point, so only require that no quorum lacks the transaction.
+    if state.scope.rolls:
         return format_disks(holders) if latest.quorums.contains_quorum(latest.voters - holders) else ""
     return "" if latest.quorums.contains_quorum(holders) else format_disks(holders & latest.voters)
 
 
 @model.invariant(name="CommitConsistency", over=server)
 def commit_consistency(state: State, server: int) -> Verdict:
-    """An observer begins to serve before it has applied what a DIFF brought, in every release."""
+    """Check that a server serving in the latest epoch has applied that epoch's initial history.
+
+    An observer is exempt until it catches up: in every release it starts serving before applying a DIFF.
+    """
     me, ghosts = state.servers[server], state.ghosts
     epoch = me.current_epoch
     if not me.is_participant and (me.steps or not me.to_apply.is_empty):
@@ -109,18 +120,18 @@ def commit_consistency(state: State, server: int) -> Verdict:
 
 @model.invariant(name="ProcessConsistency", over=learner_and_leader)
 def process_consistency(state: State, learner: int, leader: int) -> Verdict:
-    """Transactions that wait for the log thread count as logged."""
+    """Check that a synchronized learner's log is a prefix of its leader's. Queued writes count as logged."""
     me, other = state.servers[learner], state.servers[leader]
     if me.leader != leader or not _has_acked_newleader(me) or other.role is not Role.LEADING:
         return True
     if me.current_epoch != other.epoch:
         return True
-    mine, theirs = me.disk.log.txns + me.to_log.value, other.disk.log.txns + other.to_log.value
-    return broadcast_properties.check_process_consistency(learner, mine, leader, theirs)
+    learner_log, leader_log = me.disk.log.txns + me.to_log.value, other.disk.log.txns + other.to_log.value
+    return broadcast_properties.check_process_consistency(learner, learner_log, leader, leader_log)
 
 
 def _has_acked_newleader(me: Server) -> bool:
-    """True if a learner has acknowledged NEWLEADER of the leader it is connected with."""
+    """Return whether a learner has acknowledged its current leader's NEWLEADER."""
     if not me.connected or me.phase not in (Phase.SYNCHRONIZATION, Phase.BROADCAST):
         return False
     return me.phase is Phase.BROADCAST or (

@@ -1,7 +1,8 @@
-"""The end of a run, and the goals that must stay reachable, or be reached, once faults stop.
+"""Allowed terminal states, and liveness properties that must hold once faults stop.
 
-Servers that crashed start again and links heal: these are no faults but what ends them. The bounds on rounds
-and epochs are stated with `require_bound`, so a run that exhausts them is no violation.
+A ``recoverable`` goal must stay reachable without further faults; an ``eventually`` goal must be reached in every
+fair run. Restarts and healed partitions are not faults. The bounds on rounds and epochs use `require_bound`, so a
+run that exhausts them is not a violation.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def is_recovered(state: State) -> bool:
-    """True if one leader serves, and all others that run serve with it and have the same tree."""
+    """Return whether one leader is serving, and all other running servers follow it and have the same tree."""
     leaders = [me for me in state.servers.values() if is_serving_as(me, Role.LEADING)]
     if len(leaders) != 1:
         return False
@@ -32,7 +33,7 @@ def is_recovered(state: State) -> bool:
 
 
 def is_election_complete(state: State) -> bool:
-    """True if one server leads, no other names another leader, and none looks for one."""
+    """Return whether exactly one server leads, no server follows another one, and none is LOOKING."""
     leaders = [sid for sid, me in state.servers.items() if me.role is Role.LEADING]
     return (
         len(leaders) == 1
@@ -43,7 +44,7 @@ def is_election_complete(state: State) -> bool:
 
 @model.final
 def final(state: State) -> bool:
-    """A leader serves and all others with it, or the last epoch or round that the scope allows is spent."""
+    """The ensemble has recovered, or the run has used the last epoch or election round in the scope."""
     scope = state.scope
     if (is_election_complete if scope.phases == "election" else is_recovered)(state):
         return True
@@ -63,21 +64,25 @@ def _has_serving_leader(state: State) -> bool:
 
 @model.recoverable(name="Recovery", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
 def recovery(state: State) -> bool:
+    """Return whether a leader is serving with a quorum."""
     return _has_serving_leader(state)
 
 
 @model.recoverable(name="Progress", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
 def progress(state: State) -> bool:
+    """Return whether a leader is serving with a quorum and no proposal is outstanding."""
     return _has_serving_leader(state) and all(me.outstanding.first is None for me in state.servers.values())
 
 
 @model.recoverable(name="CatchUp", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast")
 def catch_up(state: State) -> bool:
+    """Return whether all running servers are serving and have caught up with the leader."""
     return is_recovered(state)
 
 
 @model.recoverable(name="ElectionTerminates", when=is_stable, exercised_by="LeaderElected")
 def election_terminates(state: State) -> bool:
+    """Return whether the election has ended with a single leader."""
     return is_election_complete(state)
 
 
@@ -87,7 +92,10 @@ def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the sam
 
 @model.recoverable(name="Join", over=server, when=_is_stable_for, exercised_by="LeaderElected")
 def join(state: State, server: int) -> bool:
-    """A server that cannot start is exempt: it is ``--absent``, or its own configuration does not list it."""
+    """Return whether a server is running and not LOOKING.
+
+    A server that cannot start is exempt: it is ``--absent``, or its own configuration does not list it.
+    """
     me = state.servers[server]
     if me.role is Role.DOWN:
         return server in state.scope.missing or server not in me.configuration.sids
@@ -98,4 +106,5 @@ def join(state: State, server: int) -> bool:
     name="RecoversEventually", when=is_stable, needs=NEEDS_ALL_PHASES, exercised_by="LeaderInBroadcast"
 )
 def recovers_eventually(state: State) -> bool:
+    """Return whether a leader is serving with a quorum, which every fair run must reach."""
     return _has_serving_leader(state)

@@ -1,4 +1,4 @@
-"""The disk, the memory and the vote of a server: each must be consistent in itself."""
+"""Consistency of one server's disk, memory and vote."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 @model.invariant(name="EpochFiles", over=server)
 def epoch_files(state: State, server: int) -> Verdict:
-    """The last transaction is asked about while the server is down: that is when it matters."""
+    """Check that currentEpoch <= acceptedEpoch, and that a stopped server's disk would allow it to start."""
     me = state.servers[server]
-    starts = me.current_epoch <= me.accepted_epoch and (me.role is not Role.DOWN or can_start(me))
-    return starts or because(
+    is_consistent = me.current_epoch <= me.accepted_epoch and (me.role is not Role.DOWN or can_start(me))
+    return is_consistent or because(
         f"server {server} cannot start: on its disk are acceptedEpoch {me.accepted_epoch}, "
         f"currentEpoch {me.current_epoch} and zxid {me.disk.zxid}"
     )
@@ -30,6 +30,7 @@ def epoch_files(state: State, server: int) -> Verdict:
 
 @model.invariant(name="MemDisk", over=server)
 def mem_disk(state: State, server: int) -> Verdict:
+    """Check that the history with which a LOOKING server votes is on its disk."""
     me = state.servers[server]
     if me.role is not Role.LOOKING:
         return True
@@ -42,6 +43,7 @@ def mem_disk(state: State, server: int) -> Verdict:
 
 @model.invariant(name="LogContiguity", over=server)
 def log_contiguity(state: State, server: int) -> Verdict:
+    """Check that a server's log has no gap within an epoch."""
     previous = ZERO_ZXID
     for txn in state.servers[server].disk.log:
         if txn.zxid != next_zxid(previous, txn.zxid.epoch):
@@ -52,16 +54,18 @@ def log_contiguity(state: State, server: int) -> Verdict:
 
 @model.step_property(name="EpochsMonotone", over=server)
 def epochs_monotone(before: State, after: State, server: int) -> Verdict:
-    had, has = before.servers[server], after.servers[server]
-    return had.accepted_epoch <= has.accepted_epoch and had.current_epoch <= has.current_epoch
+    """Check that a step decreases neither acceptedEpoch nor currentEpoch."""
+    old, new = before.servers[server], after.servers[server]
+    return old.accepted_epoch <= new.accepted_epoch and old.current_epoch <= new.current_epoch
 
 
 @model.invariant(name="NoVoteCircle", over=pair)
 def no_vote_circle(state: State, one: int, other: int) -> Verdict:
+    """Check that exactly one of two LOOKING servers' own votes beats the other."""
     a, b = state.servers[one], state.servers[other]
     if a.role is not Role.LOOKING or b.role is not Role.LOOKING:
         return True
-    mine, theirs = a.vote, b.vote
-    return is_better_vote(state.scope, mine, theirs) != is_better_vote(state.scope, theirs, mine) or because(
-        f"the votes {mine} and {theirs} beat each other"
+    first, second = a.vote, b.vote
+    return is_better_vote(state.scope, first, second) != is_better_vote(state.scope, second, first) or because(
+        f"the votes {first} and {second} beat each other"
     )

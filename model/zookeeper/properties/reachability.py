@@ -1,4 +1,4 @@
-"""Situations that some run must reach, so that no property holds merely because nothing happens."""
+"""Reachability goals: states that some run must reach, to show that the invariants do not hold vacuously."""
 
 from __future__ import annotations
 
@@ -17,22 +17,23 @@ if TYPE_CHECKING:
 
 
 NEEDS_ALL_PHASES: dict[str, int | str] = {"phases": "all"}
+# Bounds that allow a write, a leader crash and a new epoch.
 LEADER_CHANGE_BOUNDS: dict[str, int | str] = {"transactions": 1, "crashes": 1, "epochs": 3, "rounds": 2}
-"""Bounds that allow a write, the leader's crash, and a new epoch."""
 
 
 def is_serving_as(server: Server, role: Role) -> bool:
-    """True if a server is in the broadcast phase, in this role."""
+    """Return whether ``server`` has ``role`` and is in the broadcast phase."""
     return server.role is role and server.phase is Phase.BROADCAST
 
 
 def _is_proposed_in_run(txn: Txn) -> bool:
-    """True unless all servers began with the transaction."""
+    """Return whether ``txn`` was proposed during the run, as opposed to being in the initial log."""
     return not isinstance(txn.value, int) or txn.value > 0
 
 
 @model.goal(name="LeaderElected", over=voter)
 def leader_elected(state: State, leader: int) -> bool:
+    """Return whether ``leader`` is LEADING and a quorum has chosen it."""
     me = state.servers[leader]
     return me.is_leading and me.is_quorum(
         frozenset({leader, *(sid for sid in me.voters if state.servers[sid].leader == leader)})
@@ -41,11 +42,13 @@ def leader_elected(state: State, leader: int) -> bool:
 
 @model.goal(name="LeaderInBroadcast", over=voter, needs=NEEDS_ALL_PHASES)
 def leader_in_broadcast(state: State, leader: int) -> bool:
+    """Return whether ``leader`` is serving with a quorum."""
     return state.serves(leader)
 
 
 @model.goal(name="CommittedEverywhere", needs=NEEDS_ALL_PHASES)
 def committed_everywhere(state: State) -> bool:
+    """Return whether every server has delivered a transaction that was proposed during the run."""
     return all(any(map(_is_proposed_in_run, get_delivered(me))) for me in state.servers.values())
 
 
@@ -53,45 +56,53 @@ def committed_everywhere(state: State) -> bool:
     name="TwoEpochsEstablished", needs=NEEDS_ALL_PHASES, reached_with={"crashes": 1, "epochs": 3, "rounds": 2}
 )
 def two_epochs_established(state: State) -> bool:
-    """The epoch that the servers begin with, where they have a history, does not count."""
+    """Return whether two epochs were established during the run, not counting that of the initial log."""
     return state.ghosts.established_epoch >= (3 if state.scope.history else 2)
 
 
 def _kinds(queue: tuple[Packet | End, ...]) -> tuple[str, ...]:
+    """Return the class names of the packets on a link."""
     return tuple(type(packet).__name__ for packet in queue)
 
 
 def _link_starts_with(state: State, learner: int, leader: int, *kinds: str) -> bool:
+    """Return whether the next packets from ``leader`` to ``learner`` have the class names ``kinds``."""
     return state.links[learner][leader].view(_kinds)[: len(kinds)] == kinds
 
 
 @model.goal(name="EmptyDiff", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def empty_diff(state: State, learner: int, leader: int) -> bool:
+    """Return whether a DIFF without transactions is in transit to ``learner``."""
     return _link_starts_with(state, learner, leader, "Diff", "NewLeader")
 
 
 @model.goal(name="Diff", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def diff(state: State, learner: int, leader: int) -> bool:
+    """Return whether a DIFF with a committed transaction is in transit to ``learner``."""
     return _link_starts_with(state, learner, leader, "Diff", "Proposal", "Commit")
 
 
 @model.goal(name="Trunc", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def trunc(state: State, learner: int, leader: int) -> bool:
+    """Return whether a TRUNC without further transactions is in transit to ``learner``."""
     return _link_starts_with(state, learner, leader, "Trunc", "NewLeader")
 
 
 @model.goal(name="TruncAndDiff", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def trunc_and_diff(state: State, learner: int, leader: int) -> bool:
+    """Return whether a TRUNC followed by a committed transaction is in transit to ``learner``."""
     return _link_starts_with(state, learner, leader, "Trunc", "Proposal", "Commit")
 
 
 @model.goal(name="Snap", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def snap(state: State, learner: int, leader: int) -> bool:
+    """Return whether a SNAP is in transit to ``learner``."""
     return _link_starts_with(state, learner, leader, "Snap")
 
 
 @model.goal(name="CommitBeforeOwnLog", over=voter, needs=NEEDS_ALL_PHASES | {"grain": "fine"})
 def commit_before_own_log(state: State, leader: int) -> bool:
+    """Return whether a leader has committed a transaction that its own log thread has not yet written."""
     me = state.servers[leader]
     return me.role is Role.LEADING and any(
         txn in me.to_log.value for txn in (*me.to_apply.value, *me.tree.log.txns[-1:])
@@ -100,21 +111,24 @@ def commit_before_own_log(state: State, leader: int) -> bool:
 
 @model.goal(name="ApplyBeforeOwnLog", over=voter, needs=NEEDS_ALL_PHASES | {"grain": "fine"})
 def apply_before_own_log(state: State, follower: int) -> bool:
+    """Return whether a follower has applied a transaction that its log thread has not yet written."""
     me = state.servers[follower]
     return me.role is Role.FOLLOWING and any(txn in me.to_log.value for txn in me.tree.log.txns[-1:])
 
 
 @model.goal(name="OrphanDiscarded", over=voter, needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
 def orphan_discarded(state: State, server: int) -> bool:
+    """Return whether a follower serves in an epoch that started without some earlier proposal."""
     me, ghosts = state.servers[server], state.ghosts
     if not is_serving_as(me, Role.FOLLOWING) or me.current_epoch != ghosts.established_epoch:
         return False
-    known = ghosts.initial_history
-    return any(txn.zxid.epoch < me.current_epoch and txn not in known for txn in ghosts.proposed.value)
+    initial_history = ghosts.initial_history
+    return any(txn.zxid.epoch < me.current_epoch and txn not in initial_history for txn in ghosts.proposed.value)
 
 
 @model.goal(name="OldProposalCommitted", needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
 def old_proposal_committed(state: State) -> bool:
+    """Return whether the latest epoch's initial history ends in a proposal made earlier in the run."""
     ghosts = state.ghosts
     last = ghosts.initial_history.last
     return last is not None and _is_proposed_in_run(last) and last.zxid.epoch < ghosts.established_epoch
@@ -122,6 +136,7 @@ def old_proposal_committed(state: State) -> bool:
 
 @model.goal(name="JoinsDuringBroadcast", over=learner_and_leader, needs=NEEDS_ALL_PHASES)
 def joins_during_broadcast(state: State, learner: int, leader: int) -> bool:
+    """Return whether ``learner`` is synchronizing with a serving leader that has outstanding proposals."""
     me = state.servers[leader]
     joining = me.handlers[learner].stage in (Stage.SYNCED, Stage.NEWLEADER)
     return joining and me.phase is Phase.BROADCAST and me.outstanding.first is not None
@@ -129,11 +144,13 @@ def joins_during_broadcast(state: State, learner: int, leader: int) -> bool:
 
 @model.goal(name="DeposedLeaderStays", over=ordered_voters, needs=NEEDS_ALL_PHASES)
 def deposed_leader_stays(state: State, deposed: int, leader: int) -> bool:
+    """Return whether ``deposed`` still serves as leader while ``leader`` serves in a later epoch."""
     old, new = state.servers[deposed], state.servers[leader]
     return is_serving_as(old, Role.LEADING) and is_serving_as(new, Role.LEADING) and old.epoch < new.epoch
 
 
 @model.goal(name="ObserverServes", over=server, needs=NEEDS_ALL_PHASES | {"observers": 1})
 def observer_serves(state: State, server: int) -> bool:
+    """Return whether a serving observer has applied a transaction that was proposed during the run."""
     me = state.servers[server]
     return is_serving_as(me, Role.OBSERVING) and any(map(_is_proposed_in_run, me.tree.log))

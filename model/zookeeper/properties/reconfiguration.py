@@ -1,4 +1,4 @@
-"""The properties of an ensemble that changes; all others are asked of it too."""
+"""Properties specific to membership changes. All other properties also apply during reconfiguration."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ NEEDS_RECONFIG = NEEDS_MEMBERSHIP_CHANGE | {"change_by": "reconfig"}
 
 @model.invariant(name="QuorumsIntersect", needs=NEEDS_MEMBERSHIP_CHANGE)
 def quorums_intersect(state: State) -> Verdict:
-    """A set of servers is a quorum in force if each of them takes it for one: then they can elect a leader."""
+    """Check that any two sets of servers that could elect a leader intersect.
+
+    A set can elect a leader if each of its members considers the set a quorum.
+    """
     sets = map(frozenset, nonempty_subsets(state.scope.sids))
     in_force = [sids for sids in sets if all(state.servers[sid].is_quorum(sids) for sid in sids)]
     for one, other in combinations(in_force, 2):
@@ -37,10 +40,11 @@ def quorums_intersect(state: State) -> Verdict:
 
 @model.invariant(name="OnePendingChange", over=server, needs=NEEDS_RECONFIG)
 def one_pending_change(state: State, server: int) -> Verdict:
+    """Check that a leader has at most one outstanding reconfig proposal."""
     pending = [
-        each.txn.zxid
-        for each in state.servers[server].outstanding.value
-        if get_proposed_configuration(each.txn)
+        proposal.txn.zxid
+        for proposal in state.servers[server].outstanding.value
+        if get_proposed_configuration(proposal.txn)
     ]
     return len(pending) < 2 or because(
         f"server {server} has proposed the changes {join_with_and(pending)} at once"
@@ -49,17 +53,21 @@ def one_pending_change(state: State, server: int) -> Verdict:
 
 @model.invariant(name="ConfigurationCommitted", over=server, needs=NEEDS_RECONFIG)
 def configuration_committed(state: State, server: int) -> Verdict:
-    own = state.servers[server].configuration
+    """Check that a server's active configuration is a static list or one that a leader committed."""
+    active = state.servers[server].configuration
     return (
-        own.version == ZERO_ZXID
-        or own in state.changed.activated
-        or because(f"server {server} goes by {own} alone, and transaction {own.version} is not committed")
+        active.version == ZERO_ZXID
+        or active in state.changed.activated
+        or because(f"server {server} goes by {active} alone, and transaction {active.version} is not committed")
     )
 
 
 @model.invariant(name="CutChangeForgotten", over=server, needs=NEEDS_RECONFIG)
 def cut_change_forgotten(state: State, server: int) -> Verdict:
-    """Nothing is claimed between TRUNC and NEWLEADER, where the file is still there: its server cannot win then."""
+    """Check that a serving server has dropped any pending reconfig that its epoch started without.
+
+    Between TRUNC and NEWLEADER, zoo.cfg.dynamic.next still exists, but the server cannot win an election then.
+    """
     me = state.servers[server]
     seen = me.configurations[-1]
     if seen.version == ZERO_ZXID or seen in state.changed.activated or me.phase is not Phase.BROADCAST:
@@ -71,15 +79,16 @@ def cut_change_forgotten(state: State, server: int) -> Verdict:
 
 @model.invariant(name="ConfigurationCurrent", over=server, needs=NEEDS_RECONFIG)
 def configuration_current(state: State, server: int) -> Verdict:
+    """Check that a serving server uses the last configuration that it applied, or a later one."""
     me = state.servers[server]
     if me.phase is not Phase.BROADCAST:
         return True
-    own = me.configuration
-    due = [state.scope.configuration, *filter(None, map(get_proposed_configuration, me.tree.log))][-1]
+    active = me.configuration
+    applied = [state.scope.configuration, *filter(None, map(get_proposed_configuration, me.tree.log))][-1]
     return (
-        own.version > due.version
-        or not own.differs_from(due)
-        or because(f"server {server} has applied {due}, and goes by {own}")
+        active.version > applied.version
+        or not active.differs_from(applied)
+        or because(f"server {server} has applied {applied}, and goes by {active}")
     )
 
 
@@ -90,11 +99,13 @@ def _serves_without_pending_change(state: State, leader: int) -> bool:
 
 @model.recoverable(name="ChangeEnds", when=is_stable, needs=NEEDS_MEMBERSHIP_CHANGE)
 def change_ends(state: State) -> bool:
+    """Return whether some leader is serving with no membership change pending."""
     return any(_serves_without_pending_change(state, sid) for sid in state.scope.sids)
 
 
 @model.goal(name="Reconfigured", over=server, needs=NEEDS_MEMBERSHIP_CHANGE)
 def reconfigured(state: State, leader: int) -> bool:
+    """Return whether ``leader`` is serving with a configuration other than the initial one, and none pending."""
     return _serves_without_pending_change(state, leader) and state.servers[leader].configuration.differs_from(
         state.scope.configuration
     )

@@ -1,4 +1,4 @@
-"""Acknowledgements of a proposal, counted by its leader, and the commit (``Leader.processAck``, ``tryToCommit``)."""
+"""The leader's ACK counting and commit logic (``Leader.processAck``, ``tryToCommit``)."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def counts_toward_quorum(me: Server, sid: int) -> bool:
-    """True if an answer of this server counts towards a quorum: a voter's does."""
+    """Return whether a reply from ``sid`` counts toward a quorum, which normally means that it is a voter."""
     return sid in me.voters or me.scope.switches.counts_observers
 
 
@@ -34,42 +34,42 @@ def process_ack(me: Server, sid: int, zxid: Zxid, out: Outbox) -> None:
         proposal is not None, lambda: f"server {sid} acknowledges {zxid}, which is not outstanding"
     )
     if proposal is None or not (
-        counts_toward_quorum(me, sid) or any(sid in each.voters for each in proposal.needs or ())
+        counts_toward_quorum(me, sid) or any(sid in config.voters for config in proposal.needs or ())
     ):
         return
     proposal = proposal.with_acks(proposal.acks | {sid})
-    waits = zxid != first and me.scope.switches.commit_order is CommitOrder.IN_ORDER
-    if waits or not has_all_quorums(me, proposal):
+    must_wait = zxid != first and me.scope.switches.commit_order is CommitOrder.IN_ORDER
+    if must_wait or not has_all_quorums(me, proposal):
         me.outstanding.replace(proposal)
         return
     commit_proposal(me, proposal, out)
-    if get_proposed_configuration(proposal.txn):  # those behind it may have had their quorums earlier
+    if get_proposed_configuration(proposal.txn):  # proposals behind a reconfig may already have their quorums
         for waiting in takewhile(
-            lambda each: me.may_commit and has_all_quorums(me, each), me.outstanding.value
+            lambda queued: me.may_commit and has_all_quorums(me, queued), me.outstanding.value
         ):
             commit_proposal(me, waiting, out)
 
 
 def has_all_quorums(me: Server, proposal: Outstanding) -> bool:
-    """True if enough servers have acknowledged a proposal (``hasAllQuorums``)."""
+    """Return whether a quorum of each required configuration has acknowledged a proposal (``hasAllQuorums``)."""
     return all(
-        each.quorums.contains_quorum(proposal.acks)
-        for each in proposal.needs or me.configurations
-        if not (me.scope.switches.drops_old_quorum and each.version < me.configuration.version)
+        config.quorums.contains_quorum(proposal.acks)
+        for config in proposal.needs or me.configurations
+        if not (me.scope.switches.drops_old_quorum and config.version < me.configuration.version)
     )
 
 
 def has_committed(me: Server, zxid: Zxid) -> bool:
-    """True if every proposal up to ``zxid`` is committed: then a client's ``sync`` is over (``processSync``)."""
+    """Return whether all proposals up to ``zxid`` are committed, which completes a client sync (``processSync``)."""
     return me.outstanding.first is None or me.last_committed >= zxid
 
 
 def commit_proposal(me: Server, proposal: Outstanding, out: Outbox) -> None:
-    """Tell everybody that a proposal is committed (``Leader.commit``, ``inform``, ``commitAndActivate``)."""
-    txn, new = proposal.txn, get_proposed_configuration(proposal.txn)
+    """Commit a proposal and notify all learners (``Leader.commit``, ``inform``, ``commitAndActivate``)."""
+    txn, new_config = proposal.txn, get_proposed_configuration(proposal.txn)
     me.outstanding.remove(txn.zxid)
     me.last_committed = txn.zxid
-    designated = commit_configuration(me, new, proposal.acks, out) if new else None
+    designated = commit_configuration(me, new_config, proposal.acks, out) if new_config else None
     to_followers, to_observers = Commit(txn.zxid, designated=designated), Inform(txn, designated=designated)
     for learner in me.list_learners(*FORWARDING_STAGES):
         out.send(learner, to_followers if me.treats_as_follower(learner) else to_observers)

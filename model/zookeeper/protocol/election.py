@@ -1,7 +1,7 @@
-"""The election: the handling of one notification, and the end of a round (``FastLeaderElection``).
+"""``FastLeaderElection``: starting a round, handling a notification, and deciding on a leader.
 
-A server counts its own vote at once; in the code it arrives a little later, through the loopback. Everything
-else is as there, including that replies to whoever asks do not wait for the thread that looks for a leader.
+The model counts a server's own vote immediately, whereas in Java it arrives shortly afterwards through the loopback
+queue. Everything else follows the Java code, including that replies do not wait for the election thread.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def is_better_vote(scope: Scope, new: Vote, current: Vote, quorums: QuorumVerifier | None = None) -> bool:
-    """True if a vote is better than another (``totalOrderPredicate``); one for a server without weight never is."""
+    """Return whether ``new`` beats ``current`` (``totalOrderPredicate``). A vote for a zero-weight voter never does."""
     quorums = quorums or scope.quorums
     if new.leader in quorums.voters and not quorums.weight(new.leader):
         return False
@@ -47,14 +47,14 @@ def is_better_vote(scope: Scope, new: Vote, current: Vote, quorums: QuorumVerifi
 
 
 def prefers_vote(me: Server, new: Vote, current: Vote) -> bool:
-    """True if a vote is better than another, by the weights that this server goes by."""
+    """Return whether ``new`` beats ``current``, using the weights of this server's configuration."""
     return is_better_vote(me.scope, new, current, me.configuration.quorums)
 
 
 def start_round(me: Server, out: Outbox) -> None:
-    """Begin a new round with a vote for oneself, if one may vote (``lookForLeader``).
+    """Start a new election round, and send the initial vote to all voters (``lookForLeader``).
 
-    Who is a quorum alone needs no other vote: its own comes back to it through the loopback, and is counted.
+    A server that is a quorum by itself can finalize at once, since its own vote is counted.
     """
     require_bound(me.round < me.scope.rounds)
     me.round += 1
@@ -63,14 +63,15 @@ def start_round(me: Server, out: Outbox) -> None:
     me.finalizing = can_finalize(me, me.recvset)
 
 
+# An observer's vote, which every other vote beats.
 NULL_VOTE = Vote(0, ZERO_ZXID, -1)
-"""the vote of a server that may not vote; every other is better"""
 
 
 def make_initial_vote(me: Server) -> Vote:
-    """The first vote of a server in a round: for itself, if it may vote (``getInitId``).
+    """Return a server's first vote in a round: for itself if it is a voter (``getInitId``).
 
-    A follower that is no member votes for nobody, with its own zxid and epoch: it supports no server that knows less.
+    A participant outside the configuration votes for id -1 with its own zxid and epoch, so it never supports a
+    server with an older history.
     """
     if me.sid in me.configuration.voters:
         return me.vote
@@ -78,169 +79,177 @@ def make_initial_vote(me: Server) -> Vote:
 
 
 def ensure_round_started(me: Server, out: Outbox) -> None:
-    """Begin a round if a server looks for a leader and takes part in none: the main loop (``QuorumPeer.run``)."""
+    """Start a round if the server is LOOKING and not yet in one (the main loop of ``QuorumPeer.run``)."""
     if me.role is Role.LOOKING and me.proposal is None:
         start_round(me, out)
 
 
 def send_notifications(me: Server, out: Outbox) -> None:
-    """Send the current vote to every voter (``sendNotifications``)."""
+    """Send the current vote to every other voter (``sendNotifications``)."""
     for sid in me.voters:
         if sid != me.sid:
             out.notify(sid, make_notification(me))
 
 
 def make_notification(me: Server) -> Notification:
-    """The notification that a server answers with: its candidate, or the leader that it has."""
+    """Build the notification that a server sends: its proposed vote, or its final vote once it has a leader."""
     vote, round_ = (me.elected.vote, me.elected.round) if me.elected else (get_proposed_vote(me), me.round)
     return Notification(vote, round_, me.role, configuration=me.configuration if me.membership else None)
 
 
 def get_proposed_vote(me: Server) -> Vote:
-    """The vote of a server that looks for a leader."""
-    assert me.proposal is not None  # noqa: S101 - it takes part in a round
+    """Return the current vote of a server that is in an election round."""
+    assert me.proposal is not None  # noqa: S101 - set by start_round
     return me.proposal
 
 
-def on_notification(me: Server, sender: int, n: Notification, out: Outbox) -> None:
-    """Answer a notification, and if this server looks for a leader, count it (``WorkerReceiver.run``).
+def on_notification(me: Server, sender: int, notification: Notification, out: Outbox) -> None:
+    """Reply to a notification and, if this server is LOOKING, count the vote (``WorkerReceiver.run``).
 
-    A vote for somebody who may not lead is not counted (``validVoter``), nor one that brings other members.
+    A vote for a non-voter is ignored (``validVoter``). A notification with a newer, different configuration
+    restarts the election instead of being counted.
     """
-    if n.configuration and me.role is Role.LOOKING and adopt_configuration(me, n.configuration):
+    if notification.configuration and me.role is Role.LOOKING and adopt_configuration(me, notification.configuration):
         clear_role_state(me)
         start_round(me, out)
     elif sender not in me.voters:
-        if (
-            n.role is Role.LOOKING or not me.membership
-        ):  # two that were removed would answer each other for ever
+        # Without this condition, two removed servers would reply to each other forever.
+        if notification.role is Role.LOOKING or not me.membership:
             out.notify(sender, make_notification(me))
     elif me.role is not Role.LOOKING:
-        if n.role is Role.LOOKING and me.scope.switches.answers_candidates:
+        if notification.role is Role.LOOKING and me.scope.switches.answers_candidates:
             out.notify(sender, make_notification(me))
-    elif n.vote.leader not in me.voters:
+    elif notification.vote.leader not in me.voters:
         return
-    elif n.role is Role.LOOKING:
-        on_looking_notification(me, sender, n, out)
-    elif n.role in (Role.FOLLOWING, Role.LEADING):
-        on_decided_notification(me, sender, n, out)
+    elif notification.role is Role.LOOKING:
+        on_looking_notification(me, sender, notification, out)
+    elif notification.role in (Role.FOLLOWING, Role.LEADING):
+        on_decided_notification(me, sender, notification, out)
 
 
 def on_truncated_notification(me: Server) -> None:
-    """Half a notification has come, and then the connection was over (``WorkerReceiver.run``)."""
+    """Handle a connection that closed in the middle of a notification (``WorkerReceiver.run``, ZOOKEEPER-3769)."""
     if not me.scope.switches.ignores_cut_votes:
         me.deaf = True
 
 
-def on_looking_notification(me: Server, sender: int, n: Notification, out: Outbox) -> None:
-    """A server that looks for a leader has voted."""
-    mine = get_proposed_vote(me)
-    if n.round < me.round:
+def on_looking_notification(me: Server, sender: int, notification: Notification, out: Outbox) -> None:
+    """Count a vote from a LOOKING server, and switch to its round and candidate if they are better."""
+    own = get_proposed_vote(me)
+    if notification.round < me.round:
         out.notify(sender, make_notification(me))
         return
-    if me.finalizing and not prefers_vote(me, n.vote, mine):
+    if me.finalizing and not prefers_vote(me, notification.vote, own):
         return
     me.finalizing = False
-    if n.round > me.round:
-        me.round = n.round
+    if notification.round > me.round:
+        me.round = notification.round
         for sid in me.recvset:
             me.recvset[sid] = None
-        mine = make_initial_vote(me)
-        me.proposal = n.vote if prefers_vote(me, n.vote, mine) else mine
+        own = make_initial_vote(me)
+        me.proposal = notification.vote if prefers_vote(me, notification.vote, own) else own
         send_notifications(me, out)
-    elif prefers_vote(me, n.vote, mine):
-        me.proposal = n.vote
+    elif prefers_vote(me, notification.vote, own):
+        me.proposal = notification.vote
         send_notifications(me, out)
-    me.recvset[sender] = n
+    me.recvset[sender] = notification
     prune_losing_votes(me)
     me.finalizing = can_finalize(me, me.recvset)
 
 
 def prune_losing_votes(me: Server) -> None:
-    """Forget what others have voted for themselves: this server's vote only gets better, so it can never count again.
+    """Drop recorded self-votes that differ from this server's vote (a state-space reduction).
 
-    A vote for somebody else may: a server that joins a leader counts those as well.
+    The server's vote only improves within a round, so these can never count again. Votes for a third server must
+    stay, because they also count when joining an elected leader.
     """
     if me.scope.reduced and me.scope.switches.decides_by_quorum:
-        for sid, n in me.recvset.items():
-            if n is not None and is_self_vote(n, sid) and n.vote != me.proposal:
+        for sid, notification in me.recvset.items():
+            if notification is not None and is_self_vote(notification, sid) and notification.vote != me.proposal:
                 me.recvset[sid] = None
 
 
-def is_self_vote(n: Notification, sender: int) -> bool:
-    """True if a server that looks for a leader has voted for itself."""
-    return n.role is Role.LOOKING and n.vote.leader == sender
+def is_self_vote(notification: Notification, sender: int) -> bool:
+    """Return whether the notification is a LOOKING sender's vote for itself."""
+    return notification.role is Role.LOOKING and notification.vote.leader == sender
 
 
 def without_futile(
-    n: Notification | None, sender: int, round_: int, proposal: Vote, scope: Scope
+    notification: Notification | None, sender: int, round_: int, proposal: Vote, scope: Scope
 ) -> Notification | None:
-    """``n``, unless it would change nothing at a candidate with this proposal, now or later in this round."""
+    """Return ``None`` if the notification is a self-vote that lost to ``proposal`` in this round, else keep it.
+
+    The receiver's vote only improves within a round, so it would ignore such a notification at any later time.
+    """
     futile = (
-        n is not None
-        and is_self_vote(n, sender)
-        and n.round == round_
-        and n.vote != proposal
-        and not is_better_vote(scope, n.vote, proposal)
+        notification is not None
+        and is_self_vote(notification, sender)
+        and notification.round == round_
+        and notification.vote != proposal
+        and not is_better_vote(scope, notification.vote, proposal)
     )
-    return None if futile else n
+    return None if futile else notification
 
 
 def can_finalize(me: Server, votes: Mapping[int, Notification | None]) -> bool:
-    """True if the votes suffice for the candidate of this server: it waits for a better one, then the election ends."""
+    """Return whether this server's candidate has enough votes to begin the finalize wait."""
     if not me.scope.switches.decides_by_quorum:
         return all(votes[sid] is not None for sid in me.voters if sid != me.sid)
     return has_quorum(me, votes)
 
 
 def has_quorum(me: Server, votes: Mapping[int, Notification | None]) -> bool:
-    """True if a quorum votes for the candidate of this server, its own vote included.
+    """Return whether a quorum, counting this server, votes for this server's candidate.
 
-    Who has joined that candidate in this round counts as well (``Vote.equals``).
+    Servers that already follow the candidate in this round also count (``Vote.equals``).
     """
-    same = frozenset(sid for sid, n in votes.items() if n is not None and n.vote == me.proposal)
+    same = frozenset(sid for sid, notification in votes.items() if notification is not None and notification.vote == me.proposal)
     own = frozenset({me.sid}) if me.sid in me.voters else frozenset()
     return me.is_quorum(same | own)
 
 
-def on_decided_notification(me: Server, sender: int, n: Notification, out: Outbox) -> None:
-    """A server that has a leader says which: join it, if a quorum says the same and the leader itself does.
+def on_decided_notification(me: Server, sender: int, notification: Notification, out: Outbox) -> None:
+    """Handle a vote from a FOLLOWING or LEADING server: join its leader if a quorum and that leader confirm it.
 
-    If not, the own vote is sent again after a while, to this server too, which then counts again.
+    Otherwise the server keeps looking. It later resends its vote, and the sender's reply is counted again.
     """
     if me.finalizing:
-        if not prefers_vote(me, n.vote, get_proposed_vote(me)):
+        if not prefers_vote(me, notification.vote, get_proposed_vote(me)):
             return
         me.finalizing = False
-    if n.round == me.round:
-        me.recvset[sender] = n
-        if quorum_agrees(me, me.recvset, n, by_epoch=False) and is_leader_confirmed(me, me.recvset, n):
-            leave_election(me, n, out)
+    if notification.round == me.round:
+        me.recvset[sender] = notification
+        if quorum_agrees(me, me.recvset, notification, by_epoch=False) and is_leader_confirmed(me, me.recvset, notification):
+            leave_election(me, notification, out)
             return
-    me.outofelection[sender] = n
-    if quorum_agrees(me, me.outofelection, n, by_epoch=True) and is_leader_confirmed(me, me.outofelection, n):
+    me.outofelection[sender] = notification
+    if quorum_agrees(me, me.outofelection, notification, by_epoch=True) and is_leader_confirmed(me, me.outofelection, notification):
         own_round.check(
-            n.vote.leader != me.sid or n.round == me.round,
-            lambda: f"server {me.sid} leads by votes of round {n.round}, and is in round {me.round}",
+            notification.vote.leader != me.sid or notification.round == me.round,
+            lambda: f"server {me.sid} leads by votes of round {notification.round}, and is in round {me.round}",
         )
-        me.round = n.round
-        leave_election(me, n, out)
+        me.round = notification.round
+        leave_election(me, notification, out)
         return
     me.finalizing = can_finalize(me, me.recvset)
 
 
 def quorum_agrees(
-    me: Server, votes: Mapping[int, Notification | None], n: Notification, *, by_epoch: bool
+    me: Server, votes: Mapping[int, Notification | None], notification: Notification, *, by_epoch: bool
 ) -> bool:
-    """True if a quorum has the same vote as ``n`` (``Vote.equals``); in this round a candidate's own counts too."""
+    """Return whether a quorum of ``votes`` equals the notification's vote (``Vote.equals``).
+
+    ``by_epoch`` is for votes from any round (``outofelection``) and also compares peer epochs. Without it, the
+    votes are from this round, and the server's own vote counts too.
+    """
     strict = me.scope.switches.vote_equality is VoteEquality.STRICT
 
     def same(other: Notification) -> bool:
         if strict or other.role is Role.LOOKING:
-            return other.vote == n.vote and other.round == n.round
+            return other.vote == notification.vote and other.round == notification.round
         if by_epoch:
-            return other.vote.leader == n.vote.leader and other.vote.epoch == n.vote.epoch
-        return other.vote.leader == n.vote.leader
+            return other.vote.leader == notification.vote.leader and other.vote.epoch == notification.vote.epoch
+        return other.vote.leader == notification.vote.leader
 
     others = frozenset(sid for sid, other in votes.items() if other is not None and same(other))
     if by_epoch or me.sid not in me.voters:
@@ -250,22 +259,22 @@ def quorum_agrees(
 
 
 def may_join(me: Server, sids: frozenset[int]) -> bool:
-    """True if a server joins a leader whom these servers name (``getVoteTracker``)."""
+    """Return whether votes from ``sids`` are enough to join an elected leader (``getVoteTracker``)."""
     if me.scope.switches.joins_by_committed:
         return me.configuration.quorums.contains_quorum(sids)
     return me.is_quorum(sids)
 
 
-def is_leader_confirmed(me: Server, votes: Mapping[int, Notification | None], n: Notification) -> bool:
-    """True if the proposed leader says itself that it leads (``checkLeader``)."""
-    if n.vote.leader == me.sid:
-        return me.round == n.round or not me.scope.switches.checks_round
-    said = votes.get(n.vote.leader)
-    return said is not None and said.role is Role.LEADING
+def is_leader_confirmed(me: Server, votes: Mapping[int, Notification | None], notification: Notification) -> bool:
+    """Return whether the notification's candidate itself reports that it is LEADING (``checkLeader``)."""
+    if notification.vote.leader == me.sid:
+        return me.round == notification.round or not me.scope.switches.checks_round
+    from_leader = votes.get(notification.vote.leader)
+    return from_leader is not None and from_leader.role is Role.LEADING
 
 
 def finalize(me: Server, out: Outbox) -> None:
-    """No better vote has come for a while: the election is over (``finalizeWait``)."""
+    """End the election because no better vote arrived in time (``finalizeWait``)."""
     require(me.role is Role.LOOKING and me.finalizing)
     decision_support.check(
         has_quorum(me, me.recvset),
@@ -276,11 +285,11 @@ def finalize(me: Server, out: Outbox) -> None:
     leave_election(me, Notification(get_proposed_vote(me), me.round, Role.LOOKING), out)
 
 
-def leave_election(me: Server, n: Notification, out: Outbox) -> None:
-    """Take the role that the vote means, and forget the candidates (``setPeerState``, ``leaveInstance``)."""
+def leave_election(me: Server, notification: Notification, out: Outbox) -> None:
+    """Clear the election state and take the role that the vote implies (``setPeerState``, ``leaveInstance``)."""
     for sid in me.recvset:
         me.recvset[sid] = me.outofelection[sid] = None
     me.proposal = None
     me.finalizing = False
-    me.elected = Notification(n.vote, n.round, Role.LOOKING)
-    take_role(me, n.vote.leader, out)
+    me.elected = Notification(notification.vote, notification.round, Role.LOOKING)
+    take_role(me, notification.vote.leader, out)

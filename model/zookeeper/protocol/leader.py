@@ -1,8 +1,7 @@
-"""A leader: from winning the election to committing transactions (``Leader``, ``LearnerHandler``).
+"""The leader's side of discovery, synchronization and broadcast (``Leader``, ``LearnerHandler``).
 
-Each function is what the leader does with one packet of one learner, on its own fields. A handler's waits (for
-the epoch, for its acknowledgement, for the acknowledgement of NEWLEADER) are stages: whoever completes a quorum
-lets all handlers that wait for it go on.
+In Java, a ``LearnerHandler`` thread blocks until a quorum has sent FOLLOWERINFO, ACKEPOCH or the ACK of NEWLEADER.
+Here each wait is a `Stage`, and the packet that completes a quorum advances all waiting handlers.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ if TYPE_CHECKING:
 
 
 def become_leader(me: Server, out: Outbox) -> None:
-    """The election is over and this server leads: wait for learners (``Leader.lead``)."""
+    """Enter LEADING and start discovery with this server's own accepted epoch (``Leader.lead``)."""
     me.role = Role.LEADING
     me.phase = Phase.DISCOVERY
     if me.scope.tells_files_apart and me.scope.switches.saves_before_leading:
@@ -49,7 +48,7 @@ def become_leader(me: Server, out: Outbox) -> None:
 
 
 def resign(me: Server, out: Outbox) -> None:
-    """Stop leading and look for a leader (``Leader.shutdown``)."""
+    """Close all learner connections and stop leading (``Leader.shutdown``)."""
     require(me.is_leading)
     for sid in me.handlers:
         out.close(sid)
@@ -57,7 +56,7 @@ def resign(me: Server, out: Outbox) -> None:
 
 
 def take_role(me: Server, leader: int, out: Outbox) -> None:
-    """Lead, or follow the server that does."""
+    """Become the leader if ``leader`` is this server, and otherwise its learner."""
     if leader == me.sid:
         become_leader(me, out)
     else:
@@ -65,7 +64,7 @@ def take_role(me: Server, leader: int, out: Outbox) -> None:
 
 
 def end_role(me: Server, out: Outbox) -> None:
-    """Shut down and look for a leader, unless a change has designated one (``QuorumPeer.updateServerState``)."""
+    """Shut down and enter LOOKING, unless a reconfig designated the next leader (``QuorumPeer.updateServerState``)."""
     successor, elected = (me.membership.successor, me.elected) if me.membership else (None, None)
     shut_down(me)
     become_looking(me)
@@ -76,13 +75,13 @@ def end_role(me: Server, out: Outbox) -> None:
         take_role(me, successor, out)
 
 
-def keeps_quorum(me: Server, heard: frozenset[int]) -> bool:
-    """True if a leader that hears from these learners goes on leading; observers do not count (``Leader.lead``)."""
-    return me.is_quorum(heard | {me.sid})
+def keeps_quorum(me: Server, responsive: frozenset[int]) -> bool:
+    """Return whether the leader and its ``responsive`` learners form a quorum of voters (``Leader.lead``)."""
+    return me.is_quorum(responsive | {me.sid})
 
 
 def drop_learner(me: Server, learner: int, out: Outbox) -> None:
-    """The connection with a learner is over; its earlier answers still count."""
+    """Close the connection to a learner. Its earlier replies still count toward quorums."""
     handler = me.handlers[learner]
     require(handler.stage is not Stage.ABSENT)
     out.close(learner)
@@ -96,7 +95,7 @@ def drop_learner(me: Server, learner: int, out: Outbox) -> None:
 
 
 def on_followerinfo(me: Server, learner: int, packet: FollowerInfo, out: Outbox) -> None:
-    """Learn the epoch that a learner accepted last; with a quorum of them, propose a later one."""
+    """Handle FOLLOWERINFO: record the learner's accepted epoch, and propose a new epoch once there is a quorum."""
     require(me.is_leading)
     me.handlers[learner].stage = Stage.INFO
     if packet.version is not None and packet.version > me.configuration.version:
@@ -110,7 +109,7 @@ def on_followerinfo(me: Server, learner: int, packet: FollowerInfo, out: Outbox)
 
 
 def record_accepted_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
-    """Note an accepted epoch, and tell waiting learners the new one once it is decided (``getEpochToPropose``)."""
+    """Record a server's accepted epoch, and send LEADERINFO once the new epoch is decided (``getEpochToPropose``)."""
     if not is_epoch_decided(me):
         if me.scope.switches.epoch_files:
             me.epoch = max(me.epoch, accepted + 1)
@@ -131,17 +130,17 @@ def record_accepted_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> N
 
 
 def is_epoch_decided(me: Server) -> bool:
-    """True if a quorum, this server included, has told the epoch that it accepted (``waitingForNewEpoch``)."""
+    """Return whether a quorum, including the leader, has reported its accepted epoch (``waitingForNewEpoch``)."""
     return me.phase is not Phase.DISCOVERY or is_discovery_quorum(me, me.connecting)
 
 
 def is_discovery_quorum(me: Server, sids: frozenset[int]) -> bool:
-    """True if these servers suffice for a new epoch: this one, and a quorum of the committed configuration."""
+    """Return whether ``sids`` contains the leader and a quorum of the committed configuration."""
     return me.sid in sids and me.configuration.quorums.contains_quorum(sids)
 
 
 def on_ackepoch(me: Server, learner: int, packet: AckEpoch, out: Outbox) -> None:
-    """A learner accepted the epoch; with a quorum of them, synchronization begins."""
+    """Handle ACKEPOCH: record the learner's last zxid, and start synchronization once there is a quorum."""
     require(me.handlers[learner].stage is Stage.EPOCH)
     me.handlers[learner].reported = packet.zxid
     me.handlers[learner].stage = Stage.ACKED
@@ -149,11 +148,15 @@ def on_ackepoch(me: Server, learner: int, packet: AckEpoch, out: Outbox) -> None
 
 
 def record_epoch_ack(me: Server, sid: int, epoch: int | None, zxid: Zxid, out: Outbox) -> None:
-    """Note that a server accepted the epoch; do without one that knows more than this one (``waitForEpochAck``)."""
+    """Count a server's ACKEPOCH, and sync the waiting learners once there is a quorum (``waitForEpochAck``).
+
+    A learner with a more recent history than the leader's is dropped. ``epoch`` is ``None`` if the learner had
+    already accepted the new epoch; such a reply does not count.
+    """
     if me.phase is Phase.DISCOVERY:
         if epoch is not None:
-            mine = (me.current_epoch, me.tree.zxid)
-            if (epoch, zxid) > mine and me.scope.switches.checks_recency and me.scope.switches.epoch_files:
+            leader_summary = (me.current_epoch, me.tree.zxid)
+            if (epoch, zxid) > leader_summary and me.scope.switches.checks_recency and me.scope.switches.epoch_files:
                 drop_learner(me, sid, out)
                 return
             if counts_toward_quorum(me, sid):
@@ -174,33 +177,33 @@ def record_epoch_ack(me: Server, sid: int, epoch: int | None, zxid: Zxid, out: O
 
 
 def sync_learner(me: Server, learner: int, out: Outbox) -> None:
-    """Send a learner the transactions that it lacks, and from now on every proposal (``startForwarding``)."""
+    """Send a learner the transactions that it lacks, and start forwarding proposals (``startForwarding``)."""
     handler = me.handlers[learner]
     handler.stage = Stage.SYNCED
     if not me.scope.switches.queues_newleader:
         send_newleader(me, learner, out)
-    chosen = plan_sync(me, handler.reported)
-    for packet in chosen.packets:
+    sync_plan = plan_sync(me, handler.reported)
+    for packet in sync_plan.packets:
         out.send(learner, packet)
     if me.scope.switches.spares_committed:
         me.outstanding.value = tuple(
-            each.with_acks(each.acks - {learner}) if each.txn.zxid > chosen.last_seen else each
-            for each in me.outstanding.value
+            pending.with_acks(pending.acks - {learner}) if pending.txn.zxid > sync_plan.last_seen else pending
+            for pending in me.outstanding.value
         )
-    if me.last_proposed > chosen.last_seen:
+    if me.last_proposed > sync_plan.last_seen:
         for packet in make_commit_packets(
-            tuple(txn for txn in me.to_apply.value if txn.zxid > chosen.last_seen)
+            tuple(txn for txn in me.to_apply.value if txn.zxid > sync_plan.last_seen)
         ):
             out.send(learner, packet)
         if me.treats_as_follower(learner) and me.scope.switches.forwards_outstanding:
             for proposal in me.outstanding.value:
-                if proposal.txn.zxid > chosen.last_seen:
+                if proposal.txn.zxid > sync_plan.last_seen:
                     out.send(learner, Proposal(proposal.txn))
     handler.reported = ZERO_ZXID
 
 
 def send_newleader(me: Server, learner: int, out: Outbox) -> None:
-    """Close the initial history; other threads may have slipped proposals in before (``LearnerHandler.run``)."""
+    """Send NEWLEADER. In a separate step, because forwarded proposals can precede it (``LearnerHandler.run``)."""
     handler = me.handlers[learner]
     require(handler.stage is Stage.SYNCED)
     handler.stage = Stage.NEWLEADER
@@ -208,7 +211,7 @@ def send_newleader(me: Server, learner: int, out: Outbox) -> None:
 
 
 def on_ack(me: Server, learner: int, packet: Ack, out: Outbox) -> None:
-    """An acknowledgement: of NEWLEADER while the handler waits for that, else of a proposal."""
+    """Handle ACK: of NEWLEADER if the learner's handler is waiting for that, otherwise of a proposal."""
     stage = me.handlers[learner].stage
     require(stage in (Stage.NEWLEADER, Stage.ACTIVE))
     if stage is Stage.ACTIVE:
@@ -234,19 +237,19 @@ def on_ack(me: Server, learner: int, packet: Ack, out: Outbox) -> None:
 
 
 def establish_epoch(me: Server, out: Outbox) -> None:
-    """The epoch is established: everything this server has is committed (``startZkServer``)."""
+    """Commit the leader's whole history and enter the broadcast phase (``startZkServer``)."""
     state_consistent.check(
         me.phase is Phase.SYNCHRONIZATION,
         lambda: f"server {me.sid} establishes epoch {me.epoch} in phase {me.phase.value}",
     )
-    begin = Zxid(me.epoch, 0)
+    epoch_start = Zxid(me.epoch, 0)
     out.observe(EpochEstablished(me.sid, me.epoch, me.tree.log))
     if me.membership:
         reconfiguration.commit_configuration(me, me.configurations[-1], me.supporting, out)
     me.phase = Phase.BROADCAST
     me.update_election_vote(me.epoch)
-    me.tree.set_zxid(begin)
-    me.last_proposed = me.last_committed = begin if me.scope.switches.zxid_has_epoch else ZERO_ZXID
+    me.tree.set_zxid(epoch_start)
+    me.last_proposed = me.last_committed = epoch_start if me.scope.switches.zxid_has_epoch else ZERO_ZXID
     me.supporting = frozenset()
 
 
@@ -254,7 +257,7 @@ def establish_epoch(me: Server, out: Outbox) -> None:
 
 
 def propose(me: Server, value: Any, out: Outbox) -> None:
-    """Propose a client's write to all followers, and log it (``Leader.propose``)."""
+    """Propose a write to all followers, and queue it for the leader's own log (``Leader.propose``)."""
     require(me.is_leading and me.phase is Phase.BROADCAST)
     if me.last_proposed.counter == me.scope.counter:
         if me.scope.switches.guards_rollover:

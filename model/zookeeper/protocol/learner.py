@@ -1,10 +1,10 @@
-"""A follower or observer: from connecting to a leader to serving clients (``Learner``, ``Follower``, ``Observer``).
+"""The learner's side of discovery, synchronization and broadcast (``Learner``, ``Follower``, ``Observer``).
 
-Each function is what the learner does with one packet, on its own fields. The answers to NEWLEADER and UPTODATE
-are lists of steps, since what happens between two of them is where most bugs of the last ten years were.
+NEWLEADER and UPTODATE are handled as sequences of `Sync` steps, so that the checker can interleave crashes and
+other threads with them. Most bugs of the last ten years were between two of those steps.
 """
 
-# ruff: noqa: ARG001 - handlers have one signature, and so have the steps of an answer
+# ruff: noqa: ARG001 - all packet handlers share one signature, and so do all sync steps
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 
 def connect(me: Server, out: Outbox) -> None:
-    """Connect to the leader and say which epoch was accepted last (``registerWithLeader``)."""
+    """Connect to the leader and send FOLLOWERINFO with the accepted epoch (``registerWithLeader``)."""
     require(me.is_learner and not me.connected)
     me.connected = True
     leader = get_leader(me)
@@ -57,7 +57,7 @@ def connect(me: Server, out: Outbox) -> None:
 
 
 def leave_leader(me: Server, out: Outbox) -> None:
-    """Give the leader up and look for another (``Learner.shutdown``)."""
+    """Disconnect from the leader and end the learner role (``Learner.shutdown``)."""
     require(me.is_learner)
     if me.connected:
         out.close(get_leader(me))
@@ -65,7 +65,7 @@ def leave_leader(me: Server, out: Outbox) -> None:
 
 
 def check_phase(me: Server, packet: Packet, phase: Phase) -> None:
-    """Check that a packet comes in the phase for it."""
+    """Assert StateConsistent: the learner must be in ``phase`` when it receives ``packet``."""
     state_consistent.check(
         me.phase is phase,
         lambda: f"server {me.sid} gets {type(packet).__name__.upper()} in phase {me.phase.value}",
@@ -73,28 +73,28 @@ def check_phase(me: Server, packet: Packet, phase: Phase) -> None:
 
 
 def on_leaderinfo(me: Server, leader: int, packet: LeaderInfo, out: Outbox) -> None:
-    """Accept a new epoch; go away if a later one was accepted already."""
+    """Handle LEADERINFO: accept the epoch and send ACKEPOCH, or leave if a later epoch was already accepted."""
     check_phase(me, packet, Phase.DISCOVERY)
     switches = me.scope.switches
     if switches.epoch_files and switches.refuses_earlier_epochs and packet.epoch < me.promised_epoch:
         leave_leader(me, out)
         return
-    answer = me.current_epoch if packet.epoch > me.promised_epoch else None
+    reported_epoch = me.current_epoch if packet.epoch > me.promised_epoch else None
     if switches.persists_accepted_epoch and packet.epoch != me.promised_epoch:
         me.set_accepted_epoch(packet.epoch)
-    out.send(leader, AckEpoch(answer, me.tree.zxid))
+    out.send(leader, AckEpoch(reported_epoch, me.tree.zxid))
     me.phase = Phase.SYNCHRONIZATION
 
 
 def on_epoch_write_failure(me: Server, packet: LeaderInfo, out: Outbox) -> None:
-    """Leave a leader because its epoch cannot be written; a retry of that leader may find it accepted all the same."""
+    """Leave the leader after failing to write acceptedEpoch. With ZOOKEEPER-2307, the epoch stays set in memory."""
     if not me.scope.switches.writes_epoch_first:
         me.unwritten_epoch = packet.epoch
     leave_leader(me, out)
 
 
 def on_diff(me: Server, leader: int, packet: Diff, out: Outbox) -> None:
-    """Keep the log; the transactions that it lacks follow."""
+    """Handle DIFF: keep the log, and expect the missing transactions."""
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     me.sync_mode = SyncMode.DIFF
     if me.scope.switches.diff_sets_zxid:
@@ -102,7 +102,7 @@ def on_diff(me: Server, leader: int, packet: Diff, out: Outbox) -> None:
 
 
 def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
-    """Cut the log, and load the tree from the rest of it."""
+    """Handle TRUNC: truncate the log, and reload the tree from the remainder."""
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     proposal_consistent.check(
         packet.zxid.counter == 0 or me.disk.has(packet.zxid),
@@ -116,7 +116,7 @@ def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
 
 
 def on_snap(me: Server, leader: int, packet: Snap, out: Outbox) -> None:
-    """Replace the tree by the leader's, in memory; the disk follows with NEWLEADER."""
+    """Handle SNAP: replace the in-memory tree. The snapshot is written to disk on NEWLEADER."""
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     me.sync_mode = SyncMode.SNAP
     me.tree.value = packet.tree
@@ -124,7 +124,7 @@ def on_snap(me: Server, leader: int, packet: Snap, out: Outbox) -> None:
 
 
 def writes_log(me: Server) -> bool:
-    """True if received transactions go to the log, rather than to the tree and with it into a snapshot."""
+    """Return whether synced transactions are persisted in the txn log, as opposed to a snapshot of the tree."""
     by_snapshot = {SyncMode.SNAP, SyncMode.TRUNC}
     if me.scope.switches.diff_takes_snapshot:
         by_snapshot.add(SyncMode.DIFF)
@@ -132,7 +132,7 @@ def writes_log(me: Server) -> bool:
 
 
 def on_proposal(me: Server, leader: int, packet: Proposal, out: Outbox) -> None:
-    """Log a proposal; while synchronizing, keep it."""
+    """Handle PROPOSAL: queue it for the log thread, or buffer it during synchronization."""
     txn = packet.txn
     proposal_consistent.check(
         is_next_zxid(get_last_received_zxid(me), txn.zxid),
@@ -149,19 +149,19 @@ def on_proposal(me: Server, leader: int, packet: Proposal, out: Outbox) -> None:
 
 
 def get_last_received_zxid(me: Server) -> Zxid:
-    """The last zxid that a learner has been sent, wherever that is by now."""
+    """Return the highest zxid that a learner has received, whether buffered, queued, logged or applied."""
     latest = (me.not_logged.last, me.pending.last, me.to_log.last, me.to_apply.last)
     return max(me.tree.zxid, me.disk.zxid, *(txn.zxid for txn in latest if txn))
 
 
 def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:
-    """Commit the next proposal; while synchronizing, note it."""
+    """Handle COMMIT or COMMITANDACTIVATE: commit the next proposal, or buffer or apply it during synchronization."""
     if me.phase is Phase.BROADCAST:
-        is_over = packet.designated is not None and activate_committed_change(
+        role_ends = packet.designated is not None and activate_committed_change(
             me, me.pending.value[:1], packet
         )
         commit_pending(me, packet.zxid, out)
-        if is_over:
+        if role_ends:
             leave_leader(me, out)
         return
     commit_consistent.check(
@@ -169,7 +169,7 @@ def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:
         lambda: f"server {me.sid} gets COMMIT of {packet.zxid} and has no proposal to commit",
     )
     if me.not_logged.is_empty:
-        leave_leader(me, out)  # a null pointer ends the thread (ZOOKEEPER-4394)
+        leave_leader(me, out)  # a NullPointerException ends the thread (ZOOKEEPER-4394)
     elif packet.designated is not None and activate_committed_change(
         me, _list_activation_candidates(me), packet
     ):
@@ -181,13 +181,13 @@ def on_commit(me: Server, leader: int, packet: Commit, out: Outbox) -> None:
 
 
 def activate_committed_change(me: Server, proposals: tuple[Txn, ...], packet: Commit) -> bool:
-    """Activate the change that is committed, if it is among these proposals; true if that ends the role."""
+    """Activate the committed reconfig if it is among ``proposals``; return whether the learner's role must end."""
     new = next((get_proposed_configuration(txn) for txn in proposals if txn.zxid == packet.zxid), None)
     return activate_configuration(me, new, packet.designated)
 
 
 def _list_activation_candidates(me: Server) -> tuple[Txn, ...]:
-    """The proposals among which a learner that does not serve yet looks for the one of COMMITANDACTIVATE."""
+    """Return the buffered proposals that a syncing learner searches for the reconfig of COMMITANDACTIVATE."""
     switches = me.scope.switches
     if me.sync_mode is SyncMode.NONE and not switches.activates_after_newleader:
         return ()
@@ -195,13 +195,13 @@ def _list_activation_candidates(me: Server) -> tuple[Txn, ...]:
 
 
 def is_next_unlogged(me: Server, zxid: Zxid) -> bool:
-    """True if the first transaction that is not logged is this one."""
+    """Return whether the first buffered, unlogged proposal has ``zxid``."""
     first = me.not_logged.head
     return first is not None and first.zxid == zxid
 
 
 def apply_while_syncing(me: Server, txn: Txn) -> None:
-    """Apply a committed transaction before this learner serves (``ZooKeeperServer.processTxn``)."""
+    """Apply a committed transaction before the learner starts serving (``ZooKeeperServer.processTxn``)."""
     if me.scope.switches.sync_feeds_committed_log:
         apply_txn(me, txn)
     else:
@@ -209,9 +209,9 @@ def apply_while_syncing(me: Server, txn: Txn) -> None:
 
 
 def commit_pending(me: Server, zxid: Zxid, out: Outbox) -> None:
-    """Hand the next pending transaction to the commit thread (``FollowerZooKeeperServer.commit``).
+    """Queue the oldest pending transaction for the commit thread (``FollowerZooKeeperServer.commit``).
 
-    A commit of another one than the next ends the process.
+    The process exits if ``zxid`` is not that transaction's.
     """
     first = me.pending.head
     if first is None:
@@ -228,20 +228,21 @@ def commit_pending(me: Server, zxid: Zxid, out: Outbox) -> None:
 
 
 def on_inform(me: Server, leader: int, packet: Inform, out: Outbox) -> None:
-    """An observer logs and applies a committed transaction."""
-    is_over = packet.designated is not None and activate_configuration(
+    """Handle INFORM or INFORMANDACTIVATE: an observer logs and applies a committed transaction."""
+    role_ends = packet.designated is not None and activate_configuration(
         me, get_proposed_configuration(packet.txn), packet.designated
     )
     if me.phase is Phase.BROADCAST:
         me.to_log.add(packet.txn)
         me.to_apply.add(packet.txn)
-    elif not is_over:
+    elif not role_ends:
         _handle_inform_while_syncing(me, packet)
-    if is_over:
+    if role_ends:
         leave_leader(me, out)
 
 
 def _handle_inform_while_syncing(me: Server, packet: Inform) -> None:
+    """Buffer an INFORM for logging after UPTODATE, or apply it at once if it will not be logged."""
     if writes_log(me) and (me.sync_mode is not SyncMode.NONE or me.scope.switches.logs_informs):
         me.not_logged.add(packet.txn)
         me.packets_committed.add(packet.txn.zxid)
@@ -250,9 +251,9 @@ def _handle_inform_while_syncing(me: Server, packet: Inform) -> None:
 
 
 def on_newleader(me: Server, leader: int, packet: NewLeader, out: Outbox) -> None:
-    """The initial history is complete: save it and the epoch, then acknowledge.
+    """Handle NEWLEADER: schedule the steps that persist the history and epoch and send the acknowledgement.
 
-    An observer leaves what a DIFF brought until UPTODATE, in every release: nobody counts on its disk.
+    In every release, an observer defers logging a DIFF until UPTODATE, since no quorum depends on its disk.
     """
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     if me.membership:
@@ -265,12 +266,12 @@ def on_newleader(me: Server, leader: int, packet: NewLeader, out: Outbox) -> Non
 
 
 def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:
-    """The epoch is established: serve clients."""
+    """Handle UPTODATE: activate the configuration from NEWLEADER, and schedule the steps that start serving."""
     check_phase(me, packet, Phase.SYNCHRONIZATION)
     if me.membership and (announced := me.membership.announced):
         me.membership.announced = None
-        waits = me.scope.switches.activates_committed_only and is_uncommitted(me, announced.version)
-        if not waits and activate_configuration(me, announced, None):
+        must_wait = me.scope.switches.activates_committed_only and is_uncommitted(me, announced.version)
+        if not must_wait and activate_configuration(me, announced, None):
             leave_leader(me, out)
             return
     me.steps = UPTODATE_STEPS
@@ -278,13 +279,13 @@ def on_uptodate(me: Server, leader: int, packet: UpToDate, out: Outbox) -> None:
 
 
 def is_uncommitted(me: Server, zxid: Zxid) -> bool:
-    """True for a proposal of the leader's own epoch whose commit a learner has not been told by UPTODATE."""
+    """Return whether ``zxid`` is a proposal of the new epoch for which the syncing learner has seen no COMMIT."""
     is_proposal = zxid > Zxid(me.promised_epoch, 0)
     return is_proposal and zxid > me.tree.zxid and zxid not in me.packets_committed.value
 
 
 def continue_sync(me: Server, out: Outbox) -> None:
-    """Take the next step of the answer to NEWLEADER or UPTODATE."""
+    """Run the next scheduled step of handling NEWLEADER or UPTODATE."""
     require(me.steps)
     step, *rest = me.steps
     me.steps = tuple(rest)
@@ -293,13 +294,13 @@ def continue_sync(me: Server, out: Outbox) -> None:
 
 
 def skip_noop_steps(me: Server) -> None:
-    """Go past steps that would change nothing: a crash before or after one is the same crash."""
+    """Skip scheduled steps that have no effect (a reduction: crashing before or after one gives the same state)."""
     while me.scope.reduced and me.steps and is_noop_step(me, me.steps[0]):
         me.steps = me.steps[1:]
 
 
 def is_noop_step(me: Server, step: Sync) -> bool:
-    """True if a step has nothing to do."""
+    """Return whether a sync step would have no effect in the learner's current state."""
     match step:
         case Sync.SNAPSHOT:
             return writes_log(me)
@@ -314,6 +315,7 @@ def is_noop_step(me: Server, step: Sync) -> bool:
 
 
 def _take_snapshot(me: Server, out: Outbox) -> None:
+    """Write the tree to a snapshot, unless this sync is persisted in the txn log."""
     if not writes_log(me):
         me.disk.take_snapshot(me.tree.value)
 
@@ -323,12 +325,14 @@ def _write_current_epoch(me: Server, out: Outbox) -> None:
 
 
 def _queue_all(me: Server, out: Outbox) -> None:
+    """Queue all buffered proposals for the log thread."""
     for txn in me.not_logged.value:
         log_request(me, txn)
     me.not_logged.clear()
 
 
 def _log_all(me: Server, out: Outbox) -> None:
+    """Write all buffered proposals to disk now, and defer their acknowledgements until after UPTODATE."""
     txns = me.not_logged.value
     for txn in txns:
         me.disk.append(txn)
@@ -338,6 +342,7 @@ def _log_all(me: Server, out: Outbox) -> None:
 
 
 def _log_committed(me: Server, out: Outbox) -> None:
+    """Write the buffered proposals that are committed to disk, and apply them."""
     for zxid in me.packets_committed.value:
         if is_next_unlogged(me, zxid):
             txn = me.not_logged.remove_first()
@@ -347,6 +352,7 @@ def _log_committed(me: Server, out: Outbox) -> None:
 
 
 def _ack_newleader(me: Server, out: Outbox) -> None:
+    """Acknowledge NEWLEADER, asserting that a follower has the committed transactions on disk."""
     ack_durability.check(
         not me.is_participant or all(me.disk.has(zxid) for zxid in me.packets_committed.value),
         lambda: (
@@ -367,6 +373,7 @@ def _start_serving(me: Server, out: Outbox) -> None:
 
 
 def _log_rest(me: Server, out: Outbox) -> None:
+    """Send the deferred acknowledgements, and queue a follower's remaining proposals for the log thread."""
     for zxid in me.to_acknowledge:
         out.send(get_leader(me), Ack(zxid))
     me.to_acknowledge = ()
@@ -375,6 +382,7 @@ def _log_rest(me: Server, out: Outbox) -> None:
 
 
 def _commit_rest(me: Server, out: Outbox) -> None:
+    """Process the commits that were buffered during synchronization."""
     if me.is_participant:
         for zxid in me.packets_committed.value:
             commit_pending(me, zxid, out)

@@ -1,8 +1,8 @@
-"""A server's part in a change of the ensemble (``QuorumPeer.processReconfig``; Shraer, Reed, Malkhi, Junqueira 2012).
+"""Dynamic reconfiguration on one server (``QuorumPeer.processReconfig``; Shraer, Reed, Malkhi, Junqueira 2012).
 
-A server has the configuration that is committed, and the one that it has seen last. While the second is the later one
-a change is *pending*, and elections, NEWLEADER and proposals need a quorum of each. All functions here do nothing to
-a server without a `Membership`.
+A server stores its *committed* and its *last seen* configuration. While the last seen one is newer, a change is
+*pending*, and elections, NEWLEADER and proposals need a quorum of both. These functions leave a server without a
+`Membership` unchanged.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Refusal(Enum):
-    """A leader's reason not to propose a change, by its name in ``KeeperException.Code``."""
+    """The reason why a leader rejects a reconfig, named as in ``KeeperException.Code``."""
 
     RECONFIG_IN_PROGRESS = "another change is pending"
     BAD_VERSION = "the client has seen another version"
@@ -29,7 +29,10 @@ class Refusal(Enum):
 
 
 def check_reconfig(me: Server, new: Configuration, version: Zxid | None = None) -> Refusal | None:
-    """The reason why a leader refuses a change from ``version``, or from any (``PrepRequestProcessor``)."""
+    """Return why the leader rejects a reconfig to ``new``, or ``None`` (``PrepRequestProcessor``).
+
+    ``version`` is the configuration version that the client expects; ``None`` matches any.
+    """
     switches = me.scope.switches
     if len(me.configurations) > 1 and switches.changes_one_at_a_time:
         return Refusal.RECONFIG_IN_PROGRESS
@@ -42,61 +45,66 @@ def check_reconfig(me: Server, new: Configuration, version: Zxid | None = None) 
 
 
 def set_last_seen(me: Server, seen: Configuration | None) -> None:
-    """Write ``zoo.cfg.dynamic.next``, at once and before any log (``setLastSeenQuorumVerifier``).
+    """Store the last seen configuration in ``zoo.cfg.dynamic.next`` (``setLastSeenQuorumVerifier``).
 
-    An earlier version is logged as an error, and taken all the same: so NEWLEADER takes back a change that was cut.
+    The file is written immediately, before the proposal is logged. Java logs an error for an older version but still
+    stores it, which is how NEWLEADER reverts a truncated reconfig.
     """
-    own, switches = me.membership, me.scope.switches
-    if own is None or seen is None or not (me.scope.reconfig_enabled or switches.sees_while_disabled):
+    membership, switches = me.membership, me.scope.switches
+    if membership is None or seen is None or not (me.scope.reconfig_enabled or switches.sees_while_disabled):
         return
-    if seen.version > own.last_seen.version or (
-        seen.version < own.last_seen.version and switches.takes_back_seen
+    if seen.version > membership.last_seen.version or (
+        seen.version < membership.last_seen.version and switches.takes_back_seen
     ):
-        own.last_seen, own.is_unsaved = seen, False
+        membership.last_seen, membership.is_unsaved = seen, False
 
 
 def version_initial_configuration(me: Server) -> None:
-    """Give the list from zoo.cfg the version of this leader's epoch, so that it beats a joiner's (ZOOKEEPER-1783)."""
-    own = me.membership
+    """Give the static server list the version (epoch, 0), so that it supersedes a joiner's list (ZOOKEEPER-1783)."""
+    membership = me.membership
     if (
-        own
-        and own.committed.version == own.last_seen.version == ZERO_ZXID
+        membership
+        and membership.committed.version == membership.last_seen.version == ZERO_ZXID
         and me.scope.switches.numbers_first_list
     ):
-        set_last_seen(me, replace(own.committed, version=Zxid(me.epoch, 0)))
+        set_last_seen(me, replace(membership.committed, version=Zxid(me.epoch, 0)))
 
 
 def adopt_configuration(me: Server, new: Configuration | None) -> bool:
-    """Go by a later configuration from now on; true if it has other members, and the election starts anew."""
-    own = me.membership
-    if own is None or new is None or not me.scope.reconfig_enabled or new.version <= own.committed.version:
+    """Make ``new`` the committed configuration if it is newer; return whether the membership changed.
+
+    A change of membership resets the election round.
+    """
+    membership = me.membership
+    if membership is None or new is None or not me.scope.reconfig_enabled or new.version <= membership.committed.version:
         return False
-    old, own.committed = own.committed, new
-    if new.version >= own.last_seen.version:
-        own.last_seen, own.is_unsaved = new, False
+    old, membership.committed = membership.committed, new
+    if new.version >= membership.last_seen.version:
+        membership.last_seen, membership.is_unsaved = new, False
     if new.differs_from(old):
         me.round = 0
     return new.differs_from(old)
 
 
 def activate_configuration(me: Server, new: Configuration | None, designated: int | None) -> bool:
-    """Adopt a configuration in a role; true if the role must end, as the leader or this server's kind is another.
+    """Adopt a configuration as leader or learner; return whether the current role must end.
 
-    With a ``designated`` leader, the next role is taken without an election (``reconfigFlag``).
+    It must end if the leader changes or this server switches between participant and observer. With a
+    ``designated`` leader, the next role starts without an election (``reconfigFlag``).
     """
     old = me.configuration
     if me.membership is None or new is None or not adopt_configuration(me, new):
         return False
     leader = me.sid if me.leader is None else me.leader
-    stays = new.keeps_leader(leader, old) if designated is None else designated == leader
-    if stays and (me.sid in old.observers) == (me.sid in new.observers):
+    leader_stays = new.keeps_leader(leader, old) if designated is None else designated == leader
+    if leader_stays and (me.sid in old.observers) == (me.sid in new.observers):
         return False
     me.membership.successor = designated
     return True
 
 
 def commit_configuration(me: Server, new: Configuration, acks: frozenset[int], out: Outbox) -> int:
-    """Activate, as leader, a configuration that both quorums have acknowledged; returns the server that is to lead."""
+    """Activate, on the leader, a configuration that both quorums acknowledged; return the designated leader."""
     designated = (
         me.sid if new.keeps_leader(me.sid, me.configuration) else _designate_leader(me, acks & new.voters)
     )
@@ -108,11 +116,14 @@ def commit_configuration(me: Server, new: Configuration, acks: frozenset[int], o
 
 
 def _designate_leader(me: Server, acks: frozenset[int]) -> int:
-    """The first of these voters among those that have acknowledged most later proposals (``getDesignatedLeader``)."""
+    """Choose the next leader from ``acks``: the lowest id among those that acknowledged the most later proposals.
+
+    See ``getDesignatedLeader``.
+    """
     candidates = acks - {me.sid}
     for proposal in me.outstanding.value:
         for configuration in proposal.needs or ():
-            if not (left := candidates & proposal.acks & configuration.voters):
+            if not (remaining := candidates & proposal.acks & configuration.voters):
                 return min(candidates, default=me.sid)
-            candidates = left
+            candidates = remaining
     return min(candidates, default=me.sid)

@@ -1,4 +1,7 @@
-"""The synchronization of one learner by its leader: DIFF, TRUNC or SNAP (``LearnerHandler.syncFollower``)."""
+"""The leader's choice of DIFF, TRUNC or SNAP for a learner (``LearnerHandler.syncFollower``).
+
+``peer_zxid`` is the learner's last zxid, and ``window`` is the leader's in-memory ``committedLog``.
+"""
 
 from __future__ import annotations
 
@@ -19,90 +22,93 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Plan:
-    """The packets for a learner, and the last zxid that it has then: later transactions must be forwarded."""
+    """The packets that sync a learner, and its last zxid after them. Later transactions must be forwarded."""
 
     packets: tuple[Packet, ...]
     last_seen: Zxid
 
 
-def plan_sync(me: Server, peer: Zxid) -> Plan:
-    """Decide how a learner whose last zxid is ``peer`` is synchronized; the first case that fits.
+def plan_sync(me: Server, peer_zxid: Zxid) -> Plan:
+    """Choose how to sync a learner whose last zxid is ``peer_zxid``.
 
-    A zxid with counter 0 marks the beginning of an epoch and has no place in any log, so it cannot be cut to.
-    The log on disk is sent only if it is small beside a snapshot. Nothing in a model has a size, so it may be or not.
+    Java sends the txn log only if it is small relative to a snapshot. The model has no sizes, so it chooses
+    nondeterministically.
     """
     switches, window = me.scope.switches, me.committed_log.value
-    if switches.spares_committed and (txns := me.to_apply.value) and peer >= txns[0].zxid:
-        last = min(peer, txns[-1].zxid)
-        return Plan((Diff(peer) if peer == last else Trunc(last),), last)
+    if switches.spares_committed and (txns := me.to_apply.value) and peer_zxid >= txns[0].zxid:
+        last = min(peer_zxid, txns[-1].zxid)
+        return Plan((Diff(peer_zxid) if peer_zxid == last else Trunc(last),), last)
     tree = me.tree.value
-    least = window[0].zxid if window else tree.zxid
-    if peer < least:
-        by_log = plan_from_txn_log(switches, me.disk, tree, window, peer)
-        if by_log is not None and choose((True, False)):
-            return by_log
-    return plan_from_memory(switches, tree, window, peer)
+    min_zxid = window[0].zxid if window else tree.zxid
+    if peer_zxid < min_zxid:
+        log_plan = plan_from_txn_log(switches, me.disk, tree, window, peer_zxid)
+        if log_plan is not None and choose((True, False)):
+            return log_plan
+    return plan_from_memory(switches, tree, window, peer_zxid)
 
 
-def plan_from_memory(switches: Switches, tree: Stored, window: tuple[Txn, ...], peer: Zxid) -> Plan:
-    """The decision by its inputs: the leader's tree, the proposals it keeps, the learner's last zxid."""
-    least, most = (window[0].zxid, window[-1].zxid) if window else (tree.zxid, tree.zxid)
-    at_epoch = peer.counter == 0 and switches.respects_epochs
+def plan_from_memory(switches: Switches, tree: Stored, window: tuple[Txn, ...], peer_zxid: Zxid) -> Plan:
+    """Choose DIFF, TRUNC or SNAP from the leader's tree and committedLog, without reading the txn log.
+
+    A zxid with counter 0 marks the start of an epoch and is in no log, so such a learner cannot be truncated.
+    """
+    min_zxid, max_zxid = (window[0].zxid, window[-1].zxid) if window else (tree.zxid, tree.zxid)
+    at_epoch_start = peer_zxid.counter == 0 and switches.respects_epochs
     snap = Plan((Snap(tree),), tree.zxid)
-    if peer == tree.zxid and (window or switches.empty_diff_always):
-        return Plan((Diff(peer),), peer)
+    if peer_zxid == tree.zxid and (window or switches.empty_diff_always):
+        return Plan((Diff(peer_zxid),), peer_zxid)
     if not window and not switches.empty_diff_always:
         return snap
-    if peer > most and not at_epoch:
-        return Plan((Trunc(most),), most) if switches.truncs else Plan((Diff(most),), most)
-    if least <= peer <= most:
-        return plan_from_proposals(switches, window, peer) or snap
+    if peer_zxid > max_zxid and not at_epoch_start:
+        return Plan((Trunc(max_zxid),), max_zxid) if switches.truncs else Plan((Diff(max_zxid),), max_zxid)
+    if min_zxid <= peer_zxid <= max_zxid:
+        return plan_from_proposals(switches, window, peer_zxid) or snap
     return snap
 
 
 def plan_from_txn_log(
-    switches: Switches, disk: History, tree: Stored, window: tuple[Txn, ...], peer: Zxid
+    switches: Switches, disk: History, tree: Stored, window: tuple[Txn, ...], peer_zxid: Zxid
 ) -> Plan | None:
-    """Send the records of the log on disk from ``peer`` on, then the proposals that are kept (ZOOKEEPER-1413).
+    """Plan a sync from the on-disk txn log, followed by the committedLog (ZOOKEEPER-1413).
 
-    ``None`` where the log does not go back that far, or not up to where the kept proposals begin, or has other
-    transactions than the leader: a SNAP leaves a hole in the log, and before it what was never committed.
+    Return ``None`` if the log does not reach back to ``peer_zxid``, ends before the committedLog starts, or differs
+    from the leader's history. A SNAP leaves a gap in the log, possibly preceded by uncommitted proposals.
     """
     if not switches.sends_log:
         return None
-    least = window[0].zxid if window else tree.zxid
-    older = disk.records_for(peer, least)
-    if not older or older[0].zxid > peer:
+    min_zxid = window[0].zxid if window else tree.zxid
+    older = disk.records_for(peer_zxid, min_zxid)
+    if not older or older[0].zxid > peer_zxid:
         return None
-    reached = max(peer, older[-1].zxid)
-    if (reached < least and switches.joins_log) or (
+    reached = max(peer_zxid, older[-1].zxid)
+    if (reached < min_zxid and switches.joins_log) or (
         switches.sends_whole_log and not disk.has_logged_all(tree, older)
     ):
         return None
-    begins_in_log = older[-1].zxid >= peer or peer.counter == 0
+    begins_in_log = older[-1].zxid >= peer_zxid or peer_zxid.counter == 0
     newer = tuple(txn for txn in window if txn.zxid > reached)
     proposals = (*older, *newer) if begins_in_log else newer
-    return plan_from_proposals(switches, proposals, peer) if proposals else None
+    return plan_from_proposals(switches, proposals, peer_zxid) if proposals else None
 
 
-def plan_from_proposals(switches: Switches, window: tuple[Txn, ...], peer: Zxid) -> Plan | None:
-    """Send the kept proposals after ``peer``; before that, cut transactions that only the learner has.
+def plan_from_proposals(switches: Switches, window: tuple[Txn, ...], peer_zxid: Zxid) -> Plan | None:
+    """Plan a DIFF of the proposals after ``peer_zxid``, or a TRUNC first if the leader lacks that zxid.
 
-    ``None`` where that would cut across the beginning of an epoch (``queueCommittedProposals``).
+    Return ``None`` if the TRUNC would cross an epoch boundary (``queueCommittedProposals``).
     """
-    older = [txn for txn in window if txn.zxid < peer]
-    newer = tuple(txn for txn in window if txn.zxid > peer)
-    known = len(older) + len(newer) < len(window)
-    at_epoch = peer.counter == 0 and switches.respects_epochs
+    older = [txn for txn in window if txn.zxid < peer_zxid]
+    newer = tuple(txn for txn in window if txn.zxid > peer_zxid)
+    has_peer_zxid = len(older) + len(newer) < len(window)
+    at_epoch_start = peer_zxid.counter == 0 and switches.respects_epochs
     first: Packet = Diff(window[-1].zxid)
-    if not known and not at_epoch and switches.truncs_inside_window:
-        if switches.respects_epochs and newer[0].zxid.epoch != peer.epoch:
+    if not has_peer_zxid and not at_epoch_start and switches.truncs_inside_window:
+        if switches.respects_epochs and newer[0].zxid.epoch != peer_zxid.epoch:
             return None
         kept = older if switches.truncs_exactly else older[:-1]
         first = Trunc(kept[-1].zxid if kept else ZERO_ZXID)
-    return Plan((first, *make_commit_packets(newer)), newer[-1].zxid if newer else peer)
+    return Plan((first, *make_commit_packets(newer)), newer[-1].zxid if newer else peer_zxid)
 
 
 def make_commit_packets(txns: tuple[Txn, ...]) -> tuple[Packet, ...]:
-    """Transactions as they are sent to a learner: each proposed and committed."""
+    """Return a PROPOSAL and a COMMIT packet for each transaction."""
     return tuple(packet for txn in txns for packet in (Proposal(txn), Commit(txn.zxid)))

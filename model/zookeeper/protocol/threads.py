@@ -1,7 +1,7 @@
-"""A server's own threads and its life: the log thread, the commit thread, shutdown, crash and restart.
+"""A server's log thread and commit thread, and its shutdown, crash and restart.
 
-``SyncRequestProcessor`` writes and flushes, then acknowledges; ``CommitProcessor`` applies. They run beside the
-thread that handles packets, and beside each other: a commit can be applied before its own record is written.
+The log thread (``SyncRequestProcessor``) writes, flushes and acknowledges. The commit thread (``CommitProcessor``)
+applies. Both run concurrently with the packet thread, so a transaction can be applied before it is logged locally.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def write_next(me: Server, out: Outbox) -> None:
-    """The log thread writes and flushes the next record, and acknowledges it (``SyncRequestProcessor.run``)."""
+    """Write, flush and acknowledge the next queued transaction (``SyncRequestProcessor.run``)."""
     txn = me.to_log.remove_first()
     if me.scope.switches.logs_before_ack:
         me.disk.append(txn)
@@ -30,10 +30,10 @@ def write_next(me: Server, out: Outbox) -> None:
 
 
 def on_log_write_failure(me: Server) -> None:
-    """The log thread ends with a record that it cannot write, and all that is queued behind it is lost, too.
+    """Kill the log thread on a failed write, dropping the transactions in its queue.
 
-    The server leaves its role, since it is no longer running (``ZooKeeperServer.isRunning``). But what it has applied
-    stays in its tree, on disk or not, and with that it comes back (ZOOKEEPER-4882).
+    The caller ends the server's role (``ZooKeeperServer.isRunning`` is false). The tree keeps the applied
+    transactions, even unlogged ones, and the server rejoins with them (ZOOKEEPER-4882).
     """
     require(not me.scope.switches.stops_when_log_fails)
     require(me.phase is Phase.BROADCAST)
@@ -42,7 +42,7 @@ def on_log_write_failure(me: Server) -> None:
 
 
 def acknowledge(me: Server, txn: Txn, out: Outbox) -> None:
-    """Say that ``txn`` is on disk, to the leader or as the leader (``SendAck``-, ``AckRequestProcessor``)."""
+    """Acknowledge a logged transaction (``SendAckRequestProcessor``; on the leader, ``AckRequestProcessor``)."""
     if me.role is Role.FOLLOWING:
         out.send(get_leader(me), Ack(txn.zxid))
     elif me.role is Role.LEADING:
@@ -50,52 +50,52 @@ def acknowledge(me: Server, txn: Txn, out: Outbox) -> None:
 
 
 def get_leader(me: Server) -> int:
-    """The leader that a learner follows."""
-    assert me.leader is not None  # noqa: S101 - a learner has one
+    """Return the id of a learner's leader."""
+    assert me.leader is not None  # noqa: S101 - a learner always has a leader
     return me.leader
 
 
 def write_orphan(me: Server) -> None:
-    """A log thread that outlived its server writes its next record; nobody is told (ZOOKEEPER-4712)."""
+    """Write the next record of a log thread that outlived its server, without an ACK (ZOOKEEPER-4712)."""
     require(me.orphans)
     txn, *rest = me.orphans
     me.orphans = tuple(rest)
     me.disk.append(txn)
 
 
-def apply_next(me: Server, out: Outbox) -> None:  # noqa: ARG001 - a thread's task
-    """The commit thread applies the next committed transaction (``FinalRequestProcessor``)."""
+def apply_next(me: Server, out: Outbox) -> None:  # noqa: ARG001 - all thread tasks share one signature
+    """Apply the next committed transaction in the commit thread's queue (``FinalRequestProcessor``)."""
     apply_txn(me, me.to_apply.remove_first())
 
 
 def apply_txn(me: Server, txn: Txn) -> None:
-    """Apply ``txn`` to the tree, and keep it for learners that lag behind."""
+    """Apply ``txn`` to the tree, and add it to the committedLog."""
     me.tree.append(txn)
     me.committed_log.add(txn, me.scope.window)
 
 
 def log_request(me: Server, txn: Txn) -> None:
-    """Hand ``txn`` to the log thread; it waits for its commit (``FollowerZooKeeperServer.logRequest``)."""
+    """Queue ``txn`` for the log thread and mark it as awaiting COMMIT (``FollowerZooKeeperServer.logRequest``)."""
     me.pending.add(txn)
     me.to_log.add(txn)
 
 
 def become_looking(me: Server) -> None:
-    """Go back to looking for a leader, and forget all that belongs to a role."""
+    """Enter LOOKING, and clear the state of the previous role."""
     me.role = Role.LOOKING
     me.phase = Phase.ELECTION
     clear_role_state(me)
 
 
 def become_learner(me: Server, leader: int) -> None:
-    """The election is over and somebody else leads."""
+    """Enter FOLLOWING or OBSERVING under ``leader``, in the discovery phase."""
     me.role = Role.FOLLOWING if me.is_participant else Role.OBSERVING
     me.phase = Phase.DISCOVERY
     me.leader = leader
 
 
 def clear_role_state(me: Server) -> None:
-    """Forget everything that a server knows as candidate, learner or leader."""
+    """Reset all election, learner and leader fields of a server."""
     for sid in me.recvset:
         me.recvset[sid] = me.outofelection[sid] = None
     me.proposal = me.elected = None
@@ -114,16 +114,16 @@ def clear_role_state(me: Server) -> None:
     for handler in me.handlers.values():
         handler.stage = Stage.ABSENT
         handler.reported = ZERO_ZXID
-    if own := me.membership:
-        own.announced = own.successor = None
-        own.observing, own.may_commit = frozenset(), True
+    if membership := me.membership:
+        membership.announced = membership.successor = None
+        membership.observing, membership.may_commit = frozenset(), True
 
 
 def shut_down(me: Server) -> None:
-    """Shut the server down before the next election; the process goes on (``ZooKeeperServer.shutdown``).
+    """Stop the request processors before the next election, without exiting (``ZooKeeperServer.shutdown``).
 
-    A server that does not serve yet has no threads to stop, and its tree stays as it is; only a tree that a
-    SNAP or TRUNC left incomplete is given up. The log thread of ZOOKEEPER-3911 to 4394 may run by then.
+    A server that is not serving yet has no threads to stop, and keeps its tree unless a SNAP or TRUNC left it
+    incomplete. Between the fixes for ZOOKEEPER-3911 and 4394, its log thread may already be running, and survives.
     """
     switches = me.scope.switches
     survives = switches.log_thread is LogThread.SURVIVES and me.role is not Role.LEADING
@@ -146,13 +146,13 @@ def shut_down(me: Server) -> None:
 
 
 def flush_to_disk(me: Server, queued: tuple[Txn, ...]) -> None:
-    """Write the transactions that were queued for the log thread."""
+    """Write the transactions that were queued for the log thread, without acknowledging them."""
     for txn in queued:
         me.disk.append(txn)
 
 
 def discard_partial_sync(me: Server) -> None:
-    """Give up a tree that an unfinished synchronization has changed and the disk does not know of."""
+    """Reload the tree from disk if an interrupted SNAP or TRUNC sync changed it only in memory."""
     switches = me.scope.switches
     if (me.sync_mode is SyncMode.SNAP and switches.clears_partial_snap) or (
         me.sync_mode is SyncMode.TRUNC and switches.clears_partial_trunc
@@ -161,21 +161,21 @@ def discard_partial_sync(me: Server) -> None:
 
 
 def fast_forward(me: Server) -> None:
-    """Apply the transactions on disk that are later than the tree (``ZKDatabase.fastForwardDataBase``)."""
+    """Apply the logged transactions that are newer than the tree (``ZKDatabase.fastForwardDataBase``)."""
     if me.scope.switches.fast_forwards:
         for txn in me.disk.log.after(me.tree.zxid):
             apply_txn(me, txn)
 
 
 def load_database(me: Server) -> None:
-    """Make the tree from the disk: snapshot, then every record, committed or not (``restore``)."""
+    """Rebuild the tree from the snapshot and all later log records, committed or not (``restore``)."""
     stored = me.disk.value
     me.tree.value = Stored(stored.log, stored.zxid)
     me.committed_log.value = stored.log.txns[stored.base :][-me.scope.window :]
 
 
 def crash(me: Server) -> None:
-    """Lose everything but what is on disk."""
+    """Stop the process, discarding all state that is not on disk."""
     me.role = Role.DOWN
     me.phase = Phase.ELECTION
     clear_role_state(me)
@@ -186,16 +186,17 @@ def crash(me: Server) -> None:
     me.round = 0
     me.tree.value = Stored()
     me.committed_log.value = ()
-    own = me.membership
-    is_lost = own and (
-        own.is_unsaved or own.committed.version == ZERO_ZXID
-    )  # not read beside a list in zoo.cfg
-    if own and is_lost and not (me.scope.switches.keeps_next_file and me.scope.reconfig_enabled):
-        own.last_seen, own.is_unsaved = own.committed, False
+    membership = me.membership
+    # Startup does not read zoo.cfg.dynamic.next if zoo.cfg has a static server list.
+    is_lost = membership and (
+        membership.is_unsaved or membership.committed.version == ZERO_ZXID
+    )
+    if membership and is_lost and not (me.scope.switches.keeps_next_file and me.scope.reconfig_enabled):
+        membership.last_seen, membership.is_unsaved = membership.committed, False
 
 
 def start(me: Server) -> None:
-    """Start the process: restore the tree, check the epochs (``QuorumPeer.loadDataBase``)."""
+    """Start the process: check the epochs and restore the tree (``QuorumPeer.loadDataBase``)."""
     require(me.role is Role.DOWN)
     require(can_start(me))
     require(me.sid in me.configuration.sids)  # "My id not in the peer list"
@@ -207,7 +208,10 @@ def start(me: Server) -> None:
 
 
 def can_start(me: Server) -> bool:
-    """True if the data directory is consistent; a crash after the snapshot and before the epoch is repaired."""
+    """Return whether the epochs on disk pass the startup check.
+
+    With `Switches.epoch_marker`, a crash between writing the snapshot and currentEpoch is tolerated.
+    """
     switches, epoch = me.scope.switches, me.disk.zxid.epoch
     if not switches.epoch_files:
         return True

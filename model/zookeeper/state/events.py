@@ -1,4 +1,4 @@
-"""Events in a server that recordings, or properties of the whole ensemble, speak of."""
+"""Events that handlers report to their outbox, for trace recording and for the model's history variables."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class EpochLed:
-    """A quorum accepted the epoch of a leader, and it wrote its current epoch."""
+    """A quorum accepted a leader's new epoch, and the leader wrote its currentEpoch."""
 
     sid: int
     epoch: int
@@ -21,7 +21,7 @@ class EpochLed:
 
 @dataclass(frozen=True)
 class EpochEstablished:
-    """A quorum acknowledged NEWLEADER of ``epoch``, which begins with ``history``."""
+    """A quorum acknowledged NEWLEADER for ``epoch``, whose initial history is ``history``."""
 
     sid: int
     epoch: int
@@ -47,7 +47,7 @@ class TxnCommitted:
 
 @dataclass(frozen=True)
 class ConfigurationActivated:
-    """A leader has the acknowledgements with which a configuration is committed."""
+    """A leader committed and activated a configuration."""
 
     sid: int
     configuration: Configuration

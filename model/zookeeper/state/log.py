@@ -1,7 +1,7 @@
-"""Sequences of transactions: the log on disk and the tree in memory.
+"""Transaction sequences: a server's history on disk, its in-memory tree, and its internal queues.
 
-A server keeps two: what is on disk (snapshot and transaction log together) and what is applied to the tree in
-memory. Many known bugs are about the two drifting apart, so they are never derived from each other.
+The disk (snapshot plus txn log) and the tree are stored separately and never derived from each other, because many
+known bugs make them diverge.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, eq=False)
 class Log:
-    """Transactions in order. A longer log shares the shorter one, so appending costs the same at any length."""
+    """An immutable transaction sequence, as a persistent linked list with O(1) append and a cached hash."""
 
     before: Log | None = None
     last: Txn | None = None
@@ -31,46 +31,45 @@ class Log:
     digest: int = field(default=0, compare=False)
 
     def append(self, txn: Txn) -> Log:
-        """This log with ``txn`` at the end."""
+        """Return a new log with ``txn`` appended."""
         return Log(self, txn, self.length + 1, hash((self.digest, txn)))
 
     def extend(self, txns: tuple[Txn, ...]) -> Log:
-        """This log with ``txns`` at the end."""
+        """Return a new log with ``txns`` appended."""
         log = self
         for txn in txns:
             log = log.append(txn)
         return log
 
     def up_to(self, zxid: Zxid) -> Log:
-        """This log without the transactions at its end that are later than ``zxid``."""
+        """Return this log without its trailing transactions above ``zxid``."""
         log = self
         while log.before is not None and log.zxid > zxid:
             log = log.before
         return log
 
     def after(self, zxid: Zxid) -> tuple[Txn, ...]:
-        """The transactions at the end that are later than ``zxid``."""
+        """Return the trailing transactions above ``zxid``."""
         return self.txns[self.up_to(zxid).length :]
 
     @property
     def zxid(self) -> Zxid:
-        """The identifier of the last transaction, `NONE` when there is none."""
+        """The zxid of the last transaction, or `ZERO_ZXID` for an empty log."""
         return self.last.zxid if self.last else ZERO_ZXID
 
     @property
     def txns(self) -> tuple[Txn, ...]:
-        """All transactions."""
+        """The transactions as a tuple, oldest first."""
         return tuple(self)
 
     def has(self, zxid: Zxid) -> bool:
-        """True if a transaction has this identifier."""
+        """Return whether the log contains a transaction with ``zxid``."""
         return any(txn.zxid == zxid for txn in self)
 
     def __contains__(self, txn: object) -> bool:
-        return any(txn == own for own in self)
+        return any(txn == entry for entry in self)
 
     def is_prefix_of(self, other: Log) -> bool:
-        """True if ``other`` begins with this log."""
         while other.length > self.length and other.before is not None:
             other = other.before
         return self == other
@@ -108,28 +107,25 @@ EMPTY_LOG = Log()
 
 
 def make_log(*txns: Txn) -> Log:
-    """The log of ``txns``."""
     return EMPTY_LOG.extend(txns)
 
 
 @dataclass(frozen=True)
 class Stored:
-    """Transactions, and the zxid up to which they are complete.
+    """The content of a disk or tree: transactions, and the last zxid that the server claims to have.
 
-    ``zxid`` is that of the last one, or (e, 0) where an epoch began after it: a snapshot can carry such a zxid,
-    and so can the tree (``lastProcessedZxid``). The first ``base`` transactions came with a snapshot and are in
-    no log.
+    ``zxid`` is that of the last transaction, or (e, 0) if epoch e started after it. Both a snapshot and the tree
+    (``lastProcessedZxid``) can have such a zxid. The first ``base`` transactions exist only in a snapshot.
     """
 
     log: Log = EMPTY_LOG
     zxid: Zxid = ZERO_ZXID
     base: int = 0
-    files: Files | None = None
-    """the files that it was restored from, where snapshot and log are told apart"""
+    files: Files | None = None  # with --storage fine: the files that this was restored from
 
     def __str__(self) -> str:
-        shown = str(self.log) if self.zxid == self.log.zxid else f"{self.log} at {self.zxid}"
-        return f"{shown} ({self.files})" if self.files else shown
+        text = str(self.log) if self.zxid == self.log.zxid else f"{self.log} at {self.zxid}"
+        return f"{text} ({self.files})" if self.files else text
 
 
 def _append(stored: Stored, txn: Txn) -> Stored:
@@ -138,7 +134,7 @@ def _append(stored: Stored, txn: Txn) -> Stored:
     return Stored(stored.log.append(txn), txn.zxid, stored.base)
 
 
-def _truncate(stored: Stored, zxid: Zxid, snapshots: bool) -> Stored:  # noqa: FBT001 - called by position
+def _truncate(stored: Stored, zxid: Zxid, snapshots: bool) -> Stored:  # noqa: FBT001 - `apply` passes it by position
     if stored.files is not None:
         return stored.files.truncate(zxid, snapshots=snapshots).restore()
     log = stored.log.up_to(zxid)
@@ -146,6 +142,7 @@ def _truncate(stored: Stored, zxid: Zxid, snapshots: bool) -> Stored:  # noqa: F
 
 
 def _take_snapshot(stored: Stored, tree: Stored) -> Stored:
+    """Return the disk content after saving a snapshot of ``tree``; log records newer than the tree remain."""
     if stored.files is not None:
         return stored.files.take_snapshot(tree).restore()
     newer = stored.log.after(tree.zxid)
@@ -154,6 +151,7 @@ def _take_snapshot(stored: Stored, tree: Stored) -> Stored:
 
 
 def _mark(stored: Stored, zxid: Zxid) -> Stored:
+    """Return ``stored`` with its last zxid set to ``zxid``."""
     return Stored(stored.log, zxid, stored.base)
 
 
@@ -166,6 +164,7 @@ def _log(stored: Stored) -> Log:
 
 
 def _records(stored: Stored) -> tuple[Txn, ...]:
+    """Return the txn log's records, or nothing unless ``--storage fine``."""
     return stored.files.records.txns if stored.files else ()
 
 
@@ -174,56 +173,55 @@ def _has(stored: Stored, zxid: Zxid) -> bool:
 
 
 class History(Cell[Stored]):
-    """The transactions that a server has on disk, or in its tree."""
+    """A mutable cell holding the transactions on a server's disk or in its tree."""
 
     def __init__(self, value: Stored = Stored()) -> None:
         super().__init__(value)
 
     @property
     def zxid(self) -> Zxid:
-        """The zxid up to which it is complete: the last record's, for a tree ``lastProcessedZxid``."""
+        """The last zxid: of the last record on disk, or a tree's ``lastProcessedZxid``."""
         return self.view(_zxid)
 
     @property
     def log(self) -> Log:
-        """The transactions."""
         return self.view(_log)
 
     @property
     def records(self) -> tuple[Txn, ...]:
-        """The transactions in the files of the log; none where those are not told apart from snapshots."""
+        """The transactions in the txn log files; empty unless ``--storage fine``."""
         return self.view(_records)
 
-    def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:  # noqa: ARG002 - for logs in real files
-        """The records up to ``until``, from which a learner whose last zxid is ``peer`` can be sent what it lacks."""
+    def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:  # noqa: ARG002 - the real server's override uses it
+        """Return the txn log records up to ``until``, for syncing a learner whose last zxid is ``peer``."""
         return tuple(txn for txn in self.records if txn.zxid <= until)
 
     def has_logged_all(self, tree: Stored, records: tuple[Txn, ...]) -> bool:
-        """True if these records are all that a tree has between the first and the last of them, and no more."""
+        """Return whether ``records`` equals the tree's history between their first and last zxid."""
         return records == tuple(txn for txn in tree.log if records[0].zxid <= txn.zxid <= records[-1].zxid)
 
     def has(self, zxid: Zxid) -> bool:
-        """True if the transaction ``zxid`` is there."""
+        """Return whether the history contains a transaction with ``zxid``."""
         return self.view(_has, zxid)
 
     def append(self, txn: Txn) -> None:
-        """Put ``txn`` at the end."""
         self.apply(_append, txn)
 
     def truncate(self, zxid: Zxid, *, snapshots: bool = True) -> None:
-        """Drop everything later than ``zxid``, from snapshots too or from the log alone."""
+        """Remove all transactions above ``zxid`` from the log and, if ``snapshots``, from snapshots too."""
         self.apply(_truncate, zxid, snapshots)
 
     def take_snapshot(self, tree: Stored) -> None:
-        """Put a snapshot of ``tree`` on disk; only records later than it are still of interest."""
+        """Save a snapshot of ``tree``. Only newer log records are replayed on top of it."""
         self.apply(_take_snapshot, tree)
 
     def set_zxid(self, zxid: Zxid) -> None:
-        """Declare the transactions complete up to ``zxid``."""
+        """Set the last zxid without adding a transaction (``setlastProcessedZxid``)."""
         self.apply(_mark, zxid)
 
 
 def _add(window: tuple[Txn, ...], txn: Txn, size: int) -> tuple[Txn, ...]:
+    """Append ``txn`` to the committedLog, and keep its last ``size`` entries."""
     return (*window, txn)[-size:]
 
 
@@ -232,33 +230,32 @@ def _last(items: tuple[T, ...]) -> T | None:
 
 
 class Queue(Channel[T]):
-    """Transactions or zxids that wait in a server, for one of its threads or for the end of a synchronization."""
+    """A FIFO queue inside a server, of transactions or zxids that wait for a thread or for the end of a sync."""
 
     @staticmethod
     def in_transit(_value: Any) -> tuple[Any, ...]:
-        """Nothing: it has arrived."""
+        """Return no messages, because queued items are not on the network."""
         return ()
 
     def add(self, item: T) -> None:
-        """Put an item at the end."""
         self.send(item)
 
     def remove_first(self) -> T:
-        """Take the item that is next."""
+        """Remove and return the oldest item. Disables the transition if the queue is empty."""
         return self.receive()
 
     @property
     def last(self) -> T | None:
-        """The item that came last, or ``None`` if there is none."""
+        """The newest item, or ``None`` if the queue is empty."""
         return self.view(_last)
 
 
 class CommittedLog(Cell[tuple[Txn, ...]]):
-    """The latest committed transactions, which a leader can send to a learner (``ZKDatabase.committedLog``)."""
+    """The most recently committed transactions, kept in memory for DIFF syncs (``ZKDatabase.committedLog``)."""
 
     def __init__(self, value: tuple[Txn, ...] = ()) -> None:
         super().__init__(value)
 
     def add(self, txn: Txn, size: int) -> None:
-        """Put ``txn`` at the end and keep ``size``."""
+        """Append ``txn``, and keep only the last ``size`` transactions."""
         self.apply(_add, txn, size)

@@ -1,7 +1,7 @@
-"""Messages: notifications between all servers, and packets between a leader and its learners.
+"""Election notifications, quorum packets, and the channels that carry them.
 
-Names are those of the wire (``Leader.java``, ``FastLeaderElection.java``). A packet holds what the receiver
-decides by and nothing else; `optional` fields are there in ensembles that can change.
+Names follow ``Leader.java`` and ``FastLeaderElection.java``. A packet holds only the fields that affect its
+receiver. Fields declared `optional` exist only in ensembles that can be reconfigured.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Role(Enum):
-    """The role that a server takes itself to have (``QuorumPeer.ServerState``); DOWN if it does not run."""
+    """A server's own view of its role (``QuorumPeer.ServerState``), or DOWN if it is not running."""
 
     LOOKING = "looking"
     FOLLOWING = "following"
@@ -30,7 +30,7 @@ class Role(Enum):
 
 @dataclass(frozen=True)
 class Vote:
-    """A server proposed as leader, with its last zxid and its current epoch (``peerEpoch``)."""
+    """A candidate for leader, with its last zxid and its current epoch (``peerEpoch``)."""
 
     leader: int
     zxid: Zxid
@@ -42,13 +42,12 @@ class Vote:
 
 @dataclass(frozen=True)
 class Notification:
-    """A vote with the round it was cast in and the role of its sender."""
+    """An election message: a vote, the round in which it was cast, and the sender's role."""
 
     vote: Vote
     round: int
     role: Role
-    configuration: Configuration | None = optional()
-    """the one that its sender has committed"""
+    configuration: Configuration | None = optional()  # the sender's committed configuration
 
     def __str__(self) -> str:
         return f"{self.role.name} votes {self.vote} in round {self.round}"
@@ -59,8 +58,7 @@ class FollowerInfo:
     """Learner to leader: the last epoch that the learner accepted (FOLLOWERINFO, OBSERVERINFO)."""
 
     epoch: int
-    version: Zxid | None = optional()
-    """of the configuration that it has committed"""
+    version: Zxid | None = optional()  # of the learner's committed configuration
     observes: bool | None = optional()
 
 
@@ -73,9 +71,9 @@ class LeaderInfo:
 
 @dataclass(frozen=True)
 class AckEpoch:
-    """Learner to leader: the epoch is accepted; current epoch and last zxid of the learner (ACKEPOCH).
+    """Learner to leader: accepts the new epoch, and reports the current epoch and last zxid (ACKEPOCH).
 
-    The epoch is ``None`` (on the wire -1) if it had been accepted before: that does not count as an answer.
+    ``epoch`` is ``None`` (-1 on the wire) if the new epoch was already accepted. That does not count toward a quorum.
     """
 
     epoch: int | None
@@ -84,7 +82,7 @@ class AckEpoch:
 
 @dataclass(frozen=True)
 class Diff:
-    """Leader to learner: your history is a beginning of mine; the rest follows (DIFF)."""
+    """Leader to learner: the learner's history is a prefix of the leader's, and the rest follows (DIFF)."""
 
     zxid: Zxid
 
@@ -98,7 +96,7 @@ class Trunc:
 
 @dataclass(frozen=True)
 class Snap:
-    """Leader to learner: my whole tree (SNAP)."""
+    """Leader to learner: a snapshot of the leader's whole tree (SNAP)."""
 
     tree: Stored
 
@@ -115,8 +113,7 @@ class Commit:
     """Leader to follower: apply this transaction (COMMIT)."""
 
     zxid: Zxid
-    designated: int | None = optional()
-    """of a change of the ensemble: the server that leads from now on (COMMITANDACTIVATE)"""
+    designated: int | None = optional()  # for a reconfig: the next leader (COMMITANDACTIVATE)
 
 
 @dataclass(frozen=True)
@@ -124,22 +121,20 @@ class Inform:
     """Leader to observer: proposal and commit in one (INFORM)."""
 
     txn: Txn
-    designated: int | None = optional()
-    """as in `Commit` (INFORMANDACTIVATE)"""
+    designated: int | None = optional()  # for a reconfig: the next leader (INFORMANDACTIVATE)
 
 
 @dataclass(frozen=True)
 class NewLeader:
-    """Leader to learner: that was the initial history of the epoch (NEWLEADER)."""
+    """Leader to learner: marks the end of the epoch's initial history (NEWLEADER)."""
 
     epoch: int
-    configuration: Configuration | None = optional()
-    """the one that the leader has seen last"""
+    configuration: Configuration | None = optional()  # the leader's last seen configuration
 
 
 @dataclass(frozen=True)
 class Ack:
-    """Learner to leader: a transaction is on disk, or with counter 0 NEWLEADER or UPTODATE is done (ACK)."""
+    """Learner to leader: acknowledges a logged proposal or, with counter 0, NEWLEADER or UPTODATE (ACK)."""
 
     zxid: Zxid
 
@@ -151,7 +146,7 @@ class UpToDate:
 
 @dataclass(frozen=True)
 class End:
-    """Not a packet: the connection ends here."""
+    """The end-of-stream marker on a closed connection; not a packet."""
 
 
 Packet = (
@@ -176,35 +171,36 @@ def _is_open(queue: tuple[Packet | End, ...]) -> bool:
 
 
 def _send(queue: tuple[Packet | End, ...], packet: Packet | End) -> tuple[Packet | End, ...]:
+    """Append ``packet`` to a link's queue, unless the link is closed."""
     return (*queue, packet) if _is_open(queue) else queue
 
 
 class Link(Channel[Packet | End]):
-    """One direction of the connection between a learner and a leader: FIFO until it ends.
+    """One direction of a leader-learner TCP connection: a FIFO channel that can be closed.
 
-    What is sent after the end is lost. A link that is `ENDED` is also what there is before any connection.
+    Packets sent on a closed link are lost. A link starts as `CLOSED_LINK`.
     """
 
     @staticmethod
     def in_transit(value: tuple[Packet | End, ...]) -> tuple[Packet | End, ...]:
-        """The packets, without the end."""
+        """Return the queued packets, without the `End` marker."""
         return tuple(packet for packet in value if not isinstance(packet, End))
 
     def send(self, message: Packet | End) -> None:
-        """Put a packet on its way."""
+        """Queue a packet, or drop it if the link is closed."""
         self.apply(_send, message)
 
     def open(self) -> None:
-        """A new connection."""
+        """Start a new, empty connection."""
         self.value = ()
 
     def cut(self) -> None:
-        """End it and lose the packets in transit."""
+        """Close the link, and drop the packets in transit."""
         self.value = CLOSED_LINK
 
     @property
     def is_open(self) -> bool:
-        """True until the connection ends: a packet that is sent now can arrive."""
+        """Whether a packet sent now can still be delivered."""
         return self.view(_is_open)
 
 
@@ -213,11 +209,10 @@ def _is_none(notification: Notification | None) -> bool:
 
 
 class Mailbox(Cell[Notification | None]):
-    """The newest notification that one server's election thread has for another, and no older one.
+    """A single-slot channel holding the newest undelivered notification from one server to another.
 
-    ``QuorumCnxManager`` keeps one message per peer that is not sent yet, replaced by a newer one, and sends the
-    last one again over a new connection. So nothing is queued, and what is in the box survives a broken
-    connection.
+    ``QuorumCnxManager`` keeps one unsent message per peer, replaces it with a newer one, and resends the last one
+    after a reconnect. Notifications therefore never queue up, and the slot survives a broken connection.
     """
 
     def __init__(self) -> None:
@@ -225,29 +220,27 @@ class Mailbox(Cell[Notification | None]):
 
     @staticmethod
     def in_transit(value: Notification | None) -> tuple[Notification, ...]:
-        """The notification that is there, if any."""
+        """Return the undelivered notification, if any."""
         return () if value is None else (value,)
 
     @property
     def is_empty(self) -> bool:
-        """True if no notification is there."""
         return self.view(_is_none)
 
     def put(self, notification: Notification) -> None:
-        """Replace the notification that is there."""
+        """Store a notification, replacing any undelivered one."""
         self.value = notification
 
     @property
     def content(self) -> Notification:
-        """The notification that is there; only if one is."""
+        """The undelivered notification. The mailbox must not be empty."""
         return cast("Notification", self.value)
 
     def clear(self) -> None:
-        """Remove the notification that is there."""
         self.value = None
 
     def take(self) -> Notification:
-        """Take the notification that is there; not enabled when there is none."""
+        """Remove and return the notification. Disables the transition if the mailbox is empty."""
         require(not self.is_empty)
         notification = self.content
         self.clear()

@@ -1,8 +1,8 @@
-"""A server: its disk, its memory, the work of its threads, and its knowledge of others.
+"""The state of one server, and the `Outbox` through which its handlers send messages.
 
-Everything that the functions of a server read or write is here, cut fine, one field per fact. They run on this
-record inside the checker, and on an object with the same attributes in a real process. Fields have the names of
-ZooKeeper's where those say what they are; the comment names the Java field where it differs.
+The handlers in `protocol` run on a `Server` in the checker, and on an object with the same attributes in the
+reference server. Fields are fine-grained because the checker memoizes a transition on the fields that it reads.
+A comment gives the Java name of a field where it differs.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class Phase(Enum):
-    """The phase that a server has reached in its role (``QuorumPeer.ZabState``)."""
+    """The protocol phase that a server is in (``QuorumPeer.ZabState``)."""
 
     ELECTION = "election"
     DISCOVERY = "discovery"
@@ -36,7 +36,7 @@ class Phase(Enum):
 
 
 class Stage(Enum):
-    """The progress of a leader's handler with one learner (``LearnerHandler.run``)."""
+    """How far a leader has progressed in the handshake with one learner (``LearnerHandler.run``)."""
 
     ABSENT = "no connection"
     INFO = "FOLLOWERINFO came, the epoch is not decided"
@@ -48,12 +48,12 @@ class Stage(Enum):
     ACTIVE = "UPTODATE was sent"
 
 
+# The stages in which the leader forwards proposals and commits to the learner.
 FORWARDING_STAGES = frozenset({Stage.SYNCED, Stage.NEWLEADER, Stage.WAITING, Stage.ACTIVE})
-"""the stages in which a learner is sent what the leader proposes and commits"""
 
 
 class SyncMode(Enum):
-    """The way in which a learner is being synchronized (``QuorumPeer.SyncMode``)."""
+    """The kind of synchronization that a learner is undergoing (``QuorumPeer.SyncMode``)."""
 
     NONE = "none"
     DIFF = "diff"
@@ -63,103 +63,77 @@ class SyncMode(Enum):
 
 @dataclass
 class Handler:
-    """A leader's handler for one learner (``LearnerHandler``)."""
+    """A leader's state for one learner (``LearnerHandler``)."""
 
     stage: Stage = Stage.ABSENT
-    reported: Zxid = ZERO_ZXID
-    """the learner's last zxid, as ACKEPOCH told"""
+    reported: Zxid = ZERO_ZXID  # the learner's last zxid, from ACKEPOCH
 
 
 @durable("committed", "last_seen")
 @dataclass
 class Membership:
-    """The part of a server that only an ensemble has which can change."""
+    """A server's reconfiguration state. It exists only in ensembles whose membership can change."""
 
-    committed: Configuration
-    """``quorumVerifier``, in the file ``zoo.cfg.dynamic.VERSION``"""
-    last_seen: Configuration
-    """``lastSeenQuorumVerifier``, in ``zoo.cfg.dynamic.next``"""
-    is_unsaved: bool = False
-    """true if a start has deleted that file, so that the last seen configuration is in memory alone"""
-    announced: Configuration | None = None
-    """as learner: the one in NEWLEADER, until UPTODATE (``newLeaderQV``)"""
-    successor: int | None = None
-    """the designated leader, with which the next role begins without an election"""
-    observing: frozenset[int] = frozenset()
-    """as leader: the learners that came with OBSERVERINFO"""
-    may_commit: bool = True
-    """as leader: false once another one is designated (``allowedToCommit``)"""
+    committed: Configuration  # quorumVerifier, stored in zoo.cfg.dynamic.VERSION
+    last_seen: Configuration  # lastSeenQuorumVerifier, stored in zoo.cfg.dynamic.next
+    is_unsaved: bool = False  # startup deleted zoo.cfg.dynamic.next, so `last_seen` is only in memory
+    announced: Configuration | None = None  # learner: from NEWLEADER, kept until UPTODATE (newLeaderQV)
+    successor: int | None = None  # the designated leader, under which the next role skips the election
+    observing: frozenset[int] = frozenset()  # leader: the learners that sent OBSERVERINFO
+    may_commit: bool = True  # leader: false once another leader is designated (allowedToCommit)
 
 
 @durable("accepted_epoch", "current_epoch", "disk")
 @dataclass
 class Server:
-    """One server, and the switches and quorums it goes by (in ``scope``)."""
+    """The durable and volatile state of one server. ``scope`` supplies its switches and initial quorum system."""
 
     scope: Scope
-    handlers: dict[int, Handler]
-    """the handlers that it has as leader, by learner"""
-    recvset: dict[int, Notification | None]
-    """the votes of this round that it has as candidate, by voter"""
-    outofelection: dict[int, Notification | None]
-    """the votes of servers that have a leader, which it has as candidate"""
+    handlers: dict[int, Handler]  # leader: by learner id
+    recvset: dict[int, Notification | None]  # election: the votes of the current round, by voter
+    outofelection: dict[int, Notification | None]  # election: the votes of FOLLOWING and LEADING servers
     sid: int = constant()
 
-    # on disk
+    # On disk
     accepted_epoch: int = 0
     current_epoch: int = 0
     disk: History = field(default_factory=History)
 
-    # in memory
+    # In memory
     role: Role = Role.LOOKING
     phase: Phase = Phase.ELECTION
-    tree: History = field(default_factory=History)
-    """the transactions that are applied; its zxid is ``lastProcessedZxid``"""
+    tree: History = field(default_factory=History)  # applied transactions; its zxid is lastProcessedZxid
     committed_log: CommittedLog = field(default_factory=CommittedLog)
 
-    # the log thread (SyncRequestProcessor) and the commit thread (CommitProcessor)
+    # Queues of the log thread (SyncRequestProcessor) and the commit thread (CommitProcessor)
     to_log: Queue[Txn] = field(default_factory=Queue)
     to_apply: Queue[Txn] = field(default_factory=Queue)
-    orphans: tuple[Txn, ...] = ()
-    """the transactions that a log thread which outlived its server will still write"""
+    orphans: tuple[Txn, ...] = ()  # the queue of a log thread that outlived its server (ZOOKEEPER-4712)
 
-    unwritten_epoch: int | None = None
-    """an accepted epoch that the server goes by although its file has an earlier one"""
+    unwritten_epoch: int | None = None  # accepted in memory after the file write failed (ZOOKEEPER-2307)
 
-    # election
-    round: int = 0
-    """``logicalclock``"""
-    proposal: Vote | None = None
-    finalizing: bool = False
-    """a quorum is there; waiting for a better vote"""
-    deaf: bool = False
-    """the thread that receives notifications has ended (``WorkerReceiver``)"""
-    elected: Notification | None = None
-    """the answer of a server that has a leader (``currentVote``)"""
+    # Election
+    round: int = 0  # logicalclock
+    proposal: Vote | None = None  # the current vote; None outside a round
+    finalizing: bool = False  # has a quorum, and is waiting for a better vote (finalizeWait)
+    deaf: bool = False  # the WorkerReceiver thread has died (ZOOKEEPER-3769)
+    elected: Notification | None = None  # the final vote, sent in reply to LOOKING servers (currentVote)
 
-    # as learner
+    # Learner
     leader: int | None = None
     connected: bool = False
     sync_mode: SyncMode = SyncMode.NONE
-    not_logged: Queue[Txn] = field(default_factory=Queue)
-    """``packetsNotLogged``"""
+    not_logged: Queue[Txn] = field(default_factory=Queue)  # packetsNotLogged
     packets_committed: Queue[Zxid] = field(default_factory=Queue)
-    to_acknowledge: tuple[Zxid, ...] = ()
-    """logged while synchronizing, to be acknowledged after UPTODATE"""
-    steps: tuple[Sync, ...] = ()
-    """the rest of the answer to NEWLEADER or UPTODATE"""
-    pending: Queue[Txn] = field(default_factory=Queue)
-    """``pendingTxns``: being logged, waiting for COMMIT"""
+    to_acknowledge: tuple[Zxid, ...] = ()  # logged during the sync, acknowledged after UPTODATE
+    steps: tuple[Sync, ...] = ()  # the remaining steps of handling NEWLEADER or UPTODATE
+    pending: Queue[Txn] = field(default_factory=Queue)  # pendingTxns: logged or queued, awaiting COMMIT
 
-    # as leader
-    epoch: int = 0
-    """the epoch that is proposed; 0 before anybody was heard"""
-    connecting: frozenset[int] = frozenset()
-    """voters whose accepted epoch is known (``connectingFollowers``)"""
-    electing: frozenset[int] = frozenset()
-    """voters that accepted the epoch (``electingFollowers``)"""
-    supporting: frozenset[int] = frozenset()
-    """voters that acknowledged NEWLEADER (``newLeaderProposal``)"""
+    # Leader
+    epoch: int = 0  # the proposed epoch; 0 until an accepted epoch has been recorded
+    connecting: frozenset[int] = frozenset()  # voters that reported an accepted epoch (connectingFollowers)
+    electing: frozenset[int] = frozenset()  # voters that accepted the new epoch (electingFollowers)
+    supporting: frozenset[int] = frozenset()  # voters that acknowledged NEWLEADER (newLeaderProposal)
     last_proposed: Zxid = ZERO_ZXID
     last_committed: Zxid = ZERO_ZXID
     outstanding: Proposals = field(default_factory=Proposals)
@@ -168,64 +142,63 @@ class Server:
 
     @property
     def configuration(self) -> Configuration:
-        """The configuration that it knows to be committed."""
+        """The server's committed configuration."""
         return self.membership.committed if self.membership else self.scope.configuration
 
     @property
     def configurations(self) -> tuple[Configuration, ...]:
-        """The configurations of which it needs a quorum: the committed one, and one that is pending."""
-        own = self.membership
-        if own is None or own.last_seen.version <= own.committed.version:
+        """The configurations in which a decision needs a quorum: the committed one, and any pending one."""
+        membership = self.membership
+        if membership is None or membership.last_seen.version <= membership.committed.version:
             return (self.configuration,)
-        return (own.committed, own.last_seen) if self.scope.switches.needs_both_quorums else (own.last_seen,)
+        return (membership.committed, membership.last_seen) if self.scope.switches.needs_both_quorums else (membership.last_seen,)
 
     @property
     def voters(self) -> tuple[int, ...]:
-        """The servers whose votes it asks for and counts (``getCurrentAndNextConfigVoters``)."""
-        own = self.membership
-        return tuple(sorted(own.committed.voters | own.last_seen.voters)) if own else self.scope.voters
+        """The voters of the committed and the last seen configuration (``getCurrentAndNextConfigVoters``)."""
+        membership = self.membership
+        return tuple(sorted(membership.committed.voters | membership.last_seen.voters)) if membership else self.scope.voters
 
     @property
     def is_participant(self) -> bool:
-        """True unless it is an observer; a server that is no member follows as well, and is not counted."""
+        """Whether the server is not an observer. A non-member also follows, but counts toward no quorum."""
         return self.sid not in self.configuration.observers
 
     @property
     def may_commit(self) -> bool:
-        """False for a leader that has handed over to another."""
+        """Whether a leader may still commit, which ends once a reconfig has designated another leader."""
         return self.membership is None or self.membership.may_commit
 
     @property
     def is_leading(self) -> bool:
-        """True if it takes itself for the leader."""
         return self.role is Role.LEADING
 
     @property
     def is_learner(self) -> bool:
-        """True if it has a leader, as follower or observer."""
+        """Whether the server is FOLLOWING or OBSERVING."""
         return self.role in (Role.FOLLOWING, Role.OBSERVING)
 
     @property
     def vote(self) -> Vote:
-        """The vote for itself: with ``lastProcessedZxid``, not the last record of the log."""
+        """The server's vote for itself. It uses ``lastProcessedZxid``, not the last logged zxid."""
         epoch = self.current_epoch if self.scope.switches.epoch_files else 0
         return Vote(self.sid, self.tree.zxid, epoch)
 
     @property
     def promised_epoch(self) -> int:
-        """The accepted epoch that it goes by (``QuorumPeer.acceptedEpoch``)."""
+        """The in-memory accepted epoch, which can be ahead of the file (``QuorumPeer.acceptedEpoch``)."""
         return self.accepted_epoch if self.unwritten_epoch is None else self.unwritten_epoch
 
     def set_accepted_epoch(self, epoch: int) -> None:
-        """Write an accepted epoch to its file, and go by it (``QuorumPeer.setAcceptedEpoch``)."""
+        """Set the accepted epoch on disk and in memory (``QuorumPeer.setAcceptedEpoch``)."""
         self.accepted_epoch = epoch
         self.unwritten_epoch = None
 
     def update_election_vote(self, epoch: int) -> None:
-        """Answer servers that look for a leader with the epoch that is established now (``updateElectionVote``).
+        """Set the peer epoch of the final vote to the newly established epoch (``updateElectionVote``).
 
-        Servers of one ensemble may have elected their leader in different epochs; without this, who joins later
-        could not see that they follow the same one (ZOOKEEPER-1732, 1805).
+        Servers may have elected the same leader with different peer epochs. Without this update, a server that
+        joins later would not count their votes as equal (ZOOKEEPER-1732, 1805).
         """
         if self.elected is not None and self.scope.switches.vote_equality is VoteEquality.RELAXED:
             vote = self.elected.vote
@@ -234,33 +207,33 @@ class Server:
             )
 
     def is_quorum(self, sids: frozenset[int]) -> bool:
-        """True if these servers contain a quorum of each of its `configurations`."""
-        return all(each.quorums.contains_quorum(sids) for each in self.configurations)
+        """Return whether ``sids`` contains a quorum of each of the server's `configurations`."""
+        return all(config.quorums.contains_quorum(sids) for config in self.configurations)
 
     def treats_as_follower(self, learner: int) -> bool:
-        """True if a learner of this leader gets proposals, rather than INFORM (``LearnerHandler.learnerType``)."""
+        """Return whether this leader sends ``learner`` PROPOSAL instead of INFORM (``LearnerHandler.learnerType``)."""
         observers = self.membership.observing if self.membership else self.scope.configuration.observers
         return learner not in observers or self.scope.switches.counts_observers
 
     def list_learners(self, *stages: Stage) -> tuple[int, ...]:
-        """The learners whose handler is in one of these stages, in the order of their numbers."""
+        """Return the ids of the learners whose handler is in one of ``stages``, in ascending order."""
         return tuple(sid for sid, handler in self.handlers.items() if handler.stage in stages)
 
 
 class Outbox(Protocol):
-    """The way out of a server: its functions send, connect and report here, and know of the world nothing else."""
+    """The only interface from the protocol handlers to the network and to event recording."""
 
     def send(self, to: int, packet: Packet) -> None:
-        """Put a packet on the connection with a leader or learner."""
+        """Send a packet to a leader or learner."""
 
     def open(self, leader: int) -> None:
-        """Connect to a leader."""
+        """Open a connection to ``leader``."""
 
     def close(self, peer: int) -> None:
-        """End the connection with a leader or learner, if there is one."""
+        """Close the connection to a leader or learner, if there is one."""
 
     def notify(self, to: int, notification: Notification) -> None:
-        """Send a vote."""
+        """Send an election notification."""
 
     def observe(self, event: Event) -> None:
-        """Report an event that a recording, or a property of the whole, speaks of."""
+        """Report an event for trace recording or for the model's history variables."""

@@ -1,8 +1,8 @@
-"""Snapshot and log as files of their own (with ``--storage fine``), and the tree that a server restores from them.
+"""The snapshot and the txn log as separate files (``--storage fine``), and the tree restored from them.
 
-The log keeps its records whatever snapshots come: a learner that got SNAP has a log with a hole, perhaps with
-proposals before it that nobody else has. The newest snapshot is the one with the latest zxid in its name, and no
-cut of the log touches it.
+Snapshots do not change the log. After a SNAP sync the log therefore has a gap, possibly preceded by proposals that
+no other server has. The newest snapshot is the one with the highest zxid in its name, and truncating the log alone
+does not affect it.
 """
 
 from __future__ import annotations
@@ -19,31 +19,31 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Files:
-    """All records of the log (``FileTxnLog``), and the newest snapshot with its zxid (``FileSnap``)."""
+    """A data directory: the txn log's records (``FileTxnLog``) and the newest snapshot (``FileSnap``)."""
 
     records: Log = EMPTY_LOG
     snapshot: Log = EMPTY_LOG
     snapshot_zxid: Zxid = ZERO_ZXID
 
     def append(self, txn: Txn) -> Files:
-        """With one more record."""
+        """Return a copy with ``txn`` appended to the log."""
         return replace(self, records=self.records.append(txn))
 
     def truncate(self, zxid: Zxid, *, snapshots: bool) -> Files:
-        """Without records later than ``zxid`` and, if ``snapshots``, without their transactions in the snapshot."""
+        """Return a copy without transactions above ``zxid`` in the log and, if ``snapshots``, in the snapshot."""
         records = self.records.up_to(zxid)
         if snapshots and self.snapshot_zxid > zxid:
             return Files(records, self.snapshot.up_to(zxid), zxid)
         return replace(self, records=records)
 
     def take_snapshot(self, tree: Stored) -> Files:
-        """With a snapshot of ``tree``, which counts unless the one that is there has a later zxid."""
+        """Return a copy with a snapshot of ``tree``, unless the existing snapshot has a higher zxid."""
         if tree.zxid < self.snapshot_zxid:
             return self
         return replace(self, snapshot=tree.log, snapshot_zxid=tree.zxid)
 
     def restore(self) -> Stored:
-        """The newest snapshot, then every later record, committed or not (``FileTxnSnapLog.restore``)."""
+        """Load the snapshot and replay all later records, committed or not (``FileTxnSnapLog.restore``)."""
         newer = self.records.after(self.snapshot_zxid)
         log = self.snapshot.extend(newer)
         return Stored(log, log.zxid if newer else self.snapshot_zxid, self.snapshot.length, self)

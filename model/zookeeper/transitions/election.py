@@ -1,4 +1,4 @@
-"""The election step by step: notifications that arrive, waits that end (with ``--election fine``)."""
+"""Transitions of the vote-by-vote election (``--election fine``): notification delivery and timeouts."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @model.transition(over=ordered_pair)
 def process_notification(state: State, receiver: int, sender: int) -> None:
-    """A notification arrives and is answered, counted, or ignored."""
+    """A server receives an election notification, and answers, counts or ignores it."""
     notification = state.mail[receiver][sender].take()
     me = state.servers[receiver]
     require(me.role is not Role.DOWN and not me.deaf)
@@ -28,14 +28,14 @@ def process_notification(state: State, receiver: int, sender: int) -> None:
 
 @model.transition(over=server)
 def finalize_election(state: State, server: int) -> None:
-    """No better vote has come for a while: a server takes the role that the votes of a quorum mean."""
+    """The finalize wait expires without a better vote, and a server leads or follows as its quorum voted."""
     require(state.scope.election == "fine")
     me = state.servers[server]
     require(me.role is Role.LOOKING and me.finalizing)
     if state.ghosts.late[server] and election.get_proposed_vote(me).leader == server:
-        served = any(state.serves(sid) for sid in voter(state.scope))
+        has_serving_leader = any(state.serves(sid) for sid in voter(state.scope))
         no_false_election.check(
-            not served or election.has_quorum(me, me.recvset),
+            not has_serving_leader or election.has_quorum(me, me.recvset),
             lambda: f"server {server} elects itself while a quorum follows another leader",
         )
     state.act(server, election.finalize)
@@ -48,13 +48,13 @@ def finalize_election(state: State, server: int) -> None:
 
 @model.transition(over=server)
 def resend_notifications(state: State, server: int) -> None:
-    """A server that has waited for votes sends its own again, once all that it can reach have taken the last one."""
+    """A LOOKING server times out and resends its vote, once all reachable voters have received the last one."""
     require(state.scope.election == "fine")
     me = state.servers[server]
     require(me.role is Role.LOOKING)
     require(not me.finalizing)
     others = (sid for sid in me.voters if sid != server and not state.are_apart(sid, server))
-    reached = (sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf))
-    require(all(state.mail[sid][server].is_empty for sid in reached))
+    reachable = (sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf))
+    require(all(state.mail[sid][server].is_empty for sid in reachable))
     narrate(lambda: f"server {server} sends its vote again")
     state.act(server, election.send_notifications)

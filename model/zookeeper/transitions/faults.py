@@ -1,4 +1,4 @@
-"""Faults, each within a budget: crashes, partitions, failed writes, and impatience."""
+"""Bounded faults: crashes, partitions, connection resets, failed disk writes and spurious timeouts."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
 from zabcheck.model.zookeeper.protocol import election, threads
-from zabcheck.model.zookeeper.protocol import leader as leading
-from zabcheck.model.zookeeper.protocol import learner as learning
+from zabcheck.model.zookeeper.protocol import leader as leader_protocol
+from zabcheck.model.zookeeper.protocol import learner as learner_protocol
 from zabcheck.model.zookeeper.scope import (
     leader_and_learner,
     learner_and_leader,
@@ -29,13 +29,12 @@ if TYPE_CHECKING:
 
 @model.runs
 def is_running(state: State, server: int) -> bool:
-    """True if a server runs."""
     return state.servers[server].role is not Role.DOWN
 
 
 @model.transition(over=server, fault=True)
 def crash(state: State, server: int) -> None:
-    """A server crashes: its memory is lost, and so are the packets in transit to and from it."""
+    """A server crashes, losing its memory and the packets in transit to and from it."""
     require(state.servers[server].role is not Role.DOWN)
     require(state.spent.crashes < state.scope.crashes)
     narrate(lambda: f"server {server} crashes")
@@ -46,6 +45,7 @@ def crash(state: State, server: int) -> None:
 
 
 def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None:
+    """Record the serving leader's commits and logged proposals that no other server has received."""
     me, others = state.servers[leader], [other for sid, other in state.servers.items() if sid != leader]
     if me.phase is not Phase.BROADCAST or not others:
         return
@@ -56,17 +56,18 @@ def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None
             if not any(_knows_commit(other, txn) for other in others):
                 record.unannounced.add(txn)
         elif txn in me.disk.log and all(
-            learning.get_last_received_zxid(other) < txn.zxid for other in others
+            learner_protocol.get_last_received_zxid(other) < txn.zxid for other in others
         ):
             record.leader_only.add(txn)
 
 
 def _knows_commit(me: Server, txn: Txn) -> bool:
+    """Return whether a server has received the COMMIT of ``txn``."""
     return txn in me.tree.log or txn in me.to_apply.value or txn.zxid in me.packets_committed.value
 
 
 def halt(state: State, server: int) -> None:
-    """End the process of a server."""
+    """Stop a server's process, closing its connections and discarding its volatile state."""
     for peer in state.scope.sids:
         if peer != server:
             state.links[peer][server].cut()
@@ -76,7 +77,10 @@ def halt(state: State, server: int) -> None:
 
 
 def drop_notifications(state: State, server: int, peer: int) -> None:
-    """Lose what a server that crashes has not sent yet, and what was under way to it from one that has crashed, too."""
+    """Drop the notifications between a crashing ``server`` and ``peer`` that can no longer be delivered.
+
+    A notification to an unreachable peer was still unsent. One from a peer that is also down has no sender left.
+    """
     if state.scope.resets:
         state.last_votes[peer][server] = None
     is_down = state.servers[peer].role is Role.DOWN
@@ -88,7 +92,7 @@ def drop_notifications(state: State, server: int, peer: int) -> None:
 
 @model.transition(over=server)
 def restart(state: State, server: int) -> None:
-    """A server that crashed starts again, if its data directory lets it."""
+    """A crashed server restarts, if its data directory passes the startup check."""
     require(server not in state.scope.missing)
     narrate(lambda: f"server {server} starts again")
     if state.scope.election == "fine":
@@ -98,7 +102,7 @@ def restart(state: State, server: int) -> None:
 
 @model.transition(over=pair, fault=True, environment=True)
 def partition(state: State, one: int, other: int) -> None:
-    """Two servers are cut off from each other; each will notice by itself."""
+    """Two servers are partitioned from each other; each notices in a later step."""
     require(not state.apart[one, other])
     require(state.spent.partitions < state.scope.partitions)
     narrate(lambda: f"servers {one} and {other} are cut off from each other")
@@ -110,7 +114,7 @@ def partition(state: State, one: int, other: int) -> None:
 
 @model.transition(over=pair, environment=True)
 def heal(state: State, one: int, other: int) -> None:
-    """Two servers can reach each other again."""
+    """The partition between two servers heals."""
     require(state.apart[one, other])
     narrate(lambda: f"servers {one} and {other} can reach each other again")
     state.apart[one, other] = False
@@ -118,9 +122,9 @@ def heal(state: State, one: int, other: int) -> None:
 
 @model.transition(over=ordered_pair, fault=True)
 def election_connection_reset(state: State, receiver: int, sender: int) -> None:
-    """The connection for votes between two servers breaks in the middle of one; over a new one each sends its last.
+    """An election connection breaks in the middle of a vote; both servers reconnect and resend their last vote.
 
-    The last vote may have arrived before (``QuorumCnxManager.SendWorker``), so this is also how one is doubled.
+    That vote may already have arrived (``QuorumCnxManager.SendWorker``), so this also models duplicated votes.
     """
     require(state.spent.resets < state.scope.resets)
     require(not state.are_apart(receiver, sender))
@@ -138,45 +142,45 @@ def election_connection_reset(state: State, receiver: int, sender: int) -> None:
 
 @model.transition(over=server, fault=True)
 def log_write_fail(state: State, server: int) -> None:
-    """A record cannot be written to the log, and the server looks for a leader; where it stops, it has crashed."""
+    """A txn log write fails and the server returns to LOOKING; a server that stops instead counts as a crash."""
     require(state.spent.write_failures < state.scope.write_failures)
     state.spent.write_failures += 1
     narrate(lambda: narration.describe_log_write_failure(state.servers[server]))
 
     def fail(me: Server, out: Outbox) -> None:
         threads.on_log_write_failure(me)
-        (leading.resign if me.is_leading else learning.leave_leader)(me, out)
+        (leader_protocol.resign if me.is_leading else learner_protocol.leave_leader)(me, out)
 
     state.act(server, fail)
 
 
 @model.transition(over=learner_and_leader, fault=True)
 def epoch_write_fail(state: State, learner: int, leader: int) -> None:
-    """A learner cannot write the epoch of a LEADERINFO to its file, and leaves the leader."""
+    """A learner fails to write the epoch of a LEADERINFO to disk, and leaves the leader."""
     require(state.spent.write_failures < state.scope.write_failures)
     packet = state.links[learner][leader].take(LeaderInfo)
     require(packet.epoch > state.servers[learner].promised_epoch)
     narrate(lambda: f"server {learner} cannot write acceptedEpoch {packet.epoch} and leaves server {leader}")
     state.spent.write_failures += 1
-    state.act(learner, lambda me, out: learning.on_epoch_write_failure(me, packet, out))
+    state.act(learner, lambda me, out: learner_protocol.on_epoch_write_failure(me, packet, out))
 
 
 @model.transition(over=learner_and_leader, fault=True)
 def learner_time_out(state: State, learner: int, leader: int) -> None:
-    """A learner gives up a leader that is only slow; it does so where it waits for a packet."""
+    """A learner times out while waiting for a packet, and leaves a leader that is only slow."""
     require(state.servers[learner].leader == leader)
     require(not state.servers[learner].steps)
     require(state.spent.timeouts < state.scope.timeouts)
     narrate(lambda: f"server {learner} leaves its slow leader, server {leader}")
     state.spent.timeouts += 1
-    state.act(learner, learning.leave_leader)
+    state.act(learner, learner_protocol.leave_leader)
 
 
 @model.transition(over=leader_and_learner, fault=True)
 def leader_time_out(state: State, leader: int, learner: int) -> None:
-    """A leader gives up a learner that is only slow."""
+    """A leader times out and drops a learner that is only slow."""
     require(state.servers[leader].handlers[learner].stage is not Stage.ABSENT)
     require(state.spent.timeouts < state.scope.timeouts)
     narrate(lambda: f"server {leader} drops the slow server {learner}")
     state.spent.timeouts += 1
-    state.act(leader, lambda me, out: leading.drop_learner(me, learner, out))
+    state.act(leader, lambda me, out: leader_protocol.drop_learner(me, learner, out))

@@ -1,6 +1,6 @@
-"""The steps in words, for people who read a run.
+"""Descriptions of steps, for counterexample traces.
 
-A sentence about a packet is made after its receiver handled it: what became of the packet is what matters.
+A packet is described after its receiver has handled it, so that the description can state the outcome.
 """
 
 from __future__ import annotations
@@ -37,63 +37,63 @@ if TYPE_CHECKING:
 
 
 def describe_election(leader: Server, supporters: tuple[int, ...]) -> str:
-    """The election of a leader, with its epoch if that has begun."""
+    """Describe a coarse election, with the new epoch if discovery has completed."""
     if supporters == (leader.sid,):
         return f"server {leader.sid} elects itself"
-    begins = "" if leader.phase is Phase.DISCOVERY else f", which leads epoch {leader.epoch}"
-    return f"servers {join_with_and(supporters)} elect server {leader.sid}{begins}"
+    suffix = "" if leader.phase is Phase.DISCOVERY else f", which leads epoch {leader.epoch}"
+    return f"servers {join_with_and(supporters)} elect server {leader.sid}{suffix}"
 
 
 def describe_packet(state: State, receiver: int, sender: int, packet: Packet) -> str:
-    """A packet that a server has just handled."""
-    one, other = f"server {receiver}", f"server {sender}"
+    """Describe a packet that ``receiver`` has just handled, and its effect."""
+    receiver_name, sender_name = f"server {receiver}", f"server {sender}"
     me = state.servers[receiver]
     match packet:
         case FollowerInfo() if me.handlers[sender].stage is Stage.ABSENT:
-            return f"{one} turns {other} away, which has a later configuration"
+            return f"{receiver_name} turns {sender_name} away, which has a later configuration"
         case Commit(designated=int()) | Inform(designated=int()):
-            return f"{one} gets {type(packet).__name__.upper()}ANDACTIVATE{_describe_activation(me)}"
+            return f"{receiver_name} gets {type(packet).__name__.upper()}ANDACTIVATE{_describe_activation(me)}"
         case UpToDate() if me.membership:
-            return f"{one} gets UPTODATE{_describe_activation(me)}"
+            return f"{receiver_name} gets UPTODATE{_describe_activation(me)}"
         case FollowerInfo():
             if me.handlers[sender].stage is Stage.INFO:
-                return f"{one} gets FOLLOWERINFO from {other}"
-            return f"{one} sends {other} LEADERINFO of epoch {me.epoch}"
+                return f"{receiver_name} gets FOLLOWERINFO from {sender_name}"
+            return f"{receiver_name} sends {sender_name} LEADERINFO of epoch {me.epoch}"
         case LeaderInfo(epoch):
             if me.leader is None:
-                return f"{one} leaves {other}: it accepted a later epoch than {epoch}"
-            return f"{one} accepts epoch {epoch} and sends ACKEPOCH"
+                return f"{receiver_name} leaves {sender_name}: it accepted a later epoch than {epoch}"
+            return f"{receiver_name} accepts epoch {epoch} and sends ACKEPOCH"
         case AckEpoch():
-            return f"{one} {_describe_ackepoch(state, receiver, sender)}"
+            return f"{receiver_name} {_describe_ackepoch(state, receiver, sender)}"
         case Trunc(zxid):
-            return f"{one} cuts {'all of its log' if zxid == ZERO_ZXID else f'its log after {zxid}'} (TRUNC)"
+            return f"{receiver_name} cuts {'all of its log' if zxid == ZERO_ZXID else f'its log after {zxid}'} (TRUNC)"
         case Snap():
-            return f"{one} loads the SNAP of {other} into memory"
+            return f"{receiver_name} loads the SNAP of {sender_name} into memory"
         case NewLeader(epoch):
-            return f"{one} {'gets' if me.steps else 'acknowledges'} NEWLEADER of epoch {epoch}"
+            return f"{receiver_name} {'gets' if me.steps else 'acknowledges'} NEWLEADER of epoch {epoch}"
         case UpToDate():
-            return f"{one} gets UPTODATE{' and serves clients' if me.phase is Phase.BROADCAST else ''}"
+            return f"{receiver_name} gets UPTODATE{' and serves clients' if me.phase is Phase.BROADCAST else ''}"
         case Proposal(txn):
-            return f"{one} {_describe_proposal(me, txn.zxid)}"
+            return f"{receiver_name} {_describe_proposal(me, txn.zxid)}"
         case Commit(zxid):
             if me.leader is None:
-                return f"{one} fails: COMMIT of {zxid} is not of its next proposal"
-            return f"{one} gets COMMIT of {zxid}"
+                return f"{receiver_name} fails: COMMIT of {zxid} is not of its next proposal"
+            return f"{receiver_name} gets COMMIT of {zxid}"
         case Inform(txn):
-            return f"{one} gets INFORM of {txn.zxid}"
+            return f"{receiver_name} gets INFORM of {txn.zxid}"
         case Diff() | Ack():
-            return f"{one} gets {type(packet).__name__.upper()} from {other}"
+            return f"{receiver_name} gets {type(packet).__name__.upper()} from {sender_name}"
 
 
 def _describe_activation(me: Server) -> str:
-    """The configuration of a learner after a packet that may have activated one, and its new role."""
+    """Describe a learner's configuration and role after a packet that may have activated a reconfig."""
     if me.connected:
         return f" and goes by {me.configuration}"
     return f", goes by {me.configuration} {'and leaves' if me.role is Role.LOOKING else describe_election_state(me)}"
 
 
 def _describe_ackepoch(state: State, leader: int, learner: int) -> str:
-    """The answer of a leader to ACKEPOCH, with which its epoch may begin."""
+    """Describe a leader's response to ACKEPOCH: dropping the learner, waiting, or the kind of sync."""
     me = state.servers[leader]
     match me.handlers[learner].stage:
         case Stage.ABSENT:
@@ -101,18 +101,18 @@ def _describe_ackepoch(state: State, leader: int, learner: int) -> str:
         case Stage.ACKED:
             return f"gets ACKEPOCH from server {learner}"
     is_first = me.phase is Phase.SYNCHRONIZATION and len(me.list_learners(*FORWARDING_STAGES)) == 1
-    leads = f"leads epoch {me.epoch} and " if is_first else ""
+    prefix = f"leads epoch {me.epoch} and " if is_first else ""
     for packet in state.links[learner][leader].value:
         match packet:
             case Trunc(zxid):
-                return f"{leads}sends server {learner} a TRUNC to {zxid}"
+                return f"{prefix}sends server {learner} a TRUNC to {zxid}"
             case Diff() | Snap():
-                return f"{leads}sends server {learner} a {type(packet).__name__.upper()}"
-    return f"{leads}synchronizes server {learner}"
+                return f"{prefix}sends server {learner} a {type(packet).__name__.upper()}"
+    return f"{prefix}synchronizes server {learner}"
 
 
 def _describe_proposal(me: Server, zxid: Zxid) -> str:
-    """The place of a proposal that a learner got."""
+    """Describe whether a learner buffered, queued or logged the proposal that it has just received."""
     if any(txn.zxid == zxid for txn in me.not_logged.value):
         return f"keeps proposal {zxid} in memory"
     if any(txn.zxid == zxid for txn in me.to_log.value):
@@ -121,47 +121,47 @@ def _describe_proposal(me: Server, zxid: Zxid) -> str:
 
 
 def describe_ack(me: Server, learner: int, zxid: Zxid) -> str:
-    """An acknowledgement that a leader is about to handle."""
-    what = str(zxid)
+    """Describe an ACK that a leader is about to handle."""
+    subject = str(zxid)
     if zxid.counter == 0:
-        what = "UPTODATE" if me.handlers[learner].stage is Stage.ACTIVE else "NEWLEADER"
-    return f"server {me.sid} gets ACK of {what} from server {learner}"
+        subject = "UPTODATE" if me.handlers[learner].stage is Stage.ACTIVE else "NEWLEADER"
+    return f"server {me.sid} gets ACK of {subject} from server {learner}"
 
 
 def describe_sync_step(me: Server) -> str:
-    """The next step of a learner's answer to NEWLEADER or UPTODATE."""
+    """Describe a learner's next step in handling NEWLEADER or UPTODATE."""
     step = me.steps[0]
     waiting = format_zxids(me.not_logged.value)
     if is_noop_step(me, step):
         return f"server {me.sid} has nothing to do before its next step"
     match step:
         case Sync.SNAPSHOT:
-            does = f"writes a snapshot up to {me.tree.zxid} to disk"
+            action = f"writes a snapshot up to {me.tree.zxid} to disk"
         case Sync.EPOCH:
-            does = f"writes currentEpoch {me.promised_epoch} to disk"
+            action = f"writes currentEpoch {me.promised_epoch} to disk"
         case Sync.QUEUE_ALL:
-            does = f"queues {waiting} for its log thread"
+            action = f"queues {waiting} for its log thread"
         case Sync.LOG_ALL:
-            does = f"writes {waiting} to disk"
+            action = f"writes {waiting} to disk"
         case Sync.LOG_COMMITTED:
-            does = f"writes {join_with_and(me.packets_committed.value)} to disk and applies it"
+            action = f"writes {join_with_and(me.packets_committed.value)} to disk and applies it"
         case Sync.ACK_NEWLEADER:
-            does = f"acknowledges NEWLEADER of epoch {me.promised_epoch}"
+            action = f"acknowledges NEWLEADER of epoch {me.promised_epoch}"
         case Sync.ACK_UPTODATE:
-            does = "acknowledges UPTODATE"
+            action = "acknowledges UPTODATE"
         case Sync.START:
-            does = f"serves clients in epoch {me.promised_epoch}"
+            action = f"serves clients in epoch {me.promised_epoch}"
         case Sync.LOG_REST if me.to_acknowledge:
-            does = f"acknowledges {join_with_and(me.to_acknowledge)}"
+            action = f"acknowledges {join_with_and(me.to_acknowledge)}"
         case Sync.LOG_REST:
-            does = f"queues {waiting} for its log thread"
+            action = f"queues {waiting} for its log thread"
         case Sync.COMMIT_REST:
-            does = f"commits {join_with_and(me.packets_committed.value)}"
-    return f"server {me.sid} {does}"
+            action = f"commits {join_with_and(me.packets_committed.value)}"
+    return f"server {me.sid} {action}"
 
 
 def describe_log_write(me: Server) -> str:
-    """The next record of a log thread."""
+    """Describe the log thread's next write."""
     thread, zxid = f"the log thread of server {me.sid}", _peek_zxid(me.to_log)
     if not me.scope.switches.logs_before_ack:
         return f"{thread} acknowledges {zxid} without writing it"
@@ -169,47 +169,47 @@ def describe_log_write(me: Server) -> str:
 
 
 def describe_orphan_write(me: Server) -> str:
-    """The next record of a log thread whose server is gone."""
+    """Describe the next write of a log thread that outlived its server."""
     return f"the old log thread of server {me.sid} writes {me.orphans[0].zxid} to disk"
 
 
 def describe_log_write_failure(me: Server) -> str:
-    """The next record of a log thread, which gets lost."""
+    """Describe the failure of the log thread's next write."""
     return f"server {me.sid} cannot write {_peek_zxid(me.to_log)} to disk, and looks for a leader"
 
 
 def describe_apply(me: Server) -> str:
-    """The next transaction of a commit thread."""
+    """Describe the transaction that the commit thread applies next."""
     return f"the commit thread of server {me.sid} applies {_peek_zxid(me.to_apply)}"
 
 
 def _peek_zxid(queue: Queue[Txn]) -> Zxid:
-    """The zxid that a thread takes next."""
+    """Return the zxid at the head of a non-empty queue."""
     return queue.value[0].zxid
 
 
 def describe_request(me: Server) -> str:
-    """A client's write that a server has just taken."""
+    """Describe the outcome of a client write that a leader has just handled."""
     if not me.is_leading:
         return f"server {me.sid} stops leading: its epoch has no zxid left"
     return f"server {me.sid} proposes {me.last_proposed}"
 
 
 def describe_notification(me: Server, sender: int, notification: Notification) -> str:
-    """A vote that a server has just got."""
+    """Describe a notification that a server has just handled, and its resulting vote or role."""
     leader = notification.vote.leader
     match notification.role:
         case Role.LOOKING if leader in me.scope.sids:
-            heard = f"server {me.sid} gets server {sender}'s vote for {leader}"
+            received = f"server {me.sid} gets server {sender}'s vote for {leader}"
         case Role.LOOKING:
-            heard = f"server {me.sid} is asked by server {sender} who leads"
+            received = f"server {me.sid} is asked by server {sender} who leads"
         case _:
-            heard = f"server {me.sid} hears from server {sender} that {leader} leads"
-    return f"{heard}, {describe_election_state(me)}"
+            received = f"server {me.sid} hears from server {sender} that {leader} leads"
+    return f"{received}, {describe_election_state(me)}"
 
 
 def describe_election_state(me: Server) -> str:
-    """The part of a server in an election, after something happened to it."""
+    """Describe a server's role or current vote, as a clause that starts with "and"."""
     if me.is_leading:
         return "and leads"
     if me.leader is not None:

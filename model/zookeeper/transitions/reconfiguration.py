@@ -1,4 +1,4 @@
-"""The steps by which an ensemble changes: ``reconfig``, or servers that are restarted with an edited list."""
+"""Transitions that change the membership: ``reconfig`` requests, and rolling restarts with an edited zoo.cfg."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import narrate, require
 from zabcheck.model.configuration import Change, Reconfig
 from zabcheck.model.transaction import next_zxid
-from zabcheck.model.zookeeper.protocol import leader as leading
+from zabcheck.model.zookeeper.protocol import leader as leader_protocol
 from zabcheck.model.zookeeper.protocol import reconfiguration
 from zabcheck.model.zookeeper.scope import Scope, model, ordered_pair
 from zabcheck.model.zookeeper.state.messages import Role
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def _apply_change_within_budget(state: State, change: Change, old: Configuration) -> Configuration:
-    """The configuration after one more change; not enabled where that makes no sense, or none is left."""
+    """Count a change against the bound and return the new configuration; not enabled if invalid or over the bound."""
     require(state.changed.count < state.scope.reconfigurations)
     state.changed.count += 1
     new = change.apply_to(old)
@@ -30,12 +30,13 @@ def _apply_change_within_budget(state: State, change: Change, old: Configuration
 
 
 def _leader_and_change(scope: Scope) -> list[tuple[int, Change]]:
+    """Return the domain of (leader, membership change) pairs; empty unless reconfig is enabled."""
     return [(sid, change) for sid in scope.sids for change in scope.changes if scope.reconfig_enabled]
 
 
 @model.transition(over=_leader_and_change, fair=False)
 def leader_process_reconfig(state: State, leader: int, change: Change) -> None:
-    """A leader proposes the change that a client asks for."""
+    """A leader proposes a client's reconfig request."""
     me = state.servers[leader]
     require(me.is_leading and me.phase is Phase.BROADCAST)
     new = replace(
@@ -44,12 +45,12 @@ def leader_process_reconfig(state: State, leader: int, change: Change) -> None:
     )
     require(reconfiguration.check_reconfig(me, new) is None)
     narrate(lambda: f"server {leader} proposes {new.version}, a reconfig: {change}")
-    state.act(leader, lambda me, out: leading.propose(me, Reconfig(new), out))
+    state.act(leader, lambda me, out: leader_protocol.propose(me, Reconfig(new), out))
 
 
 @model.transition(over=lambda scope: ordered_pair(scope) if scope.reconfig_enabled else ())
 def adopt_configuration(state: State, receiver: int, sender: int) -> None:
-    """A server that looks for a leader finds a later configuration in a vote; a fine election has the vote itself."""
+    """A LOOKING server adopts a newer configuration from another server's vote (coarse election only)."""
     require(state.scope.election == "coarse")
     me, other = state.servers[receiver], state.servers[sender]
     require(me.role is Role.LOOKING and other.role is not Role.DOWN)
@@ -62,7 +63,7 @@ def adopt_configuration(state: State, receiver: int, sender: int) -> None:
 
 @model.transition(over=lambda scope: scope.changes if scope.rolls else (), environment=True, fair=False)
 def edit_server_list(state: State, change: Change) -> None:
-    """An operator decides on another list of servers, once all have the last one."""
+    """An operator edits the server list, once all servers use the previous one."""
     latest = state.changed.latest
     require(all(state.servers[sid].configuration == latest for sid in latest.sids))
     state.changed.latest = _apply_change_within_budget(state, change, latest)
@@ -71,9 +72,10 @@ def edit_server_list(state: State, change: Change) -> None:
 
 @model.transition(over=lambda scope: scope.sids if scope.rolls else (), environment=True)
 def restart_with_list(state: State, server: int) -> None:
-    """A server is restarted with the edited list, or stopped if it is not in it; one at a time.
+    """A server is restarted with the edited list, or stopped if it is not listed; one server at a time.
 
-    The operator waits for those that have found a leader, and not for the others: with two lists, some find none.
+    The operator waits for servers that have found a leader to finish syncing, but not for LOOKING servers,
+    which may find no leader while two lists are in use.
     """
     me, latest = state.servers[server], state.changed.latest
     require(me.configuration != latest)

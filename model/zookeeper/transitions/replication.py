@@ -1,4 +1,4 @@
-"""The steps of the protocol: the guards of each, and the function of a server that it calls."""
+"""Fault-free transitions: the one-step election, packet delivery, thread steps and noticing closed connections."""
 
 from __future__ import annotations
 
@@ -8,8 +8,8 @@ from zabcheck.checker import narrate, require, require_bound
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.assertions import state_consistent
 from zabcheck.model.zookeeper.protocol import election, threads
-from zabcheck.model.zookeeper.protocol import leader as leading
-from zabcheck.model.zookeeper.protocol import learner as learning
+from zabcheck.model.zookeeper.protocol import leader as leader_protocol
+from zabcheck.model.zookeeper.protocol import learner as learner_protocol
 from zabcheck.model.zookeeper.scope import (
     leader_and_learner,
     leader_and_supporters,
@@ -45,37 +45,36 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Outbox, Server
 
 PACKET_HANDLERS: dict[type[Packet], Callable[[Server, int, Any, Outbox], None]] = {
-    FollowerInfo: leading.on_followerinfo,
-    AckEpoch: leading.on_ackepoch,
-    Ack: leading.on_ack,
-    LeaderInfo: learning.on_leaderinfo,
-    Diff: learning.on_diff,
-    Trunc: learning.on_trunc,
-    Snap: learning.on_snap,
-    Proposal: learning.on_proposal,
-    Commit: learning.on_commit,
-    Inform: learning.on_inform,
-    NewLeader: learning.on_newleader,
-    UpToDate: learning.on_uptodate,
+    FollowerInfo: leader_protocol.on_followerinfo,
+    AckEpoch: leader_protocol.on_ackepoch,
+    Ack: leader_protocol.on_ack,
+    LeaderInfo: learner_protocol.on_leaderinfo,
+    Diff: learner_protocol.on_diff,
+    Trunc: learner_protocol.on_trunc,
+    Snap: learner_protocol.on_snap,
+    Proposal: learner_protocol.on_proposal,
+    Commit: learner_protocol.on_commit,
+    Inform: learner_protocol.on_inform,
+    NewLeader: learner_protocol.on_newleader,
+    UpToDate: learner_protocol.on_uptodate,
 }
-"""The function of a server for each packet: the one table from the wire to them."""
 
 
 def handle_packet(me: Server, sender: int, packet: Packet, out: Outbox) -> None:
-    """Let a server handle a packet; a learner first finishes the steps that the last one made it take."""
+    """Dispatch a packet to its handler. Not enabled while a learner has NEWLEADER or UPTODATE steps left."""
     require(not me.steps)
     PACKET_HANDLERS[type(packet)](me, sender, packet, out)
 
 
 def deliver_silently(state: State, receiver: int, sender: int, kind: type[Packet]) -> Packet:
-    """The next packet on a link, which arrives if it is of class ``kind``."""
+    """Deliver and return the next packet on a link, without narration. Not enabled unless its class is ``kind``."""
     packet = state.links[receiver][sender].take(kind)
     state.act(receiver, lambda me, out: handle_packet(me, sender, packet, out))
     return packet
 
 
 def deliver(state: State, receiver: int, sender: int, kind: type[Packet]) -> None:
-    """Let the next packet on a link arrive, if it is of class ``kind``, and tell of it."""
+    """Deliver the next packet on a link and narrate the step. Not enabled unless its class is ``kind``."""
     packet = deliver_silently(state, receiver, sender, kind)
     narrate(lambda: narration.describe_packet(state, receiver, sender, packet))
 
@@ -85,7 +84,7 @@ def deliver(state: State, receiver: int, sender: int, kind: type[Packet]) -> Non
 
 @model.transition(over=leader_and_supporters)
 def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
-    """A quorum of servers that reach each other elects its best; the outcome of FastLeaderElection in one step."""
+    """A connected quorum elects its best candidate: the outcome of FastLeaderElection in one step."""
     require(state.scope.election == "coarse")
     servers = [state.servers[sid] for sid in supporters]
     require(all(me.role is Role.LOOKING for me in servers))
@@ -105,13 +104,16 @@ def elect(state: State, leader: int, supporters: tuple[int, ...]) -> None:
     for sid in supporters:
         if sid != leader:
             state.act(sid, lambda me, _: threads.become_learner(me, leader))
-    state.act(leader, leading.become_leader)
+    state.act(leader, leader_protocol.become_leader)
     run_coarse_discovery(state, leader, tuple(sid for sid in supporters if sid != leader))
     narrate(lambda: narration.describe_election(best, supporters))
 
 
 def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
-    """True if these votes end a server's election; with another version, one of the two would begin it anew."""
+    """Return whether ``votes`` for ``leader`` would end the election of ``me``.
+
+    A mismatch of configuration versions would restart the election on one of the two servers instead.
+    """
     own, other = me.configuration.version, leader.configuration.version
     if leader.is_leading:
         return own >= other and leader.sid in me.voters and election.may_join(me, votes)
@@ -120,7 +122,7 @@ def _would_follow(me: Server, leader: Server, votes: frozenset[int]) -> bool:
 
 @model.transition(over=learner_and_leader)
 def join(state: State, learner: int, leader: int) -> None:
-    """A server that looks for a leader hears from a quorum that follows one (``FastLeaderElection``)."""
+    """A LOOKING server joins a leader that a quorum already follows (``FastLeaderElection``)."""
     require(state.scope.election == "coarse")
     require(state.servers[learner].role is Role.LOOKING)
     require(state.servers[leader].is_leading)
@@ -138,11 +140,11 @@ def join(state: State, learner: int, leader: int) -> None:
 
 
 def run_coarse_discovery(state: State, leader: int, learners: tuple[int, ...]) -> None:
-    """Let learners connect and go through discovery, if that is not to be seen step by step."""
+    """With ``--discovery coarse``, connect the learners and run discovery within the current step."""
     if state.scope.discovery == "fine" or state.scope.phases == "election":
         return
     for learner in learners:
-        state.act(learner, learning.connect)
+        state.act(learner, learner_protocol.connect)
     packets: tuple[tuple[type[Packet], bool], ...] = (
         (FollowerInfo, True),
         (LeaderInfo, False),
@@ -168,12 +170,11 @@ def connect(state: State, learner: int, leader: int) -> None:
     require(state.servers[leader].handlers[learner].stage is Stage.ABSENT)
     require(not state.are_apart(learner, leader))
     narrate(lambda: f"server {learner} connects to server {leader} with FOLLOWERINFO")
-    if (
-        state.scope.discovery == "coarse" and state.changes
-    ):  # a designated leader has no election to be a part of
+    # A designated leader skips the election step, which would otherwise include coarse discovery.
+    if state.scope.discovery == "coarse" and state.changes:
         run_coarse_discovery(state, leader, (learner,))
     else:
-        state.act(learner, learning.connect)
+        state.act(learner, learner_protocol.connect)
 
 
 @model.transition(over=leader_and_learner)
@@ -205,7 +206,7 @@ def learner_process_diff(state: State, learner: int, leader: int) -> None:
 
 @model.transition(over=learner_and_leader)
 def learner_process_trunc(state: State, learner: int, leader: int) -> None:
-    """A learner gets TRUNC and cuts its log."""
+    """A learner gets TRUNC and truncates its log."""
     deliver(state, learner, leader, Trunc)
 
 
@@ -217,9 +218,9 @@ def learner_process_snap(state: State, learner: int, leader: int) -> None:
 
 @model.transition(over=leader_and_learner)
 def leader_send_newleader(state: State, leader: int, learner: int) -> None:
-    """A leader's handler closes the initial history of a learner with NEWLEADER."""
+    """A leader sends NEWLEADER to a learner, ending the initial history."""
     narrate(lambda: f"server {leader} sends server {learner} NEWLEADER")
-    state.act(leader, lambda me, out: leading.send_newleader(me, learner, out))
+    state.act(leader, lambda me, out: leader_protocol.send_newleader(me, learner, out))
 
 
 @model.transition(over=learner_and_leader)
@@ -236,9 +237,9 @@ def learner_process_uptodate(state: State, learner: int, leader: int) -> None:
 
 @model.transition(over=server)
 def learner_continue_sync(state: State, learner: int) -> None:
-    """A learner takes the next step of its answer to NEWLEADER or UPTODATE."""
+    """A learner takes its next step in handling NEWLEADER or UPTODATE."""
     narrate(lambda: narration.describe_sync_step(state.servers[learner]))
-    state.act(learner, learning.continue_sync)
+    state.act(learner, learner_protocol.continue_sync)
 
 
 # Broadcast
@@ -251,7 +252,7 @@ def leader_process_request(state: State, leader: int) -> None:
     require(state.spent.transactions < state.scope.transactions)
     state.spent.transactions += 1
     value = state.requested(state.spent.transactions)
-    state.act(leader, lambda me, out: leading.propose(me, value, out))
+    state.act(leader, lambda me, out: leader_protocol.propose(me, value, out))
     narrate(lambda: narration.describe_request(state.servers[leader]))
 
 
@@ -309,15 +310,15 @@ def commit_thread_apply(state: State, server: int) -> None:
     state.act(server, threads.apply_next)
 
 
-# Connections that end, leaders that are left
+# Closed connections and lost quorums
 
 
 @model.transition(over=learner_and_leader)
 def learner_notice_end(state: State, learner: int, leader: int) -> None:
-    """A learner notices that the connection with its leader has ended, and looks for another leader.
+    """A learner notices that the connection to its leader is closed, and returns to LOOKING.
 
-    It notices where it reads, and so not in the middle of its answer to NEWLEADER or UPTODATE. Should it notice where
-    it acknowledges one of them, it is as if that or UPTODATE was lost (``Learner.syncWithLeader``).
+    It notices only when reading, so not between the steps of NEWLEADER or UPTODATE. Noticing while it sends one of
+    their ACKs is equivalent to losing that ACK or UPTODATE (``Learner.syncWithLeader``).
     """
     me = state.servers[learner]
     require(me.leader == leader)
@@ -325,53 +326,53 @@ def learner_notice_end(state: State, learner: int, leader: int) -> None:
     require(not me.steps)
     require(state.links[learner][leader].next_is(End))
     narrate(lambda: f"server {learner} looks for a new leader")
-    state.act(learner, learning.leave_leader)
+    state.act(learner, learner_protocol.leave_leader)
 
 
 @model.transition(over=leader_and_learner)
 def leader_notice_end(state: State, leader: int, learner: int) -> None:
-    """A leader notices that the connection with a learner has ended."""
+    """A leader notices that the connection to a learner is closed."""
     require(state.servers[leader].handlers[learner].stage is not Stage.ABSENT)
     require(state.links[leader][learner].next_is(End))
     narrate(lambda: f"server {leader} notices that server {learner} is gone")
-    state.act(leader, lambda me, out: leading.drop_learner(me, learner, out))
+    state.act(leader, lambda me, out: leader_protocol.drop_learner(me, learner, out))
 
 
 @model.transition(over=learner_and_leader)
 def learner_find_no_leader(state: State, learner: int, leader: int) -> None:
-    """A learner cannot connect to the leader it was told of, and looks again."""
+    """A learner cannot connect to its elected leader, and returns to LOOKING."""
     me = state.servers[learner]
     require(me.leader == leader)
     require(not me.connected)
     require(not state.servers[leader].is_leading or state.are_apart(learner, leader))
     narrate(lambda: f"server {learner} cannot join server {leader} and looks for another leader")
-    state.act(learner, learning.leave_leader)
+    state.act(learner, learner_protocol.leave_leader)
 
 
 @model.transition(over=voter)
 def leader_lose_quorum(state: State, leader: int) -> None:
-    """A leader without a quorum, or whose quorum has come to a standstill, gives up."""
+    """A leader shuts down because it has no quorum, or cannot complete discovery or synchronization."""
     me = state.servers[leader]
     require(me.is_leading)
     contacts = {sid for sid in me.voters if sid == leader or _may_follow(state, leader, sid)}
-    require(not leading.keeps_quorum(me, frozenset(contacts)) or _is_stuck(state, leader))
+    require(not leader_protocol.keeps_quorum(me, frozenset(contacts)) or _is_stuck(state, leader))
     narrate(lambda: f"server {leader} has no quorum and stops leading")
-    # The log thread flushes as it ends, and its ACK counts: only of a change does such a commit leave a trace.
+    # The log thread flushes on shutdown, and its ACK counts. Only a reconfig's commit has a lasting effect then.
     while len(me.configurations) > 1 and not me.to_log.is_empty:
         state.let(me, threads.write_next)
     if me.is_leading:
-        state.act(leader, leading.resign)
+        state.act(leader, leader_protocol.resign)
 
 
 def _may_follow(state: State, leader: int, sid: int) -> bool:
-    """True if a server is connected to ``leader``, or about to be."""
+    """Return whether server ``sid`` is connected to ``leader``, or is about to connect."""
     if state.servers[leader].handlers[sid].stage is not Stage.ABSENT:
         return True
     return state.servers[sid].leader == leader and not state.are_apart(leader, sid)
 
 
 def _is_stuck(state: State, leader: int) -> bool:
-    """True if nothing is under way that could complete a quorum before the epoch is established."""
+    """Return whether the epoch is not established and no pending packet or step could complete a quorum."""
     me = state.servers[leader]
     if me.phase is Phase.BROADCAST:
         return False
