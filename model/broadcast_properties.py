@@ -57,7 +57,8 @@ def check_prefix_consistency(one: object, first: Txns, other: object, second: Tx
         if a != b:
             first_text, second_text = format_txn_pair(a, b)
             return because(
-                f"transaction {position} of {format_server_name(one)} is {first_text}, and of {format_server_name(other)} {second_text}"
+                f"transaction {position} of {format_server_name(one)} is {first_text}, "
+                f"and of {format_server_name(other)} {second_text}"
             )
     return True
 
@@ -83,7 +84,8 @@ def check_total_order(one: object, first: Txns, other: object, second: Txns) -> 
             for a in find_missing(first[: first.index(b)], second[: second.index(b)]):
                 early, late = format_txn_pair(a, b)
                 return because(
-                    f"{format_server_name(one)} delivered {early} before {late}, {format_server_name(other)} {late} without {early}"
+                    f"{format_server_name(one)} delivered {early} before {late}, "
+                    f"{format_server_name(other)} {late} without {early}"
                 )
     return True
 
@@ -126,7 +128,8 @@ def check_primary_integrity(server: object, delivered: Txns, epoch: int, known: 
     """
     late = find_missing(filter_before_epoch(delivered, epoch), known)
     return not late or because(
-        f"{format_server_name(server)} delivered {format_zxids(late)}, which the leader of epoch {epoch} lacked when it first broadcast"
+        f"{format_server_name(server)} delivered {format_zxids(late)}, "
+        f"which the leader of epoch {epoch} lacked when it first broadcast"
     )
 
 
@@ -142,7 +145,8 @@ def check_p2(server: object, epoch: int, orphans: Txns, *, joined: bool) -> Verd
     ``joined`` selects the wording: the orphans are in the log of a server that joined the epoch, or were delivered.
     """
     return not orphans or because(
-        f"{format_server_name(server)} {'kept' if joined else 'delivered'} {format_transactions(orphans)}, which epoch {epoch} "
+        f"{format_server_name(server)} {'kept' if joined else 'delivered'} "
+        f"{format_transactions(orphans)}, which epoch {epoch} "
         f"began without"
     )
 
@@ -150,14 +154,18 @@ def check_p2(server: object, epoch: int, orphans: Txns, *, joined: bool) -> Verd
 def check_commit_consistency(server: object, epoch: int, initial: Txns, delivered: Txns) -> Verdict:
     """Check that a server serving in ``epoch`` delivered the epoch's initial history first."""
     return is_prefix(initial, delivered) or because(
-        f"epoch {epoch} began with {format_zxids(initial)}; {format_server_name(server)} serves in it and delivered {format_zxids(delivered)}"
+        f"epoch {epoch} began with {format_zxids(initial)}; "
+        f"{format_server_name(server)} serves in it and delivered {format_zxids(delivered)}"
     )
 
 
-def check_process_consistency(learner: object, learner_log: Txns, leader: object, leader_log: Txns) -> Verdict:
+def check_process_consistency(
+    learner: object, learner_log: Txns, leader: object, leader_log: Txns
+) -> Verdict:
     """Check that a learner's log is a prefix of its leader's log."""
     return is_prefix(learner_log, leader_log) or because(
-        f"{format_server_name(learner)} has {format_zxids(learner_log)} in its log, and its leader, {format_server_name(leader)}, {format_zxids(leader_log)}"
+        f"{format_server_name(learner)} has {format_zxids(learner_log)} in its log, "
+        f"and its leader, {format_server_name(leader)}, {format_zxids(leader_log)}"
     )
 
 

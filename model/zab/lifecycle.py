@@ -39,7 +39,11 @@ def describe_server(state: State, server: Id, txn: Txn | None = None) -> Standin
     """Describe a server's role and epoch, and whether ``txn`` is in its (durable) log."""
     me = state.servers[server]
     is_logged = txn in me.history.txns
-    location, is_leading, is_looking = "in its log" if is_logged else "", me.role is Role.LEADING, me.role is Role.LOOKING
+    location, is_leading, is_looking = (
+        "in its log" if is_logged else "",
+        me.role is Role.LEADING,
+        me.role is Role.LOOKING,
+    )
     return Standing(_describe_role(me), location, active=is_leading, idle=is_looking, durable=is_logged)
 
 

@@ -27,18 +27,22 @@ SPEC_ISSUES = "zookeeper-specifications/protocol-spec/issues.md"
 
 # The reachability goals that need an established epoch.
 ESTABLISHED_EPOCH_GOALS = (
-    "LeaderInBroadcast LaterEpochDelivers DeposedLeaderStays JoinsDuringBroadcast RedundantProposal OldLeaderCommits "
-    "TwoEpochsEstablished"
+    "LeaderInBroadcast",
+    "LaterEpochDelivers",
+    "DeposedLeaderStays",
+    "JoinsDuringBroadcast",
+    "RedundantProposal",
+    "OldLeaderCommits",
+    "TwoEpochsEstablished",
 )
 
 
 def register_variant(
-    name: str, caught_by: str, source: str = "", **needs: int
+    name: str, caught_by: tuple[str, ...], source: str = "", **needs: int
 ) -> Callable[[type[Rules]], type[Rules]]:
     """Return a decorator that registers a `Rules` subclass as a variant, described by its docstring.
 
-    ``caught_by`` is a space-separated list of properties. ``needs`` raises the default bounds where they are too
-    small for those properties to fail.
+    ``needs`` raises the default bounds where they are too small for the properties in ``caught_by`` to fail.
     """
 
     def register(rules: type[Rules]) -> type[Rules]:
@@ -46,7 +50,7 @@ def register_variant(
             return replace(scope, rules=rules())
 
         sentence = " ".join((rules.__doc__ or "").split())
-        model.variant(name, sentence, caught_by=tuple(caught_by.split()), source=source, needs=needs)(apply)
+        model.variant(name, sentence, caught_by=caught_by, source=source, needs=needs)(apply)
         return rules
 
     return register
@@ -56,7 +60,7 @@ def register_variant(
 
 
 @register_variant(
-    "propose-to-established-only", "ProposalConsistent", source=f"{SPEC_ISSUES}, issue 1", transactions=2
+    "propose-to-established-only", ("ProposalConsistent",), source=f"{SPEC_ISSUES}, issue 1", transactions=2
 )
 class ProposeToEstablishedOnly(Rules):
     """Proposals go only to followers that acknowledged NEWLEADER, so a late joiner misses those made meanwhile."""
@@ -65,7 +69,7 @@ class ProposeToEstablishedOnly(Rules):
         return peer.ackld.connected
 
 
-@register_variant("redundant-proposal-illegal", "ProposalConsistent", source=f"{SPEC_ISSUES}, issue 2")
+@register_variant("redundant-proposal-illegal", ("ProposalConsistent",), source=f"{SPEC_ISSUES}, issue 2")
 class RedundantProposalIllegal(Rules):
     """A follower treats a proposal that it already received in NEWLEADER as an error."""
 
@@ -74,7 +78,7 @@ class RedundantProposalIllegal(Rules):
 
 
 @register_variant(
-    "latecomer-delivers-acknowledged", "CommitConsistent", source=f"{SPEC_ISSUES}, issue 3", transactions=2
+    "latecomer-delivers-acknowledged", ("CommitConsistent",), source=f"{SPEC_ISSUES}, issue 3", transactions=2
 )
 class LatecomerDeliversAcknowledged(Rules):
     """COMMITLD tells a late joiner to deliver everything it acknowledged, even uncommitted transactions."""
@@ -86,7 +90,7 @@ class LatecomerDeliversAcknowledged(Rules):
 # Mutants of discovery
 
 
-@register_variant("half-is-a-quorum", "Leadership1 Leadership2", servers=4)
+@register_variant("half-is-a-quorum", ("Leadership1", "Leadership2"), servers=4)
 class HalfIsAQuorum(Rules):
     """Half of the servers are a quorum."""
 
@@ -94,7 +98,7 @@ class HalfIsAQuorum(Rules):
         return 2 * members >= servers
 
 
-@register_variant("epoch-reused", "Leadership2")
+@register_variant("epoch-reused", ("Leadership2",))
 class EpochReused(Rules):
     """A leader reuses the highest reported epoch instead of incrementing it."""
 
@@ -102,7 +106,7 @@ class EpochReused(Rules):
         return max(*accepted, 1)
 
 
-@register_variant("earlier-epoch-accepted", "EpochsMonotone", timeouts=2, epochs=3)
+@register_variant("earlier-epoch-accepted", ("EpochsMonotone",), timeouts=2, epochs=3)
 class EarlierEpochAccepted(Rules):
     """A follower accepts any epoch it is offered."""
 
@@ -110,7 +114,7 @@ class EarlierEpochAccepted(Rules):
         return True
 
 
-@register_variant("promise-forgotten", "EpochFiles")
+@register_variant("promise-forgotten", ("EpochFiles",))
 class PromiseForgotten(Rules):
     """A follower neither stores its accepted epoch nor checks NEWLEADER against it."""
 
@@ -121,7 +125,7 @@ class PromiseForgotten(Rules):
         return True
 
 
-@register_variant("promise-unrecorded", f"Leadership1 Leadership2 {ESTABLISHED_EPOCH_GOALS}")
+@register_variant("promise-unrecorded", ("Leadership1", "Leadership2", *ESTABLISHED_EPOCH_GOALS))
 class PromiseUnrecorded(Rules):
     """A follower does not store its accepted epoch, and so rejects its leader's NEWLEADER."""
 
@@ -130,7 +134,9 @@ class PromiseUnrecorded(Rules):
 
 
 @register_variant(
-    "leader-keeps-its-history", "P1s LeaderLogCompleteness PrefixConsistency Agreement", transactions=2
+    "leader-keeps-its-history",
+    ("P1s", "LeaderLogCompleteness", "PrefixConsistency", "Agreement"),
+    transactions=2,
 )
 class LeaderKeepsItsHistory(Rules):
     """A leader starts its epoch with its own log, even if others report a more recent one."""
@@ -139,7 +145,7 @@ class LeaderKeepsItsHistory(Rules):
         return reports[leader].txns
 
 
-@register_variant("zxid-before-epoch", "P2", timeouts=2, epochs=3)
+@register_variant("zxid-before-epoch", ("P2",), timeouts=2, epochs=3)
 class ZxidBeforeEpoch(Rules):
     """The log with the highest zxid wins, even one whose owner missed a later epoch."""
 
@@ -148,7 +154,7 @@ class ZxidBeforeEpoch(Rules):
         return max(report.txns for report in reports.values() if report.summary[1] == best)
 
 
-@register_variant("histories-merged", "P2", timeouts=2, epochs=3)
+@register_variant("histories-merged", ("P2",), timeouts=2, epochs=3)
 class HistoriesMerged(Rules):
     """A leader appends transactions from other logs to the most recent log instead of dropping them."""
 
@@ -163,8 +169,20 @@ class HistoriesMerged(Rules):
 
 @register_variant(
     "sync-skips-committed",
-    "PrefixConsistency Agreement TotalOrder LocalPrimaryOrder HistoryConsistency ProcessConsistency "
-    "LogContiguity PublishedAgreement PublishedTotalOrder CommitConsistency CommittedLogKept InitialHistoryIntegrity",
+    (
+        "PrefixConsistency",
+        "Agreement",
+        "TotalOrder",
+        "LocalPrimaryOrder",
+        "HistoryConsistency",
+        "ProcessConsistency",
+        "LogContiguity",
+        "PublishedAgreement",
+        "PublishedTotalOrder",
+        "CommitConsistency",
+        "CommittedLogKept",
+        "InitialHistoryIntegrity",
+    ),
     transactions=2,
 )
 class SyncSkipsCommitted(Rules):
@@ -174,7 +192,7 @@ class SyncSkipsCommitted(Rules):
         return leader.history.value[leader.last_committed.index :]
 
 
-@register_variant("follower-keeps-its-tail", "ProcessConsistency P2 OrphanDiscarded", epochs=3)
+@register_variant("follower-keeps-its-tail", ("ProcessConsistency", "P2", "OrphanDiscarded"), epochs=3)
 class FollowerKeepsItsTail(Rules):
     """A follower adds the leader's history to its own log instead of replacing it."""
 
@@ -185,7 +203,7 @@ class FollowerKeepsItsTail(Rules):
 
 @register_variant(
     "leader-delivers-late",
-    "PrimaryIntegrity PublishedPrimaryIntegrity CommittedLogMonotonicity",
+    ("PrimaryIntegrity", "PublishedPrimaryIntegrity", "CommittedLogMonotonicity"),
     transactions=2,
 )
 class LeaderDeliversLate(Rules):
@@ -195,7 +213,7 @@ class LeaderDeliversLate(Rules):
         return leader.last_committed.index
 
 
-@register_variant("follower-ignores-commitld", "CommitConsistency")
+@register_variant("follower-ignores-commitld", ("CommitConsistency",))
 class FollowerIgnoresCommitld(Rules):
     """A follower enters the broadcast phase without delivering the initial history."""
 
@@ -203,7 +221,7 @@ class FollowerIgnoresCommitld(Rules):
         return False
 
 
-@register_variant("commitld-forgotten", "Deadlock LeaderInBroadcast")
+@register_variant("commitld-forgotten", ("Deadlock", "LeaderInBroadcast"))
 class CommitldForgotten(Rules):
     """The leader does not tell followers that the epoch is established."""
 
@@ -214,7 +232,7 @@ class CommitldForgotten(Rules):
 # Mutants of broadcast
 
 
-@register_variant("epoch-falls", "GlobalPrimaryOrder", transactions=2)
+@register_variant("epoch-falls", ("GlobalPrimaryOrder",), transactions=2)
 class EpochFalls(Rules):
     """A leader stamps its second and later transactions with the epoch before its own."""
 
@@ -222,7 +240,7 @@ class EpochFalls(Rules):
         return Zxid(epoch - 1, last.counter + 1) if last.epoch == epoch else Zxid(epoch, 1)
 
 
-@register_variant("redundant-proposal-acknowledged", "AckConsistent")
+@register_variant("redundant-proposal-acknowledged", ("AckConsistent",))
 class RedundantProposalAcknowledged(Rules):
     """A follower acknowledges a proposal that it already received in NEWLEADER."""
 
@@ -230,7 +248,7 @@ class RedundantProposalAcknowledged(Rules):
         return True
 
 
-@register_variant("acknowledged-before-logged", "P1s")
+@register_variant("acknowledged-before-logged", ("P1s",))
 class AcknowledgedBeforeLogged(Rules):
     """A follower acknowledges a proposal and never logs it."""
 
@@ -238,7 +256,7 @@ class AcknowledgedBeforeLogged(Rules):
         pass
 
 
-@register_variant("value-mangled", "Integrity PublishedIntegrity")
+@register_variant("value-mangled", ("Integrity", "PublishedIntegrity"))
 class ValueMangled(Rules):
     """A follower logs a different value than the one proposed."""
 
@@ -246,7 +264,7 @@ class ValueMangled(Rules):
         history.append(LogEntry(Txn(txn.zxid, -1), frozenset()))
 
 
-@register_variant("committed-out-of-order", "CommitConsistent", transactions=2)
+@register_variant("committed-out-of-order", ("CommitConsistent",), transactions=2)
 class CommittedOutOfOrder(Rules):
     """A leader commits any transaction that has a quorum, even before an earlier one."""
 
@@ -254,7 +272,7 @@ class CommittedOutOfOrder(Rules):
         return self.is_quorum(acks, servers)
 
 
-@register_variant("never-committed", "Deadlock CommittedEverywhere CommitSeenByLeaderOnly")
+@register_variant("never-committed", ("Deadlock", "CommittedEverywhere", "CommitSeenByLeaderOnly"))
 class NeverCommitted(Rules):
     """A leader commits nothing but initial histories."""
 
@@ -265,7 +283,7 @@ class NeverCommitted(Rules):
 # Mutants of fault handling
 
 
-@register_variant("messages-survive", "MessageLegal StateConsistent")
+@register_variant("messages-survive", ("MessageLegal", "StateConsistent"))
 class MessagesSurvive(Rules):
     """A message that was in transit when the connection broke is delivered later."""
 
@@ -273,7 +291,7 @@ class MessagesSurvive(Rules):
         return False
 
 
-@register_variant("restart-loses-accepted-epoch", "EpochFiles EpochsMonotone", restarts=1)
+@register_variant("restart-loses-accepted-epoch", ("EpochFiles", "EpochsMonotone"), restarts=1)
 class RestartLosesAcceptedEpoch(Rules):
     """The accepted epoch is lost on restart."""
 
@@ -282,7 +300,7 @@ class RestartLosesAcceptedEpoch(Rules):
         server.accepted_epoch = 0
 
 
-@register_variant("restart-loses-current-epoch", "EpochsMonotone EpochFiles", restarts=1)
+@register_variant("restart-loses-current-epoch", ("EpochsMonotone", "EpochFiles"), restarts=1)
 class RestartLosesCurrentEpoch(Rules):
     """The current epoch is lost on restart."""
 
@@ -291,7 +309,7 @@ class RestartLosesCurrentEpoch(Rules):
         server.current_epoch = 0
 
 
-@register_variant("restart-loses-log", "P1s LeaderLogCompleteness CommittedLogKept", restarts=1)
+@register_variant("restart-loses-log", ("P1s", "LeaderLogCompleteness", "CommittedLogKept"), restarts=1)
 class RestartLosesLog(Rules):
     """The log is lost on restart."""
 

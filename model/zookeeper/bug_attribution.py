@@ -33,41 +33,37 @@ def attribute_known_bugs(scope: Scope, violated: ViolationContext[Scope] | None)
     yield from causes.values()
     hidden = [
         f"{bug.name} ({' '.join(options)})"
-        for bug in list_release_bugs(scope.release)
-        if bug.name not in causes
-        if not bug.switches.keys() & dict(scope.changed)
-        and (options := _list_missing_options(scope, bug.needs))
+        for bug in _list_active_release_bugs(scope)
+        if bug.name not in causes and (options := _list_missing_options(scope, bug.needs))
     ]
     if hidden:
-        listed = sorted(hidden, key=len)
-        while (
-            len(
-                wrap(
-                    text := _format_hidden_bugs(scope.release, listed, len(hidden) - len(listed)), REMARK_WIDTH
-                )
-            )
-            > MAX_REMARK_LINES
-        ):
-            listed.pop()
-        yield text
+        yield _format_hidden_bugs(scope.release, hidden)
 
 
 @model.pass_remarks
 def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[str]:
-    """Name the known bugs, of the release or switched on, that violate a selected property in wider bounds."""
-    changed = dict(scope.changed).items()
-    own = [bug for bug in list_release_bugs(scope.release) if not bug.switches.keys() & dict(changed)]
-    present = [bug for bug in BUGS if bug in own or bug.switches.items() <= changed]
+    """Yield, per selected property, the known bugs in this scope's model that violate it in wider bounds."""
+    release_bugs = _list_active_release_bugs(scope)
+    present = [bug for bug in BUGS if bug in release_bugs or _is_injected(scope, bug)]
     for name in selected:
         missed = []
         for bug in present:
             if name in bug.caught_by:
-                options = _list_missing_options(
-                    scope, {**bug.needs, **WIDER_BOUNDS.get((bug.name, name), {})}
-                )
+                needs = {**bug.needs, **WIDER_BOUNDS.get((bug.name, name), {})}
+                options = _list_missing_options(scope, needs)
                 missed.append(f"{bug.name} ({' '.join(options) or f'see zabcheck bugs {bug.name}'})")
         if missed:
             yield f"known bugs that violate {name} in wider bounds: {', '.join(missed)}"
+
+
+def _list_active_release_bugs(scope: Scope) -> list[Bug]:
+    """Return the bugs of the scope's release, except those with a switch that a variant overrides."""
+    return [bug for bug in list_release_bugs(scope.release) if not bug.switches.keys() & dict(scope.changed)]
+
+
+def _is_injected(scope: Scope, bug: Bug) -> bool:
+    """Return whether the scope's variants set all the switches of ``bug``."""
+    return bug.switches.items() <= dict(scope.changed).items()
 
 
 def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Iterator[KnownBug]:
@@ -77,11 +73,11 @@ def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Itera
     qualifies (a release can violate another property before the one that a bug is known for), yield the bugs
     without which the counterexample is impossible.
     """
-    release_bugs, switched_on = list_release_bugs(scope.release), dict(scope.changed).items()
+    release_bugs = list_release_bugs(scope.release)
     sufficient = [
         bug
         for bug in BUGS
-        if (bug in release_bugs and violated.property in bug.caught_by) or bug.switches.items() <= switched_on
+        if (bug in release_bugs and violated.property in bug.caught_by) or _is_injected(scope, bug)
         if violated.reproduces_in(replace(scope, release=FIXED, changed=tuple(bug.switches.items())))
     ]
     for bug in (
@@ -98,10 +94,16 @@ def _fix_bug(scope: Scope, bug: Bug) -> Scope:
     return replace(scope, changed=(*fixed, *scope.changed))
 
 
-def _format_hidden_bugs(release: str, listed: list[str], more: int) -> str:
-    """Format the remark on bugs outside the bounds; ``more`` counts those that did not fit."""
-    rest = [f"{more} more: zabcheck releases {release}"] if more else []
-    return f"known in {release}, outside these bounds: {', '.join([*listed, *rest])}"
+def _format_hidden_bugs(release: str, hidden: list[str]) -> str:
+    """Format the remark on bugs outside the bounds, replacing the longest entries with a count until it fits."""
+    listed = sorted(hidden, key=len)
+    while True:
+        omitted = len(hidden) - len(listed)
+        rest = [f"{omitted} more: zabcheck releases {release}"] if omitted else []
+        text = f"known in {release}, outside these bounds: {', '.join([*listed, *rest])}"
+        if len(wrap(text, REMARK_WIDTH)) <= MAX_REMARK_LINES:
+            return text
+        listed.pop()
 
 
 def _list_missing_options(scope: Scope, needs: Mapping[str, Any]) -> list[str]:

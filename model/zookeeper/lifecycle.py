@@ -71,7 +71,9 @@ def _describe_role(me: Server) -> str:
 def _describe_membership(me: Server) -> str:
     """Describe a server's configuration if it differs from the initial one; otherwise return an empty string."""
     configuration = me.configuration
-    is_new = configuration.differs_from(me.scope.configuration) and configuration != make_initial_configuration(me.scope, me.sid)
+    is_new = configuration.differs_from(
+        me.scope.configuration
+    ) and configuration != make_initial_configuration(me.scope, me.sid)
     return f" in {replace(configuration, version=ZERO_ZXID)}" if is_new else ""
 
 

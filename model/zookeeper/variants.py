@@ -25,6 +25,7 @@ SWITCH_USERS["log-writes-fail=yes"] = SWITCH_USERS["stops-when-log-fails=no"]
 
 def _register(name: str, sentence: str, changed: Mapping[str, Any], **metadata: Any) -> None:
     """Register a variant that overrides the switches in ``changed``."""
+
     def apply(scope: Scope) -> Scope:
         return replace(scope, changed=(*scope.changed, *changed.items()))
 

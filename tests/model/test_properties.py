@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ast
+import inspect
 from typing import Any
 
 import pytest
@@ -10,8 +12,8 @@ from tests.traces.story import legal
 from zabcheck.checker import Options, check
 from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.stepping.stepper import Stepper
-from zabcheck.model import models
-from zabcheck.model.properties import CATALOGUE, MODEL_GLOSSARY, PROPERTIES, RECORDING_GLOSSARY
+from zabcheck.model import models, properties
+from zabcheck.model.properties import MODEL_GLOSSARY, PROPERTIES, RECORDING_GLOSSARY
 from zabcheck.traces.step_matching.adapter import REFINEMENT_PROPERTY
 
 OF_ALL_MODELS: list[Any] = [prop for model in models().values() for prop in model.properties.values()]
@@ -19,7 +21,8 @@ RECORDED: list[Any] = [REFINEMENT_PROPERTY, *(judged.property for judged in lega
 
 
 def test_the_catalogue_has_every_property_once_and_no_other() -> None:
-    names = [line.split()[0] for line in CATALOGUE.splitlines() if line[:1].isalpha()]
+    source = ast.parse(inspect.getsource(properties))
+    names = [key.value for key in next(node for node in ast.walk(source) if isinstance(node, ast.Dict)).keys]
     assert sorted(names) == sorted({prop.name for prop in (*OF_ALL_MODELS, *RECORDED)})
     assert sorted(names) == sorted(PROPERTIES)
 

@@ -54,7 +54,8 @@ def history_consistency(state: State, one: Id, other: Id) -> Verdict:
         is_prefix(first, second)
         or is_prefix(second, first)
         or because(
-            f"{format_server_name(one)} has {format_zxids(first)} in its log, and {format_server_name(other)}, of the same epoch, {format_zxids(second)}"
+            f"{format_server_name(one)} has {format_zxids(first)} in its log, "
+            f"and {format_server_name(other)}, of the same epoch, {format_zxids(second)}"
         )
     )
 

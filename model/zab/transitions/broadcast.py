@@ -64,7 +64,8 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
         rules.log(me.history, txn)
         narrate(
             lambda: (
-                f"{format_server_name(follower)} has {format_zxids(me.history.txns)} on disk and acknowledges {txn.zxid}"
+                f"{format_server_name(follower)} has {format_zxids(me.history.txns)} "
+                f"on disk and acknowledges {txn.zxid}"
             )
         )
         state.send(follower, leader, Ack(txn.zxid))
@@ -73,7 +74,8 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
     is_duplicate = 0 < me.history.index_of(txn.zxid) <= me.history.length
     narrate(
         lambda: (
-            f"{format_server_name(follower)} gets {txn.zxid}, which {'it has' if is_duplicate else 'does not fit its log'}"
+            f"{format_server_name(follower)} gets {txn.zxid}, "
+            f"which {'it has' if is_duplicate else 'does not fit its log'}"
         )
     )
     proposal_consistent.check(

@@ -82,7 +82,12 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
         record_established(state, me)
         narrate(lambda: f"epoch {me.current_epoch} is established")
         for peer, peer_state in me.peers.items():
-            if peer != leader and peer_state.learner and peer_state.ackld.connected and rules.announces_establishment():
+            if (
+                peer != leader
+                and peer_state.learner
+                and peer_state.ackld.connected
+                and rules.announces_establishment()
+            ):
                 state.send(leader, peer, Commitld(zxid))
 
 

@@ -21,10 +21,18 @@ BEHAVIOR_RELEASES = {
 
 # The releases that support each of the newer request types (``Request.isValid``).
 REQUEST_RELEASES = {
-    "CREATE_2 RECONFIG CHECK_WATCHES REMOVE_WATCHES": "since 3.5.0",
-    "CREATE_CONTAINER DELETE_CONTAINER": "since 3.5.1",
+    "CREATE_2": "since 3.5.0",
+    "RECONFIG": "since 3.5.0",
+    "CHECK_WATCHES": "since 3.5.0",
+    "REMOVE_WATCHES": "since 3.5.0",
+    "CREATE_CONTAINER": "since 3.5.1",
+    "DELETE_CONTAINER": "since 3.5.1",
     "CREATE_TTL": "since 3.5.3",
-    "MULTI_READ SET_WATCHES_2 ADD_WATCH GET_EPHEMERALS GET_ALL_CHILDREN_NUMBER": "since 3.6.0",
+    "MULTI_READ": "since 3.6.0",
+    "SET_WATCHES_2": "since 3.6.0",
+    "ADD_WATCH": "since 3.6.0",
+    "GET_EPHEMERALS": "since 3.6.0",
+    "GET_ALL_CHILDREN_NUMBER": "since 3.6.0",
     "WHO_AM_I": "since 3.7.0",
 }
 
@@ -52,10 +60,8 @@ class Answers:
 def get_client_behavior(release: str) -> Answers:
     """Return the client-visible behavior of a release. ``fixed`` behaves like ``master``."""
     release = MASTER if release == FIXED else release
-    unknown = (
-        kinds.split() for kinds, ranges in REQUEST_RELEASES.items() if not is_in_ranges(release, ranges)
-    )
+    unsupported = (name for name, ranges in REQUEST_RELEASES.items() if not is_in_ranges(release, ranges))
     return Answers(
         **{name: is_in_ranges(release, ranges) for name, ranges in BEHAVIOR_RELEASES.items()},
-        unknown=frozenset(kind for kinds in unknown for kind in kinds),
+        unknown=frozenset(unsupported),
     )

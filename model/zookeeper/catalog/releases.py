@@ -6,23 +6,33 @@ import dataclasses
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.zookeeper.catalog.bugs import BUGS
-from zabcheck.model.zookeeper.catalog.switches import Switches, format_switch_value, switched
+from zabcheck.model.zookeeper.catalog.switches import (
+    NEWLEADER_STEPS,
+    LogThread,
+    Switches,
+    VoteEquality,
+    format_switch_value,
+)
 from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASE_NAMES, is_in_ranges
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.catalog.bugs import Bug
 
 # Differences that are not known bugs, and the values of switches that several bugs share.
-SWITCHES_BY_RANGE = {
-    "3.4.0-3.4.9, 3.5.0-3.5.2": "newleader=3.4.0 diff-takes-snapshot=yes retains-database=no",
-    "3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2": "newleader=3.4.0",
-    "3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1": "newleader=zookeeper-3911",
-    "3.8.5-3.8.6, 3.9.2": "newleader=zookeeper-4785",
-    "3.4.0-3.5.9, 3.6.0-3.6.2": "log-thread=stopped-after",
-    "3.4.0-3.4.5, 3.5.0-3.5.4": "vote-equality=strict",
-    "3.4.0-3.4.14": "respects-epochs=no sends-log=no",
-    "3.4.0-3.4.3": "empty-diff-always=no",
-    "3.4.6-3.4.14": "saves-before-leading=no truncs-snapshots=no",
+SWITCHES_BY_RANGE: dict[str, dict[str, Any]] = {
+    "3.4.0-3.4.9, 3.5.0-3.5.2": {
+        "newleader": NEWLEADER_STEPS["3.4.0"],
+        "diff_takes_snapshot": True,
+        "retains_database": False,
+    },
+    "3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2": {"newleader": NEWLEADER_STEPS["3.4.0"]},
+    "3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1": {"newleader": NEWLEADER_STEPS["zookeeper-3911"]},
+    "3.8.5-3.8.6, 3.9.2": {"newleader": NEWLEADER_STEPS["zookeeper-4785"]},
+    "3.4.0-3.5.9, 3.6.0-3.6.2": {"log_thread": LogThread.STOPPED_AFTER},
+    "3.4.0-3.4.5, 3.5.0-3.5.4": {"vote_equality": VoteEquality.STRICT},
+    "3.4.0-3.4.14": {"respects_epochs": False, "sends_log": False},
+    "3.4.0-3.4.3": {"empty_diff_always": False},
+    "3.4.6-3.4.14": {"saves_before_leading": False, "truncs_snapshots": False},
 }
 
 
@@ -43,9 +53,9 @@ def _build_switches(release: str) -> Switches:
     changes: dict[str, Any] = {}
     for bug in list_release_bugs(release):
         changes |= bug.switches
-    for ranges, behaviour in SWITCHES_BY_RANGE.items():
+    for ranges, overrides in SWITCHES_BY_RANGE.items():
         if release != FIXED and is_in_ranges(release, ranges):
-            changes |= switched(behaviour)
+            changes |= overrides
     return dataclasses.replace(Switches(), **changes)
 
 

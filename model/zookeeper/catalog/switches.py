@@ -231,13 +231,3 @@ SWITCH_SETTINGS = {
     for f in fields(Switches)
     for value in _list_values(f.default)
 }
-
-
-def switched(words: str) -> dict[str, Any]:
-    """The switches that ``words`` set; an answer to NEWLEADER that was never released is spelled out, step by step."""
-    changed: dict[str, Any] = {}
-    for word in words.split():
-        name, _, steps = word.partition("=")
-        switch, value = SWITCH_SETTINGS.get(word) or (name, tuple(Sync[step] for step in steps.split(",")))
-        changed[switch] = value
-    return changed

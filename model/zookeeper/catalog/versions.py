@@ -42,7 +42,8 @@ def resolve_release(version: str) -> tuple[str, str]:
         name, is_later = MASTER, True
     else:
         raise UsageError(
-            f"unknown release {version}: known are {NUMBERED_RELEASES[0]} to {NUMBERED_RELEASES[-1]}, {MASTER}, and {FIXED} (all known "
+            f"unknown release {version}: known are {NUMBERED_RELEASES[0]} to {NUMBERED_RELEASES[-1]}, "
+            f"{MASTER}, and {FIXED} (all known "
             "bugs fixed)"
         )
     return name, f"{version} is {'not known yet; ' if is_later else ''}treated as {name}"

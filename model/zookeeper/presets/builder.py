@@ -26,7 +26,9 @@ def make_preset(
     preset = model.make_preset(name, f"{sentence} (a preset of {model.name})", scope)
     base, preset_defaults = Scope(), scope()
     defaults = {
-        f.name: value for f in fields(Scope) if (value := getattr(base, f.name)) != getattr(preset_defaults, f.name)
+        f.name: value
+        for f in fields(Scope)
+        if (value := getattr(base, f.name)) != getattr(preset_defaults, f.name)
     }
     for variant in model.variants.values():
         if variant.caught_by:

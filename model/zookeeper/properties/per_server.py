@@ -66,6 +66,6 @@ def no_vote_circle(state: State, one: int, other: int) -> Verdict:
     if a.role is not Role.LOOKING or b.role is not Role.LOOKING:
         return True
     first, second = a.vote, b.vote
-    return is_better_vote(state.scope, first, second) != is_better_vote(state.scope, second, first) or because(
-        f"the votes {first} and {second} beat each other"
-    )
+    return is_better_vote(state.scope, first, second) != is_better_vote(
+        state.scope, second, first
+    ) or because(f"the votes {first} and {second} beat each other")

@@ -123,7 +123,9 @@ def orphan_discarded(state: State, server: int) -> bool:
     if not is_serving_as(me, Role.FOLLOWING) or me.current_epoch != ghosts.established_epoch:
         return False
     initial_history = ghosts.initial_history
-    return any(txn.zxid.epoch < me.current_epoch and txn not in initial_history for txn in ghosts.proposed.value)
+    return any(
+        txn.zxid.epoch < me.current_epoch and txn not in initial_history for txn in ghosts.proposed.value
+    )
 
 
 @model.goal(name="OldProposalCommitted", needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)

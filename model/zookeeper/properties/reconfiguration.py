@@ -58,7 +58,9 @@ def configuration_committed(state: State, server: int) -> Verdict:
     return (
         active.version == ZERO_ZXID
         or active in state.changed.activated
-        or because(f"server {server} goes by {active} alone, and transaction {active.version} is not committed")
+        or because(
+            f"server {server} goes by {active} alone, and transaction {active.version} is not committed"
+        )
     )
 
 

@@ -109,7 +109,11 @@ def on_notification(me: Server, sender: int, notification: Notification, out: Ou
     A vote for a non-voter is ignored (``validVoter``). A notification with a newer, different configuration
     restarts the election instead of being counted.
     """
-    if notification.configuration and me.role is Role.LOOKING and adopt_configuration(me, notification.configuration):
+    if (
+        notification.configuration
+        and me.role is Role.LOOKING
+        and adopt_configuration(me, notification.configuration)
+    ):
         clear_role_state(me)
         start_round(me, out)
     elif sender not in me.voters:
@@ -165,7 +169,11 @@ def prune_losing_votes(me: Server) -> None:
     """
     if me.scope.reduced and me.scope.switches.decides_by_quorum:
         for sid, notification in me.recvset.items():
-            if notification is not None and is_self_vote(notification, sid) and notification.vote != me.proposal:
+            if (
+                notification is not None
+                and is_self_vote(notification, sid)
+                and notification.vote != me.proposal
+            ):
                 me.recvset[sid] = None
 
 
@@ -203,7 +211,11 @@ def has_quorum(me: Server, votes: Mapping[int, Notification | None]) -> bool:
 
     Servers that already follow the candidate in this round also count (``Vote.equals``).
     """
-    same = frozenset(sid for sid, notification in votes.items() if notification is not None and notification.vote == me.proposal)
+    same = frozenset(
+        sid
+        for sid, notification in votes.items()
+        if notification is not None and notification.vote == me.proposal
+    )
     own = frozenset({me.sid}) if me.sid in me.voters else frozenset()
     return me.is_quorum(same | own)
 
@@ -219,14 +231,20 @@ def on_decided_notification(me: Server, sender: int, notification: Notification,
         me.finalizing = False
     if notification.round == me.round:
         me.recvset[sender] = notification
-        if quorum_agrees(me, me.recvset, notification, by_epoch=False) and is_leader_confirmed(me, me.recvset, notification):
+        if quorum_agrees(me, me.recvset, notification, by_epoch=False) and is_leader_confirmed(
+            me, me.recvset, notification
+        ):
             leave_election(me, notification, out)
             return
     me.outofelection[sender] = notification
-    if quorum_agrees(me, me.outofelection, notification, by_epoch=True) and is_leader_confirmed(me, me.outofelection, notification):
+    if quorum_agrees(me, me.outofelection, notification, by_epoch=True) and is_leader_confirmed(
+        me, me.outofelection, notification
+    ):
         own_round.check(
             notification.vote.leader != me.sid or notification.round == me.round,
-            lambda: f"server {me.sid} leads by votes of round {notification.round}, and is in round {me.round}",
+            lambda: (
+                f"server {me.sid} leads by votes of round {notification.round}, and is in round {me.round}"
+            ),
         )
         me.round = notification.round
         leave_election(me, notification, out)
@@ -248,7 +266,9 @@ def quorum_agrees(
         if strict or other.role is Role.LOOKING:
             return other.vote == notification.vote and other.round == notification.round
         if by_epoch:
-            return other.vote.leader == notification.vote.leader and other.vote.epoch == notification.vote.epoch
+            return (
+                other.vote.leader == notification.vote.leader and other.vote.epoch == notification.vote.epoch
+            )
         return other.vote.leader == notification.vote.leader
 
     others = frozenset(sid for sid, other in votes.items() if other is not None and same(other))
@@ -265,7 +285,9 @@ def may_join(me: Server, sids: frozenset[int]) -> bool:
     return me.is_quorum(sids)
 
 
-def is_leader_confirmed(me: Server, votes: Mapping[int, Notification | None], notification: Notification) -> bool:
+def is_leader_confirmed(
+    me: Server, votes: Mapping[int, Notification | None], notification: Notification
+) -> bool:
     """Return whether the notification's candidate itself reports that it is LEADING (``checkLeader``)."""
     if notification.vote.leader == me.sid:
         return me.round == notification.round or not me.scope.switches.checks_round

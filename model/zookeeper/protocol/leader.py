@@ -156,7 +156,11 @@ def record_epoch_ack(me: Server, sid: int, epoch: int | None, zxid: Zxid, out: O
     if me.phase is Phase.DISCOVERY:
         if epoch is not None:
             leader_summary = (me.current_epoch, me.tree.zxid)
-            if (epoch, zxid) > leader_summary and me.scope.switches.checks_recency and me.scope.switches.epoch_files:
+            if (
+                (epoch, zxid) > leader_summary
+                and me.scope.switches.checks_recency
+                and me.scope.switches.epoch_files
+            ):
                 drop_learner(me, sid, out)
                 return
             if counts_toward_quorum(me, sid):

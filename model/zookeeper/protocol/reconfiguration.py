@@ -76,7 +76,12 @@ def adopt_configuration(me: Server, new: Configuration | None) -> bool:
     A change of membership resets the election round.
     """
     membership = me.membership
-    if membership is None or new is None or not me.scope.reconfig_enabled or new.version <= membership.committed.version:
+    if (
+        membership is None
+        or new is None
+        or not me.scope.reconfig_enabled
+        or new.version <= membership.committed.version
+    ):
         return False
     old, membership.committed = membership.committed, new
     if new.version >= membership.last_seen.version:

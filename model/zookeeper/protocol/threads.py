@@ -188,9 +188,7 @@ def crash(me: Server) -> None:
     me.committed_log.value = ()
     membership = me.membership
     # Startup does not read zoo.cfg.dynamic.next if zoo.cfg has a static server list.
-    is_lost = membership and (
-        membership.is_unsaved or membership.committed.version == ZERO_ZXID
-    )
+    is_lost = membership and (membership.is_unsaved or membership.committed.version == ZERO_ZXID)
     if membership and is_lost and not (me.scope.switches.keeps_next_file and me.scope.reconfig_enabled):
         membership.last_seen, membership.is_unsaved = membership.committed, False
 

@@ -151,13 +151,21 @@ class Server:
         membership = self.membership
         if membership is None or membership.last_seen.version <= membership.committed.version:
             return (self.configuration,)
-        return (membership.committed, membership.last_seen) if self.scope.switches.needs_both_quorums else (membership.last_seen,)
+        return (
+            (membership.committed, membership.last_seen)
+            if self.scope.switches.needs_both_quorums
+            else (membership.last_seen,)
+        )
 
     @property
     def voters(self) -> tuple[int, ...]:
         """The voters of the committed and the last seen configuration (``getCurrentAndNextConfigVoters``)."""
         membership = self.membership
-        return tuple(sorted(membership.committed.voters | membership.last_seen.voters)) if membership else self.scope.voters
+        return (
+            tuple(sorted(membership.committed.voters | membership.last_seen.voters))
+            if membership
+            else self.scope.voters
+        )
 
     @property
     def is_participant(self) -> bool:

@@ -54,7 +54,9 @@ def resend_notifications(state: State, server: int) -> None:
     require(me.role is Role.LOOKING)
     require(not me.finalizing)
     others = (sid for sid in me.voters if sid != server and not state.are_apart(sid, server))
-    reachable = (sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf))
+    reachable = (
+        sid for sid in others if not (state.servers[sid].role is Role.DOWN or state.servers[sid].deaf)
+    )
     require(all(state.mail[sid][server].is_empty for sid in reachable))
     narrate(lambda: f"server {server} sends its vote again")
     state.act(server, election.send_notifications)

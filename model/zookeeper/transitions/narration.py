@@ -52,7 +52,9 @@ def describe_packet(state: State, receiver: int, sender: int, packet: Packet) ->
         case FollowerInfo() if me.handlers[sender].stage is Stage.ABSENT:
             return f"{receiver_name} turns {sender_name} away, which has a later configuration"
         case Commit(designated=int()) | Inform(designated=int()):
-            return f"{receiver_name} gets {type(packet).__name__.upper()}ANDACTIVATE{_describe_activation(me)}"
+            return (
+                f"{receiver_name} gets {type(packet).__name__.upper()}ANDACTIVATE{_describe_activation(me)}"
+            )
         case UpToDate() if me.membership:
             return f"{receiver_name} gets UPTODATE{_describe_activation(me)}"
         case FollowerInfo():
@@ -72,7 +74,9 @@ def describe_packet(state: State, receiver: int, sender: int, packet: Packet) ->
         case NewLeader(epoch):
             return f"{receiver_name} {'gets' if me.steps else 'acknowledges'} NEWLEADER of epoch {epoch}"
         case UpToDate():
-            return f"{receiver_name} gets UPTODATE{' and serves clients' if me.phase is Phase.BROADCAST else ''}"
+            return (
+                f"{receiver_name} gets UPTODATE{' and serves clients' if me.phase is Phase.BROADCAST else ''}"
+            )
         case Proposal(txn):
             return f"{receiver_name} {_describe_proposal(me, txn.zxid)}"
         case Commit(zxid):
