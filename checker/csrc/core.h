@@ -1,14 +1,26 @@
-/* The native core: explores any model from what Python has taught it, and knows nothing of any model.
+/* The native engine: an explicit-state model checker that runs on memoized tables and contains no model-specific
+ * code. docs/how-it-works.md works through an example.
  *
- * A state is a row number per block; a row is a value id per component; Python gives values their ids. What a
- * transition or predicate does is a tree of reads, learned path by path (learned.c). Rows and the effect of a
- * write on a row are computed here once and remembered (rows.c, memo.c), and so is which rows look alike to a tree
- * (lenses.c). seen.c holds the states found, explore.c runs the levels with the help of what worker.h names,
- * exchange.c shares them among ranks, simulate.c takes random walks, module.c is the Python type.
+ * Terms:
+ *   field      one variable of the state; Python interns its values as dense value ids
+ *   block      a group of fields
+ *   row        an interned tuple of value ids for one block; a state is one row id per block (collapse compression)
+ *   slot       a read of a field, either whole or through a projection
+ *   instance   a transition or predicate with its parameters bound; each has one decision tree
+ *   leaf       the writes of an enabled transition, as one op per written block
+ *   miss       a state for which a tree or value map has no entry yet; Python evaluates the instance and adds one
+ *   hit        a state that decides a property: it violates an invariant or reaches a goal
+ *   mask       a bit set of instances; a state's mask holds the instances that must still be evaluated in it
+ *   phase      a period in which the workers run and Python does not
  *
- * Threads: while workers run, no table moves and nothing is learned. They add to the seen table, and under the lock to
- * rows, memo and classes where there is room. Whatever else a worker needs it puts on its list of misses; the lists are
- * worked off by one thread between phases.
+ * tables/ holds the memoized model, search/ the breadth-first search and the random simulation, liveness/ the state
+ * graph and its strongly connected components, and bindings/ the Python types.
+ *
+ * Concurrency: during a phase the decision trees and value maps are read-only, and no table that is read without the
+ * lock is reallocated. Workers insert into the visited set without locking. They add rows, write-cache entries and
+ * row classes under core_lock, the first two only into spare capacity. A worker that needs anything else records a
+ * miss, and one thread resolves all misses between phases. An `exclusive` worker is the only one running and may
+ * reallocate.
  */
 #ifndef ZABCHECK_CORE_H
 #define ZABCHECK_CORE_H
@@ -29,451 +41,500 @@ typedef struct {
     u64 lo, hi;
 } Hash;
 
-#define GOLDEN 0x9e3779b97f4a7c15u /* spreads small numbers over the high bits of a product */
-#define RARELY(condition) __builtin_expect(!!(condition), 0)
+#define GOLDEN_RATIO 0x9e3779b97f4a7c15u /* 2^64 / phi, the multiplier of Fibonacci hashing */
+#define UNLIKELY(condition) __builtin_expect(!!(condition), 0)
 
-/* Two words in one register. Masks, hashes and the rows of a state are whole, aligned pairs. */
-typedef u64 Pair __attribute__((vector_size(16), may_alias));
-static inline bool pair_any(Pair pair) { return pair[0] | pair[1]; }
+/* A 128-bit SIMD vector. Masks, hashes and the row ids of a state are padded and aligned to whole vectors. */
+typedef u64 Vec128 __attribute__((vector_size(16), may_alias));
+static inline bool vec_any(Vec128 vector) { return vector[0] | vector[1]; }
 static inline bool has_bit(const u64 *mask, u32 bit) { return mask[bit / 64] >> bit % 64 & 1; }
 
 static inline bool hash_less(Hash a, Hash b) { return (a.hi < b.hi) | ((a.hi == b.hi) & (a.lo < b.lo)); }
 static inline bool hash_equal(Hash a, Hash b) { return a.lo == b.lo && a.hi == b.hi; }
 
-/* A place in a tree: unknown, an outcome, a node that reads, a node that goes on every way, or a leaf. */
-typedef u32 Ref;
+/* A tagged reference into a decision tree: one of three constants, or a tag and the index of a node or leaf.
+ * For a transition, REF_FALSE means disabled. */
+typedef u32 TreeRef;
 enum { REF_UNKNOWN = 0, REF_FALSE = 1, REF_TRUE = 2 };
-#define REF_NODE 0x20000000u
+#define REF_READ 0x20000000u
 #define REF_CHOICE 0x40000000u
 #define REF_LEAF 0x80000000u
 #define REF_INDEX 0x1fffffffu
-#define REF_FAR REF_LEAF /* with REF_NODE: the first on its way that reads what the lenses of the tree do not show */
+/* Combined with REF_READ: the first read on a path that the tree's row classifiers do not cover. */
+#define REF_UNCACHED REF_LEAF
 
 #define NO_ID 0xffffffffu
 
-/* Rows take up to 31 bits of an exact key. */
-#define MOST_ROWS 0x7fffffffu
-#define MOST_INSTANCES (1u << 24) /* a mask of them fits on the stack */
-#define MOST_FIELDS UINT16_MAX    /* of a record, and of records: what a slot holds of them */
-#define MOST_WORKERS 1024
+#define MAX_ROWS 0x7fffffffu     /* a row id takes at most 31 bits of an exact key */
+#define MAX_INSTANCES (1u << 24) /* a mask must fit on the stack */
+#define MAX_FIELDS UINT16_MAX    /* limits both fields per block and blocks; Slot stores them in 16 bits */
+#define MAX_WORKERS 1024
 
 typedef struct {
-    u32 key; /* value id + 1; 0 = empty */
-    Ref to;  /* REF_UNKNOWN where empty */
+    u32 key;        /* value id + 1, or 0 in an empty bucket */
+    TreeRef target; /* REF_UNKNOWN in an empty bucket */
 } Edge;
 
-/* Reads one slot and goes on by its value, or, as a choice, goes on every way. */
+/* An inner node of a decision tree. A read node follows the edge for the value of a slot. A choice node stands for
+ * a call of choose() and follows all of its edges. */
 typedef struct {
-    Edge *edges;    /* mask + 1 of them, and one more, whose key counts them */
-    u32 mask, slot; /* slot: of a choice, the number of its options */
+    Edge *edges; /* hash table of mask + 1 buckets, then one extra entry whose key is the number of edges */
+    u32 mask;
+    u32 slot; /* in a choice node, the number of options */
 } Node;
 
-/* A component as it is read: whole, or through a projection. No branch tells the two apart. */
+/* A read of a field, whole or through a projection. The layout lets slot_key handle both cases without a branch. */
 typedef struct {
-    const u32 *ids; /* the component in the first row of its block */
-    const u32 *to;  /* Map.to of the projection, or a 1 */
-    u32 mapped;     /* all ones with a projection, or 0 */
-    u32 component;
-    u32 next; /* another slot of the component, or NO_ID */
-    u16 block, stride;
+    const u32 *ids;         /* address of the field in row 0 of its block */
+    const u32 *map_entries; /* the projection's ValueMap.entries; for a whole read, the constant 1 */
+    u32 projection_mask;    /* all ones for a projection, otherwise 0 */
+    u32 field;
+    u32 next_of_field; /* next slot that reads the same field, or NO_ID */
+    u16 block;
+    u16 stride; /* fields per row */
 } Slot;
 
-/* A learned function from the value ids of a component to ids: a projection or the effect of an operation. It holds
- * id + 1, or 0 for not known yet, for every value there is. */
+/* A memoized function on the value ids of one field: a projection (view) or an effect (apply). */
 typedef struct {
-    u32 *to, size;
-    u32 component, slot; /* slot: of a projection, or 0 */
-} Map;
+    u32 *entries; /* by value id: result id + 1, or 0 if not evaluated yet */
+    u32 capacity; /* at least the field's value count */
+    u32 field;
+    u32 slot; /* the slot that reads through this projection; 0 for an effect */
+} ValueMap;
 
 typedef struct {
-    Pair *hash; /* per value and permutation */
-    u32 count, size;
-    u32 block, offset;
-    u32 watches; /* the slots that read this component, each with a mask of the instances that read it so */
-    u32 *watch;
-    u64 *watch_mask;
-} Component;
+    Vec128 *hashes; /* content hashes, by value id and then by permutation */
+    u32 value_count, value_capacity;
+    u32 block, offset; /* position in the state */
+    u32 watch_count;
+    u32 *watched_slots; /* slots of this field that some tree reads on a path to its idle outcome */
+    u64 *watcher_masks; /* for each watched slot, the mask of those trees */
+} Field;
 
+/* A write to one field. The argument is a value id for WRITE_SET and the index of a ValueMap for WRITE_APPLY. */
 enum { WRITE_SET, WRITE_APPLY };
 typedef struct {
-    u32 component, offset, kind, argument;
+    u32 field, offset, kind, argument;
 } Write;
 
-/* The writes of a step to one block. */
+/* All writes of one step to one block: a function from rows to rows, memoized in the write cache. */
 typedef struct {
     u32 block, count;
     Write *writes;
-} Op;
+} BlockOp;
 
 typedef struct {
     u32 block, op;
 } LeafOp;
 
-#define AT_ONCE 4 /* operations of a leaf that are copied together; so many may be read beyond its end */
+#define OP_UNROLL 4 /* ops of a leaf that are copied unconditionally; op arrays are padded by this many */
 
 typedef struct {
     const LeafOp *ops;
     u32 count;
 } Leaf;
 
+/* A growable array of fixed-size items. */
 typedef struct {
     u8 *items;
-    size_t count, size;
+    size_t count;    /* in items */
+    size_t capacity; /* in bytes */
 } Buffer;
 
-/* Slots of one block, and the classes of the rows that agree in them. */
-typedef struct Lens {
-    u16 *class; /* by row; 0 until it is asked for */
-    u32 block, classes;
-    struct Lens *next;      /* of the block */
-    u32 *index, index_size; /* open addressing: a row of each class, + 1 */
-    u32 users, slots, slot[];
-} Lens;
+/* Partitions the rows of one block into classes: two rows are equivalent if they agree on all of `slots`. */
+typedef struct RowClassifier {
+    u16 *row_classes; /* class id by row; 0 until the row is classified */
+    u32 block, class_count;
+    struct RowClassifier *next; /* next classifier of the same block */
+    u32 *index, index_size;     /* open addressing: one representative row of each class, + 1 */
+    u32 ref_count, slot_count, slots[];
+} RowClassifier;
 
-#define LENSES 4 /* whose classes fill a word */
+#define MAX_CLASSIFIERS 4 /* per tree: four 16-bit class ids fill one cache key */
 
-/* The rows of a block, with an array for each thing that is known of them. */
+/* The interned rows of one block. The first three arrays are indexed by row id. */
 typedef struct {
-    Pair *hash; /* per permutation */
-    Pair *open; /* a mask of all instances but those that the row settles by itself */
-    u32 *ids;
-    u32 components, count, size;
-    u32 *member; /* its components */
-    u32 *index;  /* open addressing: row + 1 */
+    Vec128 *hashes;     /* per row and permutation: XOR of the hashes of the row's values */
+    Vec128 *candidates; /* per row: a mask without the instances that this row alone proves idle */
+    u32 *ids;           /* per row: one value id for each field */
+    u32 field_count, row_count, row_capacity;
+    u32 *fields;
+    u32 *index; /* open addressing: row id + 1 */
     u32 index_mask;
-    u32 roots, *root; /* the trees rooted here, in order */
-    Lens *lenses;
-    u32 told;        /* rows that the other ranks know */
-    Buffer *foreign; /* by rank, the numbers here of its rows */
+    u32 rooted_count, *rooted_trees; /* trees whose first read is in this block, in ascending order */
+    RowClassifier *classifiers;
+    u32 rows_sent;       /* rows already sent to the other MPI ranks */
+    Buffer *remote_rows; /* by rank: maps that rank's row ids to local ones */
 } Block;
 
+/* The memoized result of applying an op to a row. */
 typedef struct {
-    u64 key;       /* (row << 32 | op) + 1 */
-    u32 row, mask; /* mask: which instances may behave differently; its first pair in Core.masks */
-} Memo;
+    u64 key;         /* (row << 32 | op) + 1, or 0 in an empty bucket */
+    u32 row;         /* the resulting row */
+    u32 mask_offset; /* into Core.masks, in vectors: the instances whose outcome the op may change */
+} WriteCacheEntry;
 
+/* The decision tree of one instance. */
 typedef struct {
-    Lens *lens[LENSES];
-    u32 *slot, slots; /* that its lenses are to show, in order */
-    u32 stamp;        /* names the tree with its lenses; 0 while these do not show all the slots */
-    Ref root;
-    u32 block; /* where it is rooted: the block of its first read */
-    u32 bit;  /* in masks: transitions from bit 0, predicates from the next whole word */
-    Ref idle; /* the outcome that nothing needs to be done about */
-    bool dirty; /* rows may settle it that did not before */
+    RowClassifier *classifiers[MAX_CLASSIFIERS];
+    u32 *slots, slot_count; /* the slots that the classifiers must cover, sorted */
+    u32 version;            /* unique per tree and set of classifiers; 0 while the classifiers are out of date */
+    TreeRef root;
+    u32 root_block;        /* block of the first read */
+    u32 bit;               /* in masks: transitions start at 0, predicates at word Core.transition_words */
+    TreeRef idle_outcome;  /* the outcome that needs no action: disabled, invariant true or goal false */
+    bool candidates_stale; /* a new path may clear this tree's bit in more rows of Block.candidates */
 } Tree;
 
-typedef struct Seen {
-    u64 *slots;
-    size_t count, limit, capacity; /* in slots */
-    u32 words, told;               /* of a slot; bits of a key that its place tells, if the table is compact */
-} Seen;
+/* A hash set of state keys; see search/visited_set.c. */
+typedef struct VisitedSet {
+    u64 *buckets;
+    size_t count, limit, capacity; /* in buckets; the table grows when count would exceed limit */
+    u32 bucket_words;
+    u32 quotient_bits; /* key bits implied by a bucket's position; 0 unless the table is compact */
+} VisitedSet;
 
-/* A piece of the frontier. A state in it is its row numbers, in as few bytes as each block needed when the chunk was
- * begun, then the mask of the transitions to look at. */
-typedef struct Chunk {
-    struct Chunk *next, *made; /* made: the chunk allocated before this one */
-    u32 count, room;           /* in states */
-    u32 stride;                /* in bytes */
-    atomic_uint consumed;
-    u8 widths[]; /* by block; the states follow */
-} Chunk;
+/* A page of the frontier. Each state is packed as its row ids, in as few bytes as each block needed when the chunk
+ * was started, followed by its mask of transitions. */
+typedef struct FrontierChunk {
+    struct FrontierChunk *next;           /* in a level, or in the free list */
+    struct FrontierChunk *next_allocated; /* in the list of all chunks */
+    u32 count, capacity;                  /* in states */
+    u32 stride;                           /* bytes per state */
+    atomic_uint consumed;                 /* states expanded; the chunk is free when this reaches count */
+    u8 widths[];                          /* bytes per row id, by block; the states follow */
+} FrontierChunk;
 
+/* An evaluation that a worker could not finish. Checkpoints store this struct verbatim. */
 typedef struct {
-    u64 parent;
-    u32 kind, instance;
+    u64 parent; /* position of the state in its level, for the parent log */
+    u32 kind;
+    u32 instance; /* for MISS_TERMINAL: 0 when recorded, 1 once moved to the end of the queue */
     u32 rows[];
 } Miss;
+/* MISS_TERMINAL: no transition is known to be enabled, so the state may turn out to have no successor. */
 enum { MISS_TRANSITION, MISS_PREDICATE, MISS_TERMINAL };
 
+/* The least fingerprint among the states that decided one property. */
 typedef struct {
-    bool set;
+    bool valid;
     Hash fingerprint;
-} Hit;
+} PropertyHit;
 
-/* The way of one state down the tree of one instance. */
+/* The position reached while evaluating one instance's tree in one state. */
 typedef struct {
     u32 *rows;
     u32 instance;
-    Ref at;
-} Walk;
+    TreeRef ref;
+} TreeCursor;
 
-/* The place to which a tree leads from rows of these classes. */
+/* An entry of a worker's direct-mapped cache of decision-tree evaluations, or a pending lookup in that cache.
+ * The key is the tree's version and four 16-bit row classes. */
 typedef struct {
-    u64 classes;
-    u32 stamp;
-    Ref at;
-} Sight;
+    u64 row_classes;
+    u32 tree_version;
+    union {
+        TreeRef result; /* in the cache: a leaf, choice or outcome, or the node at which evaluation continues */
+        u32 index;      /* in a lookup: the cache position to probe */
+    };
+} EvalCacheEntry;
 
-/* An operation that is still to be applied to a successor. */
+/* An op that has yet to be applied to a successor. */
 typedef struct {
     u32 *rows;
     LeafOp op;
-} Change;
+} PendingOp;
 
-/* The walks of a batch, in the order of its states. */
+/* The cursors of a batch of states, grouped by state. */
 typedef struct {
-    Walk *first, *end;
-    Sight *sought;         /* by walk; at: its place among those of the worker */
-    Walk **some, **moving; /* room for selections of them */
-} Walks;
+    TreeCursor *first, *end;
+    EvalCacheEntry *lookups;            /* one per cursor */
+    TreeCursor **selected, **advancing; /* scratch space for subsets of the cursors */
+} CursorBatch;
 
 struct Core;
 
-#define BATCH 128 /* states expanded together, and successors settled together */
+#define BATCH_SIZE 128 /* states that pass through a pipeline stage together */
 
-/* An entry in the log of parents, for one state: the place of the one before it in its level, and the step between them. */
+/* A record of the parent log: how a state was first reached. */
 typedef struct {
-    u64 parent;
-    u32 instance, branch;
-} Origin;
+    u64 parent; /* position of the parent in its level; for an initial state, its own index */
+    u32 instance;
+    u32 branch; /* index among the instance's enabled branches */
+} ParentLink;
 
-/* States that a worker holds. Each is known by the address of its rows; before them lies its mask (mask_of). */
+/* Unpacked states. A state is addressed by its row ids; its mask lies directly before them (see mask_of). */
 typedef struct {
     u32 count;
-    u32 *rows[BATCH];
-    Origin origin[BATCH]; /* only with a log of parents */
-} Batch;
+    u32 *rows[BATCH_SIZE];
+    ParentLink parent_links[BATCH_SIZE]; /* valid only while the parent log is open */
+} StateBatch;
 
+/* The private state of one search thread, aligned to avoid false sharing. */
 typedef struct Worker {
     _Alignas(128) struct Core *core;
-    bool alone; /* may move tables */
-    Batch batches[3], *expanded, *made, *keyed; /* keyed: successors whose slots in the seen table were asked for */
-    Pair *states;     /* the memory of the batches */
-    u64 *keys;        /* of the keyed states, as is the next */
-    u32 fixed[BATCH]; /* the permutations that leave it as it is */
-    u32 *loaded;      /* the state at hand; its mask: transitions that are enabled or not known yet */
-    Walks transitions, predicates;
-    Sight *sights; /* of its latest walks: two to the power of sight_bits */
-    u32 sight_bits;
-    Change *changes;
-    atomic_uint unit_next; /* its stretch of the units, with which the others help when they have done theirs */
+    bool exclusive; /* no other worker is running, so this one may reallocate shared tables */
+    StateBatch batches[3];
+    StateBatch *expanding;            /* frontier states being expanded */
+    StateBatch *filling;              /* successors being built */
+    StateBatch *prefetched;           /* successors whose visited-set buckets are being prefetched */
+    Vec128 *batch_storage;            /* backs all three batches */
+    u64 *keys;                        /* visited-set keys of the prefetched states */
+    u32 stabilizer_sizes[BATCH_SIZE]; /* per prefetched state: the number of permutations that fix it */
+    u32 *current;                     /* the state being evaluated; its mask omits known disabled transitions */
+    CursorBatch transition_cursors, predicate_cursors;
+    EvalCacheEntry *eval_cache; /* 2^eval_cache_bits entries */
+    u32 eval_cache_bits;
+    PendingOp *pending_ops;
+    atomic_uint unit_next; /* this worker's range of work units, from which idle workers steal */
     u32 unit_end;
-    Chunk *output;
-    Buffer misses, *outbox; /* outbox: by rank */
-    u64 *fired;
-    u64 new_states, generated, terminal, deadlocks;
-    u64 orbit_states;
-    Hit *hits; /* by predicate, then by the row that holds the failed assertions */
-    u32 *hit_rows, hit_room;
-    u64 parent; /* of the successor under way, as are the next */
+    FrontierChunk *output_chunk;
+    Buffer misses;
+    Buffer *outboxes; /* by rank */
+    u64 *fired;       /* by transition instance */
+    u64 new_states;   /* found for the next level */
+    u64 generated, terminal, deadlocks;
+    u64 orbit_states;  /* sum of the orbit sizes of the new states */
+    PropertyHit *hits; /* by predicate, followed by one per row of the failed-assertions block */
+    u32 *hit_rows, hit_capacity;
+    u64 parent; /* parent, branch and instance make up the ParentLink of the successor being built */
     u32 branch, instance;
-    bool hit;   /* a property was decided since this was last cleared */
-    bool knows; /* out of a walk: whether all of it was known */
-    u32 leaves; /* out of a walk */
-    void *context; /* of what is called in a walk */
+    bool has_new_hit; /* set by record_hit, cleared by simulate */
+    bool all_known;   /* result of for_each_leaf: false if there was a miss */
+    u32 leaf_count;   /* result of count_leaves */
+    void *context;    /* for use by a LeafCallback */
 } Worker;
 
+/* A range of states in one chunk; the granularity of work stealing. */
 typedef struct {
-    Chunk *chunk;
-    u32 from, to;
-} Unit;
+    FrontierChunk *chunk;
+    u32 begin, end;
+} WorkUnit;
 
+/* Why a phase ended. STOP_NONE means that the work is complete. STOP_FULL is never returned to Python. */
 enum { STOP_NONE, STOP_MISSES, STOP_TIME, STOP_FULL, STOP_STATES, STOP_MEMORY };
 enum { STORE_FINGERPRINT, STORE_EXACT };
 
+/* The tables of one query, and the search that runs on them. */
 typedef struct Core {
-    u32 components, blocks, transitions, predicates, permutations, workers;
-    u32 pairs; /* of a state with its mask: at least one each for transitions, predicates and rows */
-    u32 transition_words, predicate_words, words; /* of masks: transitions, predicates, both */
-    u32 rank, ranks;
+    u32 field_count, block_count, transition_count, predicate_count, permutation_count, worker_count;
+    u32 state_vectors; /* size of an unpacked state and its mask; at least 3 (transitions, predicates, row ids) */
+    u32 transition_words, predicate_words, mask_words; /* 64-bit words of a mask's two parts, and their sum */
+    u32 rank, rank_count;
     int store;
     bool symmetric;
-    u32 failed_block;
+    u32 failed_block; /* holds only the set of failed assertions; row 0 is the empty set */
 
-    Component *component;
-    Block *block;
-    Slot *slot;
-    u32 slots, slot_size;
-    Map *map;
-    u32 maps, map_size;
-    Node *node;
-    u32 nodes, node_size;
-    Op *op;
-    u32 ops, op_size;
-    Leaf *leaf;
-    u32 leaves, leaf_size;
-    Tree *tree; /* transitions, then predicates */
-    bool rooted, watch_dirty;
-    u32 stamps;
+    /* The memoized model. */
+    Field *fields;
+    Block *blocks;
+    Slot *slots;
+    u32 slot_count, slot_capacity;
+    ValueMap *maps;
+    u32 map_count, map_capacity;
+    Node *nodes;
+    u32 node_count, node_capacity;
+    BlockOp *ops;
+    u32 op_count, op_capacity;
+    Leaf *leaves;
+    u32 leaf_count, leaf_capacity;
+    Tree *trees; /* transitions, then predicates */
+    bool roots_assigned, affected_masks_stale;
+    u32 last_tree_version;
 
-    Memo *memo;
-    u32 memo_bits;
-    u64 *masks; /* distinct masks */
+    /* The write cache, and the interned masks that its entries refer to. */
+    WriteCacheEntry *write_cache;
+    u32 write_cache_bits;
+    u64 *masks;
     u32 mask_count;
     u32 *mask_index, mask_index_mask;
 
-    u64 *final;  /* predicates to evaluate on states without a successor */
-    u64 *active; /* predicates to evaluate on new states */
-    u64 *all;    /* a mask of all instances */
+    u64 *final_predicates;  /* evaluated in states without a successor */
+    u64 *active_predicates; /* evaluated in every new state */
+    u64 *all_instances;
 
-    Seen seen;
+    VisitedSet visited;
     u32 key_words;
-    u32 *width, *word, *shift; /* exact keys: where a block's row number goes */
+    u32 *key_width, *key_word, *key_shift; /* by block: the size and position of its row id in an exact key */
 
-    Unit *units;
-    u32 unit_count, unit_size;
-    Chunk *current, *following, *free_chunks, *made_chunks;
-    u64 current_count, previous_count;
-    u32 row_bytes; /* of a state in a new chunk */
-    atomic_int stop;
-    u64 fill_limit;
-    bool one_by_one; /* states are expanded so, near a limit on their number */
+    /* The frontier. */
+    WorkUnit *units;
+    u32 unit_count, unit_capacity;
+    FrontierChunk *current_chunks, *next_chunks, *free_chunks, *allocated_chunks;
+    u64 current_level_size, previous_level_size;
+    u32 row_bytes; /* size of a state's packed row ids in a new chunk */
+    atomic_int stop_reason;
+    u64 fill_limit;        /* on entry to expand_level, the state limit; then the state count that ends a phase */
+    bool near_state_limit; /* one worker expands one state at a time, to limit the overshoot */
     double deadline;
 
-    Worker *worker;
-    Buffer pending; /* misses under work */
-    size_t pending_at;
-    FILE *parents, *trail; /* for the way back: the origin of each state; with several ranks, every step */
-    u64 parent_position;
-    bool parents_failed;
-    bool out_of_memory; /* and states were lost */
+    Worker *workers;
+    Buffer pending_misses;
+    size_t pending_index; /* first unresolved entry of pending_misses */
 
-    u8 *slab; /* the latest one, which begins with the address of the one before */
+    /* Temporary files, open only while the search is repeated to rebuild a counterexample. */
+    FILE *parent_log;    /* single rank: one ParentLink per state */
+    FILE *edge_log;      /* several ranks: the fingerprints of both ends of every step */
+    u64 parent_position; /* position in its level of the first state of the expanding batch */
+    bool log_write_failed;
+    bool out_of_memory; /* states were dropped, so the search can be neither continued nor saved */
+
+    u8 *slab; /* newest slab of the arena; starts with a pointer to the previous one */
     size_t slab_used;
 
-    u8 apart[128]; /* all workers write what follows, all the time */
-    u64 allocated, memory_limit, memo_count;
-    atomic_ullong filled; /* states in the seen table */
+    u8 padding[128];             /* keeps the frequently written counters below off the cache lines above */
+    u64 allocated, memory_limit; /* in bytes */
+    u64 write_cache_count;
+    atomic_ullong reported_states; /* size of the visited set, as far as the workers have reported */
 } Core;
 
-static inline u64 *mask_of(const Core *core, u32 *rows) { return (u64 *)(void *)rows - core->words; }
-/* The successor under way. */
-static inline u32 *under_way(const Worker *worker) { return worker->made->rows[worker->made->count]; }
+/* Returns the mask of an unpacked state. */
+static inline u64 *mask_of(const Core *core, u32 *rows) { return (u64 *)(void *)rows - core->mask_words; }
+/* Returns the place in which the worker builds its next successor. */
+static inline u32 *successor_rows(const Worker *worker) { return worker->filling->rows[worker->filling->count]; }
 
 /* memory.c */
-_Noreturn void core_exhausted(size_t bytes);
+_Noreturn void exit_out_of_memory(size_t bytes);
 bool core_fits(const Core *core, u64 bytes);
-extern u32 core_narrowed;
-void core_number(u32 number, u32 most, const char *what);
-void *own_lines(size_t count, size_t item);
-void *core_resize(Core *core, void *old, size_t before, size_t after);
-void *core_reserve(Core *core, void *old, size_t before, size_t after);
-void *core_packed(Core *core, size_t bytes);
-void core_free_packed(Core *core);
+extern u32 core_narrowed_bits;
+void check_id_limit(u32 id, u32 limit, const char *description);
+void *alloc_isolated(size_t count, size_t item_bytes);
+void *core_realloc_zeroed(Core *core, void *old, size_t old_bytes, size_t new_bytes);
+void *core_realloc(Core *core, void *old, size_t old_bytes, size_t new_bytes);
+void *arena_alloc(Core *core, size_t bytes);
+void arena_free_all(Core *core);
 void core_free(Core *core, void *memory, size_t size);
-void *buffer_push(Core *core, Buffer *buffer, size_t item);
-double now(void);
+void *buffer_push(Core *core, Buffer *buffer, size_t item_bytes);
+double monotonic_seconds(void);
 void core_lock(void);
 void core_unlock(void);
-void in_threads(u32 count, void (*task)(void *argument, u32 thread), void *argument);
+void run_in_threads(u32 count, void (*task)(void *argument, u32 thread), void *argument);
 
-/* seen.c */
-size_t seen_end(const Seen *seen);
-size_t seen_bytes(const Seen *seen);
-bool seen_open(Core *core, size_t capacity);
-bool seen_open_for(Core *core, size_t states);
-void seen_close(Core *core, Seen *seen);
-bool seen_grow(Core *core);
-bool seen_has_room(Core *core, size_t more);
-bool seen_insert(const Seen *seen, const u64 *key);
-void seen_expect(const Core *core, const u64 *keys, size_t count);
-void seen_insert_all(const Core *core, const u64 *keys, size_t count, bool *is_new);
+/* search/visited_set.c */
+size_t visited_bucket_count(const VisitedSet *set);
+size_t visited_bytes(const VisitedSet *set);
+bool visited_open(Core *core, size_t capacity);
+bool visited_open_for_states(Core *core, size_t states);
+void visited_close(Core *core, VisitedSet *set);
+bool visited_grow(Core *core);
+bool visited_reserve(Core *core, size_t more);
+bool visited_insert(const VisitedSet *set, const u64 *key);
+void visited_prefetch(const Core *core, const u64 *keys, size_t count);
+void visited_insert_batch(const Core *core, const u64 *keys, size_t count, bool *is_new);
 
-/* keys.c */
-/* More words than a key can have: no row number takes more than 31 bits. */
-static inline u32 key_room(const Core *core) { return core->blocks / 2 + 2; }
-void keys_layout(Core *core);
-void keys_fit(Core *core);
-void keys_make(const Core *core, const Batch *batch, u64 *keys, u32 *fixed);
-Hash fingerprint_of(const Core *core, const u32 *rows, u32 *fixed);
+/* search/state_keys.c */
+/* Returns an upper bound on the words of a key, given that a row id takes at most 31 bits. */
+static inline u32 max_key_words(const Core *core) { return core->block_count / 2 + 2; }
+void keys_choose_layout(Core *core);
+void keys_widen_if_needed(Core *core);
+void keys_compute(const Core *core, const StateBatch *batch, u64 *keys, u32 *stabilizer_sizes);
+Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size);
 
-/* learned.c */
-int tree_learn(Core *core, u32 tree, const int64_t *path, size_t steps, Ref outcome);
-u32 core_add_slot(Core *core, u32 component, bool projection);
-u32 core_add_map(Core *core, u32 component);
-void map_set(Core *core, u32 map, u32 from, u32 to);
+/* tables/decision_trees.c */
+int tree_add_path(Core *core, u32 tree, const int64_t *path, size_t steps, TreeRef outcome);
+u32 core_add_slot(Core *core, u32 field, bool projection);
+u32 core_add_map(Core *core, u32 field);
+void map_set(Core *core, u32 map, u32 from_id, u32 to_id);
 u32 core_add_op(Core *core, u32 block, const u32 *writes, u32 count);
 u32 core_add_leaf(Core *core, const u32 *ops, u32 count);
-u32 core_add_value(Core *core, u32 component, const Hash *hashes);
+u32 core_add_value(Core *core, u32 field, const Hash *hashes);
 
-/* The edge of a key; of 0, which stands for a projection that is not known yet, there is none. */
-static inline Ref node_edge(const Node *node, u32 key) {
-    for (u32 i = key, step = 1;; i += step++) {
-        Edge edge = node->edges[i & node->mask];
-        if (!RARELY(edge.key != key) || !edge.key) return edge.to;
+/* Returns the target of the edge with this key, using triangular probing. Key 0 stands for a projection that has not
+ * been evaluated and yields REF_UNKNOWN. */
+static inline TreeRef node_lookup(const Node *node, u32 key) {
+    for (u32 probe = key, step = 1;; probe += step++) {
+        Edge edge = node->edges[probe & node->mask];
+        if (!UNLIKELY(edge.key != key) || !edge.key) return edge.target;
     }
 }
-static inline Ref node_follow(const Node *node, u32 id) { return node_edge(node, id + 1); }
-static inline u32 map_get(const Map *map, u32 id) { return map->to[id] - 1; }
+static inline TreeRef node_follow(const Node *node, u32 id) { return node_lookup(node, id + 1); }
+/* Returns the result for a value id, or NO_ID if it has not been evaluated. */
+static inline u32 map_get(const ValueMap *map, u32 id) { return map->entries[id] - 1; }
 
-/* The value id that a slot reads in a row of its block, and the key that it makes of it. */
+/* Returns the value id of the slot's field in a row, before any projection. */
 static inline u32 slot_id(const Slot *slot, u32 row) { return slot->ids[(size_t)row * slot->stride]; }
+/* Returns the edge key for reading a slot in a row: the id of the result + 1, or 0 if the projection is unknown. */
 static inline u32 slot_key(const Slot *slot, u32 row) {
-    u32 id = slot_id(slot, row), projected = id & slot->mapped;
-    return slot->to[projected] + (id ^ projected);
+    u32 id = slot_id(slot, row), projected = id & slot->projection_mask;
+    return slot->map_entries[projected] + (id ^ projected);
 }
 
-/* rows.c */
-static inline u32 *row_ids(const Block *block, u32 row) { return block->ids + (size_t)row * block->components; }
-/* The bytes that the numbers of so many rows take. */
+/* tables/rows.c */
+static inline u32 *row_ids(const Block *block, u32 row) { return block->ids + (size_t)row * block->field_count; }
+/* Returns the number of bytes needed for a row id below `count`. */
 static inline u32 row_width(u32 count) { return count < 2 ? 0 : 4 - (u32)__builtin_clz(count - 1) / 8; }
-u32 row_intern(Core *core, u32 block, const u32 *ids, bool alone);
-void rows_filter(const Core *core, u32 *const *states, u32 count, u32 word, u32 words);
-void rows_refresh(Core *core);
-void core_root(Core *core);
+u32 row_intern(Core *core, u32 block, const u32 *ids, bool exclusive);
+void filter_candidates(const Core *core, u32 *const *states, u32 count, u32 first_word, u32 word_count);
+void refresh_derived_tables(Core *core);
+void assign_tree_roots(Core *core);
 
-/* memo.c */
-static inline u64 memo_key(u32 row, u32 op) { return ((u64)row << 32 | op) + 1; }
-static inline size_t memo_home(u32 bits, u64 key) { return (size_t)((key * GOLDEN) >> (64 - bits)); }
-static inline u64 memo_holds(const Memo *memo) { return __atomic_load_n(&memo->key, __ATOMIC_ACQUIRE); }
-void memo_grow(Core *core);
-const Memo *memo_for(Core *core, u64 key, bool alone);
-void memo_refresh(Core *core);
+/* tables/write_cache.c */
+static inline u64 write_cache_key(u32 row, u32 op) { return ((u64)row << 32 | op) + 1; }
+static inline size_t write_cache_home(u32 bits, u64 key) { return (size_t)((key * GOLDEN_RATIO) >> (64 - bits)); }
+static inline u64 write_cache_load_key(const WriteCacheEntry *entry) {
+    return __atomic_load_n(&entry->key, __ATOMIC_ACQUIRE);
+}
+void write_cache_grow(Core *core);
+const WriteCacheEntry *write_cache_get(Core *core, u64 key, bool exclusive);
+void write_cache_refresh_masks(Core *core);
 
-/* lenses.c */
-static inline u16 class_of(const Lens *lens, u32 row) { return __atomic_load_n(&lens->class[row], __ATOMIC_RELAXED); }
-bool tree_shows(Core *core, Tree *tree, u32 slot);
-void lens_release(Core *core, Lens *lens);
-void tree_focus(Core *core, Tree *tree);
-bool classify(Core *core, Lens *lens, u32 row);
+/* tables/row_classes.c */
+static inline u16 row_class(const RowClassifier *classifier, u32 row) {
+    return __atomic_load_n(&classifier->row_classes[row], __ATOMIC_RELAXED);
+}
+bool tree_cover_slot(Core *core, Tree *tree, u32 slot);
+void classifier_release(Core *core, RowClassifier *classifier);
+void tree_rebuild_classifiers(Core *core, Tree *tree);
+bool classify_row(Core *core, RowClassifier *classifier, u32 row);
 
-/* predicates.c */
-Ref predicate_value(Worker *worker, u32 predicate);
-void judge(Worker *worker, u32 predicate, Ref value, const u32 *rows);
-void visit(Worker *worker, u32 *const *states, u32 count);
+/* search/predicates.c */
+TreeRef evaluate_predicate(Worker *worker, u32 predicate);
+void record_predicate_result(Worker *worker, u32 predicate, TreeRef value, const u32 *rows);
+void check_new_states(Worker *worker, u32 *const *states, u32 count);
 
-/* worker.c, successors.c, settle.c, frontier.c, explore.c */
+/* search/worker.c, successors.c, deduplicate.c, frontier.c and bfs.c */
 size_t miss_size(const Core *core);
-u64 new_states(const Core *core);
+u64 count_new_states(const Core *core);
 void gather_misses(Core *core);
 void worker_open(Core *core, Worker *worker);
 void worker_close(Core *core, Worker *worker);
 void worker_flush(Worker *worker);
 void worker_load(Worker *worker, const u32 *rows);
-typedef void (*Fire)(Worker *worker, const Leaf *leaf);
-void walk(Worker *worker, Ref at, Fire fire);
-void walk_count(Worker *worker, Ref at);
-bool successor(Worker *worker, const Leaf *leaf);
-void start_from(Worker *worker, const u32 *rows);
-void begin_with(Worker *worker, const u32 *rows, u64 number);
-int explore(Core *core, double seconds);
+typedef void (*LeafCallback)(Worker *worker, const Leaf *leaf);
+void for_each_leaf(Worker *worker, TreeRef ref, LeafCallback on_leaf);
+void count_leaves(Worker *worker, TreeRef ref);
+bool build_successor(Worker *worker, const Leaf *leaf);
+void load_initial_state(Worker *worker, const u32 *rows);
+void add_initial_state(Worker *worker, const u32 *rows, u64 initial_index);
+int expand_level(Core *core, double seconds);
 const Miss *next_miss(Core *core);
-void next_level(Core *core);
-void units_for_level(Core *core);
-void state_rows(const Core *core, const Chunk *chunk, u32 index, u32 *rows);
+void advance_level(Core *core);
+void split_level_into_units(Core *core);
+void chunk_read_state(const Core *core, const FrontierChunk *chunk, u32 index, u32 *rows);
 void frontier_append(Worker *worker, u32 *const *states, u32 count);
 void frontier_clear(Core *core);
 
-/* exchange.c */
-size_t letter_size(const Core *core);
-u32 owner_of(const Core *core, Hash fingerprint);
-void leave_trail(Worker *worker);
-void send_away(Worker *worker);
+/* search/rank_exchange.c */
+size_t state_message_size(const Core *core);
+u32 owner_rank(const Core *core, Hash fingerprint);
+void log_edge(Worker *worker);
+void route_to_owners(Worker *worker);
 void receive_rows(Core *core, u32 sender, u32 block, const u32 *ids, size_t count);
-void receive_states(Core *core, u32 sender, const u8 *letters, size_t count);
+void receive_states(Core *core, u32 sender, const u8 *messages, size_t count);
 
-/* simulate.c */
+/* search/simulate.c */
 typedef struct {
-    u64 seed, walk, walks, steps;
-    u32 length, depth; /* in states */
-    u64 random;
-    bool walking, visiting; /* visiting: the predicates of the successor under way are still to be evaluated */
-    u32 *path; /* (instance, branch) per step */
-    u32 *rows;
-    u32 instance, first; /* what a miss is about; the initial state of the walk */
+    u64 seed, walks_started, walk_count, steps;
+    u32 max_depth, depth; /* in states */
+    u64 rng_state;
+    bool in_walk;
+    bool check_pending; /* the predicates have yet to be evaluated in the latest state */
+    u32 *path;          /* (instance, branch) for each step of the current walk */
+    u32 *rows;          /* the current state */
+    u32 missed_tree;    /* valid after WALK_MISS, unless check_pending */
+    u32 initial_index;  /* the initial state of the current walk */
 } Simulation;
 enum { WALK_TIME, WALK_MISS, WALK_HIT, WALK_DONE };
-int simulate(Core *core, Simulation *simulation, const u32 *initial, u32 initials, double seconds);
+int simulate(Core *core, Simulation *simulation, const u32 *initial_rows, u32 initial_count, double seconds);
 
 #endif

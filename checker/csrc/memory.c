@@ -1,4 +1,4 @@
-/* Memory with a running total, so that a budget can be kept; growable buffers; threads; the clock. */
+/* Allocation with accounting for the memory limit, an arena, growable buffers, threads and the clock. */
 #define _GNU_SOURCE
 #include "core.h"
 
@@ -7,85 +7,90 @@
 #include <time.h>
 #include <unistd.h>
 
-#define SLAB ((size_t)64 << 10)
+#define SLAB_BYTES ((size_t)64 << 10)
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
+/* One process-wide mutex guards all shared tables and the allocation counter. */
 void core_lock(void) { pthread_mutex_lock(&lock); }
 void core_unlock(void) { pthread_mutex_unlock(&lock); }
 
 typedef struct {
     void (*task)(void *argument, u32 thread);
     void *argument;
-    atomic_uint begun;
-} Team;
+    atomic_uint next_thread;
+} ThreadGroup;
 
-static void *member(void *argument) {
-    Team *team = argument;
-    team->task(team->argument, atomic_fetch_add(&team->begun, 1));
+static void *thread_main(void *argument) {
+    ThreadGroup *group = argument;
+    group->task(group->argument, atomic_fetch_add(&group->next_thread, 1));
     return NULL;
 }
 
-/* Runs a task in so many threads, or as many as can be made, and waits for all; the caller is thread 0. */
-void in_threads(u32 count, void (*task)(void *argument, u32 thread), void *argument) {
-    Team team = {task, argument, 1};
-    pthread_t thread[count];
+/* Runs `task` on up to `count` threads and joins them. The caller is thread 0. If a thread cannot be created, fewer
+ * are used, so tasks must share their work dynamically. */
+void run_in_threads(u32 count, void (*task)(void *argument, u32 threads), void *argument) {
+    ThreadGroup group = {task, argument, 1};
+    pthread_t threads[count];
     u32 started = 1;
-    while (started < count && !pthread_create(&thread[started], NULL, member, &team)) started++;
+    while (started < count && !pthread_create(&threads[started], NULL, thread_main, &group)) started++;
     task(argument, 0);
-    while (--started) pthread_join(thread[started], NULL);
+    while (--started) pthread_join(threads[started], NULL);
 }
 
-/* True if the core may have so many bytes in all: by its limit, and with a tenth of the machine left to others. */
+/* Returns whether a total of `bytes` is within both the memory limit and 90% of physical memory. */
 bool core_fits(const Core *core, u64 bytes) {
     return bytes <= core->memory_limit && bytes <= (u64)sysconf(_SC_PHYS_PAGES) / 10 * 9 * (u64)sysconf(_SC_PAGESIZE);
 }
 
-/* Tables are small beside the seen set; if even they do not fit, nothing does. */
-void core_exhausted(size_t bytes) {
+/* Exits the process. The visited set handles its own allocation failures; any other failure leaves no way to
+ * continue. */
+void exit_out_of_memory(size_t bytes) {
     fprintf(stderr, "zabcheck: out of memory (%zu bytes)\n", bytes);
     exit(3);
 }
 
-/* For tests: how many bits less numbers have. */
-u32 core_narrowed = 0;
+/* Test hook: shrinks the id limits and the quotient by this many bits, so that small models reach them. */
+u32 core_narrowed_bits = 0;
 
-/* Numbers the next thing of a kind, of which there can be so many. They take tens of gigabytes before that. */
-void core_number(u32 number, u32 most, const char *what) {
-    if (number < most >> core_narrowed) return;
+/* Exits the process unless `id` is below `limit`. In practice the tables take tens of gigabytes before a limit is
+ * reached. */
+void check_id_limit(u32 id, u32 limit, const char *description) {
+    if (id < limit >> core_narrowed_bits) return;
     fprintf(stderr, "zabcheck: the native core cannot hold more than %u %s: choose smaller bounds\n",
-            most >> core_narrowed, what);
+            limit >> core_narrowed_bits, description);
     exit(2);
 }
 
-/* Zeroed memory that shares no cache line, nor the pair that is fetched together, with anything else. */
-void *own_lines(size_t count, size_t item) {
-    size_t bytes = (count * item + 127) & ~(size_t)127;
+/* Allocates zeroed memory aligned and padded to 128 bytes, which avoids false sharing even with adjacent-line
+ * prefetch. The memory does not count towards the limit. */
+void *alloc_isolated(size_t count, size_t item_bytes) {
+    size_t bytes = (count * item_bytes + 127) & ~(size_t)127;
     void *memory = aligned_alloc(128, bytes ? bytes : 128);
-    if (!memory) core_exhausted(bytes);
+    if (!memory) exit_out_of_memory(bytes);
     return memset(memory, 0, bytes ? bytes : 128);
 }
 
-/* Resizes. What is new is left alone, and takes no memory of the machine until it is written. */
-void *core_reserve(Core *core, void *old, size_t before, size_t after) {
-    void *memory = realloc(old, after < sizeof(Pair) ? sizeof(Pair) : after);
-    if (!memory) core_exhausted(after);
-    core->allocated += after - before;
+/* Like realloc, with accounting. Added memory is not initialized, so its pages stay uncommitted until they are
+ * written. */
+void *core_realloc(Core *core, void *old, size_t old_bytes, size_t new_bytes) {
+    void *memory = realloc(old, new_bytes < sizeof(Vec128) ? sizeof(Vec128) : new_bytes);
+    if (!memory) exit_out_of_memory(new_bytes);
+    core->allocated += new_bytes - old_bytes;
     return memory;
 }
 
-/* Resizes, zeroing what is new. */
-void *core_resize(Core *core, void *old, size_t before, size_t after) {
-    u8 *memory = core_reserve(core, old, before, after);
-    if (after > before) memset(memory + before, 0, after - before);
+void *core_realloc_zeroed(Core *core, void *old, size_t old_bytes, size_t new_bytes) {
+    u8 *memory = core_realloc(core, old, old_bytes, new_bytes);
+    if (new_bytes > old_bytes) memset(memory + old_bytes, 0, new_bytes - old_bytes);
     return memory;
 }
 
-/* Zeroed memory that lasts as long as the core. Thousands of small tables lie on a few pages so, and not among Python's
- * objects, where each would cost a translation of its address. */
-void *core_packed(Core *core, size_t bytes) {
-    if (!core->slab || core->slab_used + bytes > SLAB) {
-        u8 *slab = core_resize(core, NULL, 0, sizeof slab + (bytes > SLAB ? bytes : SLAB));
+/* Allocates zeroed memory that lives as long as the core. Packing thousands of small tables into a few pages avoids
+ * the TLB misses that they would cause if scattered among Python's objects. */
+void *arena_alloc(Core *core, size_t bytes) {
+    if (!core->slab || core->slab_used + bytes > SLAB_BYTES) {
+        u8 *slab = core_realloc_zeroed(core, NULL, 0, sizeof slab + (bytes > SLAB_BYTES ? bytes : SLAB_BYTES));
         memcpy(slab, &core->slab, sizeof slab);
         core->slab = slab;
         core->slab_used = 0;
@@ -94,7 +99,7 @@ void *core_packed(Core *core, size_t bytes) {
     return core->slab + sizeof core->slab + core->slab_used - bytes;
 }
 
-void core_free_packed(Core *core) {
+void arena_free_all(Core *core) {
     for (u8 *slab; (slab = core->slab); free(slab)) memcpy(&core->slab, slab, sizeof slab);
 }
 
@@ -103,20 +108,20 @@ void core_free(Core *core, void *memory, size_t size) {
     core->allocated -= size;
 }
 
-/* Room for one more item of a buffer that belongs to one thread. */
-void *buffer_push(Core *core, Buffer *buffer, size_t item) {
-    if ((buffer->count + 1) * item > buffer->size) {
-        size_t size = buffer->size ? buffer->size * 2 : item * 64;
+/* Appends an uninitialized item and returns its address. The buffer must belong to the calling thread. */
+void *buffer_push(Core *core, Buffer *buffer, size_t item_bytes) {
+    if ((buffer->count + 1) * item_bytes > buffer->capacity) {
+        size_t capacity = buffer->capacity ? buffer->capacity * 2 : item_bytes * 64;
         core_lock();
-        buffer->items = core_resize(core, buffer->items, buffer->size, size);
+        buffer->items = core_realloc_zeroed(core, buffer->items, buffer->capacity, capacity);
         core_unlock();
-        buffer->size = size;
+        buffer->capacity = capacity;
     }
-    return buffer->items + item * buffer->count++;
+    return buffer->items + item_bytes * buffer->count++;
 }
 
-double now(void) {
-    struct timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
+double monotonic_seconds(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return (double)time.tv_sec + (double)time.tv_nsec * 1e-9;
 }

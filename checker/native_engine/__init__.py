@@ -1,1 +1,20 @@
-"""The package ``zabcheck.checker.native_engine``."""
+"""The Python side of the native engine, which memoizes a model as decision trees and searches it in C.
+
+`table_builder` runs model functions and turns their reads and writes into tables. `session` pairs a builder with the
+C core (``checker/csrc``). `bfs`, `simulation` and `liveness_graph` drive the core and resolve its misses.
+``docs/how-it-works.md`` works through an example.
+
+Terms:
+
+- *instance*: a transition or property with its parameters bound. Each instance has one decision tree.
+- *slot*: a field, or a projection (``view``) of a field. Trees branch on the value ids of slots.
+- *miss*: a state for which the tables have no entry yet, so that Python must evaluate the instance.
+- *hit*: a state that decides a property.
+- *record*: the fields of one dataclass or family member. A *block* is a group of records, and a *row* is an interned
+  value of a block.
+- *journal*: the list of table updates, from which a new core can rebuild the tables.
+- *phase*: one call into the core, during which Python does not run.
+
+May import `errors`, `result`, `dsl`, `evaluation`, `counterexample` and `exploration` from the checker, the compiled
+`_core`, and lazily mpi4py and platformdirs.
+"""

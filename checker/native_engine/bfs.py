@@ -1,4 +1,4 @@
-"""The native engine: levels driven from here, explored in C, with Python called for what is not known yet."""
+"""Breadth-first search with the native engine: Python drives the levels and resolves misses, and C expands states."""
 
 from __future__ import annotations
 
@@ -39,20 +39,20 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.native_engine.state_layout import Layout
 
+# The minimum number of seconds between checkpoints, and the largest share of the run time spent on writing them.
 CHECKPOINT_INTERVAL, MAX_CHECKPOINT_OVERHEAD = 180.0, 0.02
-"""Seconds between checkpoints, and the most of the time that goes into writing them."""
+# A search that stops with fewer states had a tight limit, so advice on scaling would not help.
 MIN_STATES_FOR_ADVICE = 100_000
-"""States below which a limit was too tight for advice."""
 
 
 class FallBackToInterpreter(Exception):  # noqa: N818 - a request, not an error
-    """The end of a native search that learns too little: plain Python is to begin anew."""
+    """A request to restart the search with the interpreted engine, because memoization is not effective."""
 
 
 class NativeSearch:
-    """One breadth-first search by the native core.
+    """A breadth-first search on the native core, with checkpoints and counterexample reconstruction.
 
-    With ``may_yield`` it raises `PlainIsCheaper` where that is so, and the interpreted engine can do what is asked.
+    With ``may_fall_back``, `run` can raise `FallBackToInterpreter`, unless the query needs a native-only feature.
     """
 
     def __init__(self, problem: Problem, *, may_fall_back: bool = False) -> None:
@@ -61,30 +61,30 @@ class NativeSearch:
         self._may_fall_back = may_fall_back and not (options.symmetry or options.checkpoint or options.resume)
         self._use_session(NativeSession(problem))
         self.reason = ""
+        # Names the work outside the search proper in progress reports, such as "building the graph".
         self.phase = ""
-        """of the work after the search, in a word or two"""
         self.peak_allocated = 0
+        # A resumed level must be finished even if its first part already decided the query.
         self._resumed_mid_level = False
-        """taken up in the middle of a level, which is to be finished even if it was decided in its first part"""
         self._last_checkpoint_time = time.monotonic()
         self._checkpoint_interval = CHECKPOINT_INTERVAL
+        # The checkpoint in the cache, from which the same command resumes after the process is killed.
         self._autosave_path: Path | None = None
-        """the file in the cache for this search, which stays if the process is killed"""
         self._progress_notes: tuple[str, ...] = ()
         self._checkpoint_notes: list[str] = []
+        # A checkpoint that could not be resumed and must not be overwritten.
         self._stale_checkpoint: Path | None = None
-        """a checkpoint that could not be resumed, and must not be overwritten"""
 
-    def _use_session(self, taught: NativeSession) -> None:
-        """Begin with a new core."""
-        self.session, self.core, self.builder = taught, taught.core, taught.builder
+    def _use_session(self, session: NativeSession) -> None:
+        """Switch to a new session and reset the progress of the search."""
+        self.session, self.core, self.builder = session, session.core, session.builder
         self.fallback_monitor = FallbackMonitor(self.problem)
         self.level_sizes: list[int] = []
+        # By property name: the depth and value ids of the state that decides it.
         self.hits: dict[str, tuple[int, StateIds]] = {}
-        """property: the level and the state (value ids) that decides it"""
 
     def run(self) -> SearchStats:
-        """Search to the end, to a violation, or to a limit."""
+        """Search until no state is left, the query is decided or a limit is reached; then check liveness."""
         with self.problem.enable_polling(self._measure_progress):
             try:
                 self._resume_or_start()
@@ -96,34 +96,35 @@ class NativeSearch:
                 self.problem.poll_now()
                 self.builder.recheck_samples()
                 raise
-            except StopSearch as why:
-                self.reason = why.reason
+            except StopSearch as reason:
+                self.reason = reason.reason
                 self._collect_hits(len(self.level_sizes))
-            tally = self._build_stats()
-            check_liveness(self.problem, tally, lambda: NativeGraph(self))
+            stats = self._build_stats()
+            check_liveness(self.problem, stats, lambda: NativeGraph(self))
             if self.reason and self.problem.options.checkpoint and self.level_sizes:
                 self._write_checkpoint(self.problem.options.checkpoint)
-                tally.notes = (*tally.notes, f"checkpoint written to {self.problem.options.checkpoint}")
+                stats.notes = (*stats.notes, f"checkpoint written to {self.problem.options.checkpoint}")
             elif (
                 self.reason == StopSearch().reason
                 and self._autosave_path
                 and self._autosave_path.exists()
                 and self._autosave()
             ):
-                tally.notes = (
-                    *tally.notes,
+                stats.notes = (
+                    *stats.notes,
                     "the same command goes on from here (--no-cache: from the start)",
                 )
-            elif StopSearch().reason not in tally.undecided.values():
+            elif StopSearch().reason not in stats.undecided.values():
                 self._delete_autosave()
-            tally.notes = (*self._checkpoint_notes, *tally.notes)
+            stats.notes = (*self._checkpoint_notes, *stats.notes)
             with suppress(StopSearch):
                 self.builder.recheck_samples()
         if self.level_sizes:
             self.session.save_cache(sum(self.level_sizes))
-        return tally
+        return stats
 
     def _resume_or_start(self) -> None:
+        """Resume the given or the automatic checkpoint; otherwise start afresh, with any cached tables."""
         options = self.problem.options
         if options.checkpoint:
             require_replaceable(options.checkpoint)
@@ -147,37 +148,38 @@ class NativeSearch:
         elif self._autosave_path and self._autosave_path.exists():
             with suppress(CheckpointError):
                 self._resume(self._autosave_path)
+                states = sum(self.level_sizes)
                 self._progress_notes = (
-                    f"going on from {sum(self.level_sizes):,} states of a search that was cut off (not with --no-cache)",
+                    f"going on from {states:,} states of a search that was cut off (not with --no-cache)",
                 )
                 return
-        taught, journal, states = self.session.load_cache()
-        self._use_session(taught)
+        session, journal, states = self.session.load_cache()
+        self._use_session(session)
         self._start_from_initial_states(journal, states)
 
     def _resume(self, path: Path) -> None:
         self.phase = "loading the checkpoint"
         try:
-            taught, progress = load_search(self.problem, path)
+            session, progress = load_search(self.problem, path)
         finally:
             self.phase = ""
-        self._use_session(taught)
+        self._use_session(session)
         self.level_sizes, self.hits = progress["levels"], progress["hits"]
         if path != self._autosave_path:
             self._checkpoint_notes.append(f"resumed {path} at {self.core.statistics()['states']:,} states")
         self._deactivate_decided()
         self._resumed_mid_level = True
-        taught.resolve_misses(self.core.next_miss)
+        session.resolve_misses(self.core.next_miss)
 
     def _start_from_initial_states(self, journal: list[tuple[Any, ...]], states: int) -> None:
-        """Take up the initial states."""
+        """Replay ``journal`` and make the initial states level 1; ``states`` sizes the visited set."""
         self.session.initialize_tables(journal)
         self.core.start(states, self.session.memory_limit, False)
         self.level_sizes = [self.core.next_level()]
         self._collect_hits(0)
 
     def _explore_levels(self) -> bool:
-        """Search to the end, or to a violation; true if it has to begin anew, with another layout."""
+        """Expand levels until none is left or the query is decided; return whether a new layout forces a restart."""
         depth = self.problem.options.limits.depth
         while self._resumed_mid_level or not self.problem.should_stop(self.hits):
             self._resumed_mid_level = False
@@ -187,10 +189,10 @@ class NativeSearch:
             if self.builder.required_layout(sum(self.level_sizes)):
                 return True
             self._collect_hits(len(self.level_sizes))
-            found = self.core.next_level()
-            if not found:
+            level_size = self.core.next_level()
+            if not level_size:
                 break
-            self.level_sizes.append(found)
+            self.level_sizes.append(level_size)
             self._deactivate_decided()
             if not self.problem.should_stop(self.hits) and (
                 layout := self.session.propose_blocks(self.level_sizes)
@@ -199,23 +201,24 @@ class NativeSearch:
         return False
 
     def _restart_with_blocks(self, layout: Layout) -> None:
-        """Begin anew with other blocks, and with all that was learned."""
-        taught, journal = self.session.with_layout(layout), self.builder.journal
-        taught.builder.inherit_counters(self.builder)
-        self._use_session(taught)
-        gc.collect()  # the earlier core
+        """Restart from the initial states with another grouping into blocks, keeping the memoized tables."""
+        session, journal = self.session.with_layout(layout), self.builder.journal
+        session.builder.inherit_counters(self.builder)
+        self._use_session(session)
+        gc.collect()  # free the previous core before the new one allocates
         self._start_from_initial_states(journal, 0)
 
     def _expand_level(self) -> None:
+        """Run the core until the current level is expanded, resolving misses and writing periodic checkpoints."""
         limits = self.problem.options.limits
         states = NO_LIMIT if limits.states is None else min(limits.states, NO_LIMIT)
-        while (why := self.core.run(POLL_INTERVAL, states, self.session.memory_limit)) != _core.STOP_NONE:
-            if why == _core.STOP_STATES:
+        while (reason := self.core.run(POLL_INTERVAL, states, self.session.memory_limit)) != _core.STOP_NONE:
+            if reason == _core.STOP_STATES:
                 raise StopSearch(f"the limit of {limits.states:,} states was reached")
-            if why == _core.STOP_MEMORY:
+            if reason == _core.STOP_MEMORY:
                 limit = f"limit of {limits.memory:,} bytes of memory was reached" if limits.memory else ""
                 raise StopSearch(f"the {limit or 'memory of this machine is used up'}")
-            if why == _core.STOP_MISSES:
+            if reason == _core.STOP_MISSES:
                 self.session.resolve_misses(self.core.next_miss)
                 if (
                     self.fallback_monitor.should_fall_back(self.session, self.core.statistics()["states"])
@@ -229,55 +232,60 @@ class NativeSearch:
                 elif not self._autosave():
                     self._checkpoint_interval = math.inf
 
-    # -- what was found --
-
     def _collect_hits(self, expanded: int) -> None:
-        """Note what decided a property while level ``expanded`` was expanded (0: in the initial states)."""
+        """Record the hits from expanding level ``expanded``, which is 0 for the initial states.
+
+        Each property keeps its shallowest hit, with ties broken by fingerprint. A final property is decided in an
+        expanded state, any other in a successor.
+        """
         for name, ids in self.session.take_hits():
             depth = expanded + (self.problem.model.properties[name].kind is not PropertyKind.FINAL)
-            known = self.hits.get(name)
-            if known is None or (depth, self._fingerprint(ids)) < (known[0], self._fingerprint(known[1])):
+            previous = self.hits.get(name)
+            if previous is None or (depth, self._fingerprint(ids)) < (
+                previous[0],
+                self._fingerprint(previous[1]),
+            ):
                 self.hits[name] = (depth, ids)
 
     def _fingerprint(self, ids: StateIds) -> int:
         return self.builder.fingerprint(ids)
 
     def _deactivate_decided(self) -> None:
+        """Stop evaluating the properties that a completed level has decided."""
         self.session.deactivate_properties(
             {name for name, (depth, _) in self.hits.items() if depth <= len(self.level_sizes)}
         )
 
     def rebuild_path(self, depth: int, ids: StateIds) -> tuple[State, list[PathStep]]:
-        """The path to a state of level ``depth``, by searching once more with a note of each state's parent.
+        """Return the initial state and the steps that lead to a state of level ``depth``.
 
-        One worker, everything known: the order is that of the interpreted engine, and so is the path.
+        The search stores no parent pointers, so it is repeated with a parent log. The repetition uses one worker
+        and complete tables, so its order and its path are those of the interpreted engine.
         """
-        core, taught = self.core, self.session
-        for number in range(len(self.problem.selection.predicates)):
-            core.set_active(number, False)
-        core.start(0, taught.memory_limit, True)
-        starts, total = [0], core.next_level()
+        core, session = self.core, self.session
+        for predicate in range(len(self.problem.selection.predicates)):
+            core.set_active(predicate, False)
+        core.start(0, session.memory_limit, True)
+        level_starts, total = [0], core.next_level()
         for _ in range(depth - 1):
-            while (why := core.run(POLL_INTERVAL, NO_LIMIT, taught.memory_limit)) != _core.STOP_NONE:
-                if why == _core.STOP_MISSES:
-                    taught.resolve_misses(core.next_miss)
-                elif why != _core.STOP_TIME:
+            while (reason := core.run(POLL_INTERVAL, NO_LIMIT, session.memory_limit)) != _core.STOP_NONE:
+                if reason == _core.STOP_MISSES:
+                    session.resolve_misses(core.next_miss)
+                elif reason != _core.STOP_TIME:
                     raise UsageError(
                         "the memory limit is too small to rebuild the counterexample; raise --max-memory"
                     )
-            starts.append(total)
+            level_starts.append(total)
             total += core.next_level()
-        if taught.distributed:
-            return taught.find_path_through(taught.distributed.find_ancestors(self._fingerprint(ids)))
-        position = core.find(ids)
+        if session.distributed:
+            return session.find_path_through(session.distributed.find_ancestors(self._fingerprint(ids)))
+        position = core.find_state(ids)
         if position < 0:
             raise ReplayError("the state that decides a property was not found again; please report this")
-        return taught.decode_path(*core.path(starts, position))
-
-    # -- checkpoints and progress --
+        return session.decode_path(*core.read_path(level_starts, position))
 
     def _autosave(self) -> bool:
-        """Write the search into the cache; false if that cannot be done, which is no reason to end it."""
+        """Write a checkpoint into the cache; return false if that fails, which does not end the search."""
         if self._autosave_path and SEARCHES.reserve(self._autosave_path, self.core.statistics()["allocated"]):
             with suppress(CheckpointError):
                 self._write_checkpoint(self._autosave_path)
@@ -285,13 +293,14 @@ class NativeSearch:
         return False
 
     def _delete_autosave(self) -> None:
-        """Remove the search from the cache: it has come to an end."""
+        """Remove the automatic checkpoint from the cache."""
         if self._autosave_path:
             with suppress(OSError):
                 self._autosave_path.unlink(missing_ok=True)
 
     def _write_checkpoint(self, path: Path) -> None:
-        began = time.monotonic()
+        """Save the search to ``path`` and schedule the next checkpoint. A stale file there is renamed first."""
+        start_time = time.monotonic()
         if self.session.distributed:
             self.session.distributed.call_all("exchange")
         self._collect_hits(len(self.level_sizes))
@@ -305,36 +314,35 @@ class NativeSearch:
         save_search(self.session, path, {"levels": self.level_sizes, "hits": self.hits})
         self._last_checkpoint_time = time.monotonic()
         self._checkpoint_interval = max(
-            CHECKPOINT_INTERVAL, (self._last_checkpoint_time - began) / MAX_CHECKPOINT_OVERHEAD
+            CHECKPOINT_INTERVAL, (self._last_checkpoint_time - start_time) / MAX_CHECKPOINT_OVERHEAD
         )
 
     def _measure_progress(self) -> Progress:
-        """The progress of the search, or of the phase after it."""
         statistics = self.core.statistics()
         self.peak_allocated = max(self.peak_allocated, statistics["allocated"])
-        following = statistics["following"]
+        next_level_states = statistics["next_level_states"]
         return Progress(
             seconds=self.problem.seconds,
             distinct_states=statistics["states"],
             generated_states=statistics["generated"],
-            depth=len(self.level_sizes) + (following > 0),
-            frontier=following,
+            depth=len(self.level_sizes) + (next_level_states > 0),
+            frontier=next_level_states,
             memory_bytes=read_current_memory(),
             evaluations=self.session.evaluations,
-            states_by_depth=[*self.level_sizes, following],
+            states_by_depth=[*self.level_sizes, next_level_states],
             phase=self.phase,
             remarks=(
                 *self._progress_notes,
                 *self._checkpoint_notes,
-                *(f"{name} {why}" for name, why in self.fallback_monitor.advice.items()),
+                *(f"{name} {reason}" for name, reason in self.fallback_monitor.advice.items()),
             ),
         )
 
     def _build_stats(self) -> SearchStats:
         statistics, options = self.core.statistics(), self.problem.options
-        states, partial = statistics["states"], statistics["following"] if self.reason else 0
+        states, partial = statistics["states"], statistics["next_level_states"] if self.reason else 0
         self.peak_allocated = max(self.peak_allocated, statistics["allocated"])
-        tally = SearchStats(
+        stats = SearchStats(
             engine="native",
             workers=max(1, options.workers),
             store=options.store,
@@ -348,47 +356,50 @@ class NativeSearch:
             varying_fields=self._find_changing_fields(),
             checked_assertions=self.builder.checked_assertions,
         )
-        self.session.copy_counters(tally)
+        self.session.copy_counters(stats)
         if states > MIN_STATES_FOR_ADVICE and any(limit in self.reason for limit in ("memory", "seconds")):
-            tally.notes = (f"what would help: {'; '.join(self._suggest_remedies())}",)
-        if spread := self.session.distributed:
-            most = max(spread.call_all("peak_memory")) >> 20
-            tally.notes += (f"{spread.ranks} ranks shared the states, in at most {most:,} MiB each",)
-            tally.workers *= spread.ranks
-        tally.advice = self.fallback_monitor.advice
-        return tally
+            stats.notes = (f"what would help: {'; '.join(self._suggest_remedies())}",)
+        if distributed := self.session.distributed:
+            peak_mib = max(distributed.call_all("peak_memory")) >> 20
+            stats.notes += (f"{distributed.ranks} ranks shared the states, in at most {peak_mib:,} MiB each",)
+            stats.workers *= distributed.ranks
+        stats.advice = self.fallback_monitor.advice
+        return stats
 
     def _suggest_remedies(self) -> Iterator[str]:
-        """The ways to get further in the same memory or time, each with its gain."""
+        """Yield options that would let the search get further in the same time and memory, each with its gain."""
         problem, options = self.problem, self.problem.options
         if options.store == "exact":
             yield "--store fingerprint takes half the memory or less"
         with suppress(UsageError):
             if (
                 not options.symmetry
-                and (times := len(build_symmetry_group(problem.evaluator, symmetry=True))) > 1
+                and (group_order := len(build_symmetry_group(problem.evaluator, symmetry=True))) > 1
             ):
-                yield f"--symmetry leaves up to {times} times fewer states"
+                yield f"--symmetry leaves up to {group_order} times fewer states"
         yield "N machines hold N times as many (mpirun -n N zabcheck check)"
 
     def _find_changing_fields(self) -> set[int]:
-        """The fields with several values, and with symmetry those in whose place they could be."""
+        """Return the indexes of the fields that took several values, closed under the symmetry group."""
         values, owner = self.builder.values, self.builder.partitions.owner
-        moving = {index for slot, index in enumerate(owner) if len(values[slot]) > 1}
-        places = map(self.problem.schema.permute_fields, self.session.mappings)
-        return {place[index] for place in places for index in moving}
+        changing = {index for slot, index in enumerate(owner) if len(values[slot]) > 1}
+        permutations = map(self.problem.schema.permute_fields, self.session.mappings)
+        return {permutation[index] for permutation in permutations for index in changing}
 
     def _bound_collision_probability(self, states: int) -> float:
-        """At most this is the probability that two states share as much of a fingerprint as is stored.
+        """Return the birthday bound on the probability that two of ``states`` states share their stored bits.
 
-        An orbit's fingerprint is the least of several, and those are a little denser near zero.
+        An orbit's fingerprint is the least of several hashes, which makes a collision up to that many times likelier.
         """
         ranks = (
             self.session.distributed.ranks if self.session.distributed else 1
-        )  # only states of one rank meet
-        alike = max(len(self.session.mappings) / 2.0**128, 0.5 ** self.core.statistics()["bits"] / ranks)
-        return alike * states * (states - 1) / 2
+        )  # only states on one rank can collide
+        pair_probability = max(
+            len(self.session.mappings) / 2.0**128, 0.5 ** self.core.statistics()["key_bits"] / ranks
+        )
+        return pair_probability * states * (states - 1) / 2
 
     def _build_witness(self, name: str) -> PropertyHit:
+        """Return the hit of a property, with a callback that rebuilds the path on demand."""
         depth, ids = self.hits[name]
         return PropertyHit(depth, self._fingerprint(ids), lambda: self.rebuild_path(depth, ids))

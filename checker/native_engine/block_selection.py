@@ -1,7 +1,8 @@
-"""The choice of blocks: which records of a state the native engine keeps together, under one row number.
+"""Chooses which records of the state share a block in the native engine's collapse compression.
 
-A state costs time and memory for each block, and the tables of a block grow with its rows until they leave the cache.
-Records that change together, or seldom, make few more rows together than apart. Which those are is read off states.
+Each block costs time and memory in every state, so few blocks are better, until their row tables outgrow the CPU
+cache. Records that change together, or rarely, have few more rows merged than apart; a sample of states shows which
+these are. The choice affects only performance, never a result.
 """
 
 from __future__ import annotations
@@ -12,42 +13,45 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+# A search selects blocks and restarts when it passes this many states, if its levels still grow by this factor.
 SELECT_AFTER_STATES, MIN_LEVEL_GROWTH = 300_000, 1.1
-"""States after which a search whose levels still grow by that factor chooses its blocks, and begins anew."""
+# In states.
 SAMPLE_SIZE = 4000
-"""States that they are chosen by."""
+# Merging may multiply the total row count of the sample by this factor. The full state space grows far more.
 MAX_ROW_GROWTH = 1.06
-"""Rows of all blocks together, for each row of the records apart, in the sample: in all states it is far more."""
+# Extra cost of a merge per row of the larger block: records that are correlated so far may diverge later.
 MERGE_PENALTY = 0.1
-"""Rows that a join is charged for each of the larger block: what went together so far may come apart later."""
+# With more changing records, comparing all pairs takes longer than it saves.
 MAX_RECORDS = 64
-"""Records that change, beyond which comparing all pairs takes longer than it saves."""
+# A grouping is undone when it has produced more rows than the first limit and fewer states per row than the second.
 MIN_WASTEFUL_ROWS, MIN_STATES_PER_ROW = 500_000, 16
-"""A choice is taken back once it has led to more rows than the first, and to fewer states for each than the second."""
 
 
-def select_blocks(columns: Sequence[Sequence[int]], alone: int) -> tuple[int, ...]:
-    """The block of each record, given its row in each state of a sample; record ``alone`` stays so.
+def select_blocks(columns: Sequence[Sequence[int]], isolated: int) -> tuple[int, ...]:
+    """Return the block number of each record, by greedy agglomerative clustering.
 
-    Again and again the two blocks are joined that add the fewest rows by it, until these have grown by `GROWTH`.
+    ``columns`` holds each record's row id in every sampled state. The pair of blocks that adds the fewest rows is
+    merged repeatedly, until the total has grown by `MAX_ROW_GROWTH`. The record ``isolated`` is never merged.
     """
-    still = [number for number, column in enumerate(columns) if len(set(column)) == 1 and number != alone]
-    block_of = [still[0] if number in still else number for number in range(len(columns))]
-    rows = {number: columns[number] for number in block_of if number != alone}
-    counts = {number: len(set(column)) for number, column in rows.items()}
-    left = (MAX_ROW_GROWTH - 1) * sum(counts.values())
+    constant = [
+        record for record, column in enumerate(columns) if len(set(column)) == 1 and record != isolated
+    ]
+    block_of = [constant[0] if record in constant else record for record in range(len(columns))]
+    rows = {record: columns[record] for record in block_of if record != isolated}
+    counts = {record: len(set(column)) for record, column in rows.items()}
+    budget = (MAX_ROW_GROWTH - 1) * sum(counts.values())
     costs: dict[tuple[int, int], float] = {}
     while 1 < len(rows) <= MAX_RECORDS:
         for a, b in combinations(rows, 2):
             if (a, b) not in costs:
-                together = len(set(zip(rows[a], rows[b], strict=True)))
-                costs[a, b] = together - counts[a] - counts[b] + MERGE_PENALTY * max(counts[a], counts[b])
+                merged_count = len(set(zip(rows[a], rows[b], strict=True)))
+                costs[a, b] = merged_count - counts[a] - counts[b] + MERGE_PENALTY * max(counts[a], counts[b])
         a, b = min(costs, key=costs.__getitem__)
-        left -= costs[a, b]
-        numbers: dict[tuple[int, int], int] = {}
-        rows[a] = [numbers.setdefault(pair, len(numbers)) for pair in zip(rows[a], rows.pop(b), strict=True)]
-        counts[a] = len(numbers)
-        if left < 0 or 2 * counts[a] > len(rows[a]):  # then the sample is too small to tell
+        budget -= costs[a, b]
+        row_ids: dict[tuple[int, int], int] = {}
+        rows[a] = [row_ids.setdefault(pair, len(row_ids)) for pair in zip(rows[a], rows.pop(b), strict=True)]
+        counts[a] = len(row_ids)
+        if budget < 0 or 2 * counts[a] > len(rows[a]):  # over budget, or too few samples per row to judge
             break
         block_of = [a if block == b else block for block in block_of]
         costs = {pair: cost for pair, cost in costs.items() if a not in pair and b not in pair}
@@ -55,5 +59,5 @@ def select_blocks(columns: Sequence[Sequence[int]], alone: int) -> tuple[int, ..
 
 
 def has_too_many_rows(rows: int, states: int) -> bool:
-    """True if records that were joined turn out to change each in its own way."""
+    """Return whether merged records have proved independent, so that the grouping should be undone."""
     return rows > max(MIN_WASTEFUL_ROWS, states / MIN_STATES_PER_ROW)

@@ -1,7 +1,7 @@
 """Encodes the states in which a bound disables a step, for the native engine.
 
-The engine's tables record only that a step is disabled. The teacher also keeps the decision-tree paths that ended in
-`require_bound`; a state is at a bound if it agrees with all reads of one such path.
+The engine's tables record only that a step is disabled. The table builder also keeps the decision-tree paths that
+ended in `require_bound`; a state is at a bound if it agrees with all reads of one such path.
 """
 
 from __future__ import annotations
@@ -12,10 +12,8 @@ from typing import TYPE_CHECKING, TypeAlias
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-Read = tuple[int, int]
-"""A slot and a value id."""
-Trie: TypeAlias = "dict[Read | None, Trie]"
-"""The key ``None`` ends a path."""
+Read = tuple[int, int]  # a slot and a value id
+Trie: TypeAlias = "dict[Read | None, Trie]"  # the key None ends a path
 
 
 def encode_trie(paths: Iterable[tuple[int, ...]]) -> list[int]:
@@ -37,6 +35,7 @@ def encode_trie(paths: Iterable[tuple[int, ...]]) -> list[int]:
 
 
 def _append_nodes(words: list[int], trie: Trie) -> None:
+    """Serialize a trie in preorder as (slot, value id, offset after the subtree); (0, 0, 0) ends a path."""
     if None in trie:
         words += (0, 0, 0)
         return

@@ -1,4 +1,7 @@
-"""One core spread over all ranks: each has all tables, and its share of the states (``engine/exchange.c``)."""
+"""A core that is distributed over MPI ranks: every rank holds all tables and one shard of the states.
+
+The fingerprint of a state determines its rank; see ``csrc/search/rank_exchange.c``.
+"""
 
 from __future__ import annotations
 
@@ -21,123 +24,124 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.native_engine.mpi import MpiWorld
 
+# Stop reasons in ascending priority. The job stops for the highest reason of any rank.
 STOP_PRIORITY = (_core.STOP_NONE, _core.STOP_TIME, _core.STOP_MISSES, _core.STOP_MEMORY)
-"""Reasons to stop; that of all ranks is the last that any has."""
+# The bits of a fingerprint that identify a state in the edge log.
 EDGE_LOG_KEY_MASK = (1 << 64) - 1
-"""The part of a fingerprint by which the trail knows a state."""
 
 
 class Shard(_core.Core):
-    """The core of one rank."""
+    """The part of a distributed core that runs on one MPI rank."""
 
     def __init__(self, comm: Any, *arguments: Any) -> None:
         super().__init__(*arguments, rank=comm.rank, ranks=comm.size)  # type: ignore[misc]
         self._comm = comm
 
     def exchange(self) -> int:
-        """Send and receive states, as all ranks do now; returns a reason to stop."""
-        rows = self.new_rows()
-        why = [_core.STOP_NONE]
+        """Exchange new rows and queued states with all ranks, and return a stop reason. This is a collective call."""
+        rows = self.take_new_rows()
+        reasons = [_core.STOP_NONE]
         for sender, (blocks, states) in enumerate(
-            self._comm.alltoall([(rows, box) for box in self.take_outboxes()])
+            self._comm.alltoall([(rows, outbox) for outbox in self.take_outboxes()])
         ):
             if sender != self._comm.rank:
                 for block, ids in enumerate(blocks):
                     self.receive_rows(sender, block, ids)
-                why.append(self.receive_states(sender, states))
-        return max(why, key=STOP_PRIORITY.index)
+                reasons.append(self.receive_states(sender, states))
+        return max(reasons, key=STOP_PRIORITY.index)
 
-    def sources_within(self, firsts: list[int], ends: list[int], targets: bytes) -> set[int]:
-        """The states with a step to one of ``targets``, in a part of the trail that is given for each rank."""
-        return set(self.sources(firsts[self._comm.rank], ends[self._comm.rank], targets))
+    def find_local_predecessors(self, starts: list[int], ends: list[int], targets: bytes) -> set[int]:
+        """Return the predecessors of ``targets`` in this rank's edge log; the ranges are indexed by rank."""
+        return set(self.find_predecessors(starts[self._comm.rank], ends[self._comm.rank], targets))
 
     def peak_memory(self) -> int:
-        """The most bytes that this process has had."""
+        """Return the peak memory of this rank's process, in bytes."""
         return read_peak_memory()
 
     def save(self, path: Path, stamp: str) -> None:
-        """Write this share beside a checkpoint; that of rank 0 is in the checkpoint itself."""
+        """Write this shard next to the checkpoint ``path``. The shard of rank 0 is in the checkpoint itself."""
         if self._comm.rank:
             write_checkpoint(self._shard_path(path, stamp), {}, self, {"key": stamp})
 
-    def drop_earlier(self, path: Path, stamp: str) -> None:
-        """Remove the shares that the checkpoint no longer names."""
+    def delete_old_files(self, path: Path, stamp: str) -> None:
+        """Delete this rank's shard files that belong to earlier checkpoints at ``path``."""
         for file in path.parent.glob(self._shard_path(Path(glob.escape(path.name)), "?" * len(stamp)).name):
             if file != self._shard_path(path, stamp):
                 file.unlink()
 
     def restore(self, path: Path, stamp: str, memory_limit: int) -> None:
-        """Take up what `save` wrote."""
+        """Load the shard that `save` wrote with the same ``stamp``."""
         if self._comm.rank:
-            share = Checkpoint(self._shard_path(path, stamp))
-            if share.read_progress()["key"] != stamp:
-                raise CheckpointError(f"{share.path} belongs to another checkpoint than {path}")
-            share.load_into(self, memory_limit)
+            shard = Checkpoint(self._shard_path(path, stamp))
+            if shard.read_progress()["key"] != stamp:
+                raise CheckpointError(f"{shard.path} belongs to another checkpoint than {path}")
+            shard.load_into(self, memory_limit)
 
     def _shard_path(self, path: Path, stamp: str) -> Path:
         return path.with_name(f"{path.name}.{stamp}.rank{self._comm.rank}")
 
 
 class DistributedCore:
-    """The shares of all ranks, as rank 0 uses them in place of one `_core.Core`. Limits on memory are of each."""
+    """A proxy on rank 0 that presents the shards of all ranks as one `_core.Core`. Memory limits apply per rank."""
 
     def __init__(self, world: MpiWorld, *arguments: Any) -> None:
         self._world, self._core_id = world, next(world.core_ids)
         self.local_shard: Shard = world.call_deferred(self._core_id, "open", arguments)
         self.ranks: int = world.comm.size
-        self.sample = self.local_shard.sample
-        self._trail_ends: list[list[int]] = []
-        """by level and rank, where the steps from that level begin"""
+        self.sample_rows = self.local_shard.sample_rows
+        # By level and rank: the position in the edge log at which the steps from that level start.
+        self._edge_log_offsets: list[list[int]] = []
         weakref.finalize(self, world.call_deferred, self._core_id, "close", ())
 
     def __getattr__(self, method: str) -> Callable[..., Any]:
-        """Any other method teaches: all ranks are taught the same, and answer alike."""
+        """Forward any other method as a table update: all ranks execute it and get the same result."""
         return lambda *arguments: self._world.call_deferred(self._core_id, method, arguments)
 
     def call_all(self, method: str, *arguments: Any) -> list[Any]:
-        """The answer of each `Share`."""
+        """Call a method on every `Shard` and return the results, by rank."""
         return self._world.call_all(self._core_id, method, arguments)
 
-    def start(self, expected: int, memory_limit: int, parents: bool) -> None:  # noqa: FBT001 - as in the core
-        """Begin a search; with ``parents``, each rank keeps a trail of its steps on disk."""
-        self._trail_ends = []
-        self.call_all("start", expected // self.ranks, memory_limit, parents)
+    def start(self, expected: int, memory_limit: int, log_parents: bool) -> None:  # noqa: FBT001 - as in the core
+        """Start a search; with ``log_parents``, each rank writes its steps to an edge log on disk."""
+        self._edge_log_offsets = []
+        self.call_all("start", expected // self.ranks, memory_limit, log_parents)
 
     def run(self, seconds: float, state_limit: int, memory_limit: int) -> int:
-        """Let all expand states for a while, and then exchange what they found."""
+        """Expand states on all ranks for one phase, exchange the successors and return a stop reason."""
         if state_limit < NO_LIMIT and self.statistics()["states"] >= state_limit:
             return _core.STOP_STATES
-        why: list[int] = self.call_all("run", seconds, NO_LIMIT, memory_limit) + self.call_all("exchange")
-        return max(why, key=STOP_PRIORITY.index)
+        reasons: list[int] = self.call_all("run", seconds, NO_LIMIT, memory_limit) + self.call_all("exchange")
+        return max(reasons, key=STOP_PRIORITY.index)
 
     def next_level(self) -> int:
-        """Go on to the next level; returns its states."""
-        self._trail_ends.append(self.call_all("trail_end"))
+        """Advance all ranks to the next level and return its total size."""
+        self._edge_log_offsets.append(self.call_all("edge_log_length"))
         return sum(self.call_all("next_level"))
 
     def next_miss(self) -> tuple[int, StateIds] | None:
-        """The first thing that some rank does not know."""
+        """Return a pending miss of the lowest rank that has one."""
         return self.local_shard.next_miss() or next(filter(None, self.call_all("next_miss")), None)
 
     def take_hits(self) -> list[tuple[int | None, StateIds]]:
-        """The states that decided a property, on any rank."""
+        """Return and clear the hits of all ranks."""
         return list(chain(*self.call_all("take_hits")))
 
-    def fired(self) -> list[int]:
-        """The steps of each instance."""
-        return list(map(sum, zip(*self.call_all("fired"), strict=True)))
+    def fire_counts(self) -> list[int]:
+        """Return how often each transition instance has fired, summed over all ranks."""
+        return list(map(sum, zip(*self.call_all("fire_counts"), strict=True)))
 
     def statistics(self) -> dict[str, int]:
-        """The sums over all ranks, but for what each has of its own."""
-        each = self.call_all("statistics")
+        """Return the counters summed over all ranks; for per-rank sizes, the minimum."""
+        per_rank = self.call_all("statistics")
         return {
-            name: (min if name in ("bits", "rows") else sum)(one[name] for one in each) for name in each[0]
+            name: (min if name in ("key_bits", "rows") else sum)(counters[name] for counters in per_rank)
+            for name in per_rank[0]
         }
 
     def find_ancestors(self, fingerprint: int) -> list[set[int]]:
-        """By level, the marks of the states on the shortest ways to one of the last level."""
-        ways = [{fingerprint & EDGE_LOG_KEY_MASK}]
-        for firsts, ends in reversed(list(pairwise(self._trail_ends))):
-            targets = array("Q", sorted(ways[-1])).tobytes()
-            ways.append(set(chain(*self.call_all("sources_within", firsts, ends, targets))))
-        return ways[::-1]
+        """Return, by level, the edge-log keys of the states on the shortest paths to a state of the last level."""
+        ancestors = [{fingerprint & EDGE_LOG_KEY_MASK}]
+        for starts, ends in reversed(list(pairwise(self._edge_log_offsets))):
+            targets = array("Q", sorted(ancestors[-1])).tobytes()
+            ancestors.append(set(chain(*self.call_all("find_local_predecessors", starts, ends, targets))))
+        return ancestors[::-1]

@@ -1,7 +1,7 @@
-"""The watch over a native search: tables pay where most new states bring nothing that Python was not asked before.
+"""Detects when memoization is not effective, so that the interpreted engine would be faster.
 
-Every search learns much at first, and less and less later. A function that reads what is new in nearly every state
-never comes to that: then the user is told which field it is, and plain Python may be the faster engine.
+The miss rate of a search is normally high at first and then falls. It stays high if a function reads a field that
+has a new value in nearly every state. The monitor then names that field and may request a fallback.
 """
 
 from __future__ import annotations
@@ -14,65 +14,69 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem
     from zabcheck.checker.native_engine.session import NativeSession
 
+# New states needed for a sample.
 MIN_SAMPLE_STATES = 1000
-"""New states before which nothing is concluded."""
+# Misses per new state above which a function is reported, unless its rate is falling.
 HIGH_MISS_RATE = 0.5
-"""Evaluations for each new state, of a function that learns too little."""
+# A miss rate is falling if it is at most this fraction of the previous sample's rate.
 STEADY_RATIO = 0.75
-"""Evaluations for a new state become fewer if they are below this share of those when there were half as many."""
+# CPU time before which a search never falls back, because it may be about to finish.
 GRACE_SECONDS = 0.3
-"""Seconds of the processor in which a search may end as it is."""
 
 
 class FallbackMonitor:
-    """The evaluations of each function for a new state, each time that there are twice as many states."""
+    """A monitor that samples each function's misses per new state whenever the state count has doubled."""
 
     def __init__(self, problem: Problem) -> None:
         self._problem = problem
+        # By function name: why its miss rate stays high.
         self.advice: dict[str, str] = {}
-        """for each function of which nothing can be learned, the reason"""
         self._last_state_count = 0
         self._last_evaluations: dict[str, int] = {}
         self._last_miss_rates: dict[str, float] = {}
         self._start_time = self._last_sample_time = time.process_time()
 
-    def should_fall_back(self, taught: NativeSession, states: int) -> bool:
-        """True if it is better to begin anew in plain Python; asked between two phases of a search.
+    def should_fall_back(self, session: NativeSession, states: int) -> bool:
+        """Return whether to restart the search with the interpreted engine. Call between phases.
 
-        As many states as there are may be still to come: it has to take less than half the time for each.
+        Also updates `advice`. Falls back only if misses stay frequent and the interpreter costs less than half as
+        much per state: a restart repeats all work, and as many states again are assumed to remain.
         """
-        new = states - self._last_state_count
-        if new < max(self._last_state_count, MIN_SAMPLE_STATES):
+        new_states = states - self._last_state_count
+        if new_states < max(self._last_state_count, MIN_SAMPLE_STATES):
             return False
-        now, done = time.process_time(), taught.builder.evaluations
-        rates = {name: (count - self._last_evaluations.get(name, 0)) / new for name, count in done.items()}
+        now, evaluations = time.process_time(), session.builder.evaluations
+        rates = {
+            name: (count - self._last_evaluations.get(name, 0)) / new_states
+            for name, count in evaluations.items()
+        }
         for name, rate in rates.items():
-            is_stubborn = rate > HIGH_MISS_RATE and rate > STEADY_RATIO * self._last_miss_rates.get(
+            keeps_missing = rate > HIGH_MISS_RATE and rate > STEADY_RATIO * self._last_miss_rates.get(
                 name, math.inf
             )
-            if is_stubborn and name not in self.advice:
-                self.advice[name] = taught.builder.explain_miss_rate(name)
+            if keeps_missing and name not in self.advice:
+                self.advice[name] = session.builder.explain_miss_rate(name)
         is_steady = sum(rates.values()) > STEADY_RATIO * sum(self._last_miss_rates.values())
-        cost = (now - self._last_sample_time) / new
+        cost = (now - self._last_sample_time) / new_states
         self._last_state_count, self._last_evaluations, self._last_miss_rates, self._last_sample_time = (
             states,
-            dict(done),
+            dict(evaluations),
             rates,
             now,
         )
         if not (self.advice and is_steady and now - self._start_time > GRACE_SECONDS):
             return False
-        return 2 * self._measure_interpreter_cost(taught) < cost
+        return 2 * self._measure_interpreter_cost(session) < cost
 
-    def _measure_interpreter_cost(self, taught: NativeSession) -> float:
-        """Seconds that plain Python takes for a state, measured with those that were learned of last."""
+    def _measure_interpreter_cost(self, session: NativeSession) -> float:
+        """Return the interpreter's CPU seconds per state, measured on the states of the most recent misses."""
         evaluator, selection = self._problem.evaluator, self._problem.selection
-        states = [taught.builder.decode_state(ids) for ids in taught.builder.recent_states]
-        began = time.process_time()
+        states = [session.builder.decode_state(ids) for ids in session.builder.recent_states]
+        start_time = time.process_time()
         for state in states:
             for instance in selection.transitions:
-                for _, after in evaluator.successors(state, instance):
-                    hash(after)
+                for _, successor in evaluator.successors(state, instance):
+                    hash(successor)
             for prop, instance in selection.predicates:
                 evaluator.evaluate(state, prop, instance)
-        return (time.process_time() - began) / len(states)
+        return (time.process_time() - start_time) / len(states)

@@ -1,4 +1,4 @@
-"""The graph of a native search, built and taken apart in C, with Python called for what is not known yet."""
+"""The native engine's liveness graph, which is built and decomposed into components in C (``csrc/liveness``)."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.selection import LivenessInstance
     from zabcheck.checker.native_engine.bfs import NativeSearch
 
+# States and edges have 32-bit numbers.
 MAX_STATES = 2**32 - 2
-"""States, and steps, are numbered in 32 bits."""
 
 
 class NativeGraph:
-    """All states of a finished search, with the steps between them that are no faults."""
+    """The `LivenessGraph` of a completed native search: all states, and all steps between them except faults."""
 
     def __init__(self, search: NativeSearch) -> None:
         self._search = search
@@ -43,51 +43,57 @@ class NativeGraph:
             )
         except MemoryError:
             raise self._too_large_stop from None
-        self.can_avoid_goal, self.get_fair_component = self._graph.avoids, self._graph.component
-        self._run_phase(self._graph.grow, "building the graph")
-        if self._graph.count() != states:
+        self.can_avoid_goal, self.get_fair_component = self._graph.reaches_target, self._graph.fair_component
+        self._run_phase(self._graph.build, "building the graph")
+        if self._graph.state_count() != states:
             raise ReplayError("the states of a search were not found again; please report this")
 
     def _list_transition_roles(self) -> list[int]:
+        """Return the core's fault or fairness code for each transition instance."""
         problem = self._search.problem
         fair = {False: _core.ROLE_UNFAIR, True: _core.ROLE_FAIR, "strongly": _core.ROLE_STRONGLY_FAIR}
-        declared = [problem.model.transitions[i.name] for i in problem.selection.transitions]
-        return [_core.ROLE_FAULT if t.fault else fair[t.fair] for t in declared]
+        transitions_declared = [problem.model.transitions[i.name] for i in problem.selection.transitions]
+        return [_core.ROLE_FAULT if t.fault else fair[t.fair] for t in transitions_declared]
 
     @property
     def _too_large_stop(self) -> StopSearch:
         limit = self._search.problem.options.limits.memory
-        room = f"the limit of {limit:,} bytes of memory" if limit else "32-bit numbers"
-        return StopSearch(f"the graph that liveness is decided on does not fit into {room}")
+        capacity = f"the limit of {limit:,} bytes of memory" if limit else "32-bit numbers"
+        return StopSearch(f"the graph that liveness is decided on does not fit into {capacity}")
 
-    def _run_phase(self, part: Callable[[float, int], int], phase: str) -> None:
-        """Run a part of the work to its end, or to a limit."""
+    def _run_phase(self, advance: Callable[[float, int], int], phase: str) -> None:
+        """Call ``advance`` until it reports completion, resolving misses and polling the limits in between."""
         problem = self._search.problem
         self._search.phase = phase
         problem.poll_now()
-        why = _core.STOP_TIME
+        reason = _core.STOP_TIME
 
         def next_miss() -> tuple[int, tuple[int, ...]] | None:
-            nonlocal why
-            why = part(POLL_INTERVAL, self._session.memory_limit)
-            return self._graph.miss() if why == _core.STOP_MISSES else None
+            nonlocal reason
+            reason = advance(POLL_INTERVAL, self._session.memory_limit)
+            return self._graph.last_miss() if reason == _core.STOP_MISSES else None
 
-        while why != _core.STOP_NONE:
+        while reason != _core.STOP_NONE:
             problem.poll()
             self._session.resolve_misses(next_miss)
-            if why == _core.STOP_MEMORY:
+            if reason == _core.STOP_MEMORY:
                 raise self._too_large_stop
 
-    def find_violation(self, demand: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
-        """The state that shows ``demand`` unfulfilled, or ``None``."""
-        self._graph.ask(demand.prop.kind is PropertyKind.RECOVERY, demand.goal, demand.when, exempt_bounds)
-        self._run_phase(self._graph.decide, f"deciding {demand.prop.name}")
+    def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
+        """Return a state of the lowest level that violates a liveness property, or ``None`` if the property holds.
+
+        With ``exempt_bounds``, the states marked by `mark_bounds` count as goals.
+        """
+        self._graph.set_query(
+            liveness.prop.kind is PropertyKind.RECOVERY, liveness.goal, liveness.when, exempt_bounds
+        )
+        self._run_phase(self._graph.decide, f"deciding {liveness.prop.name}")
         transitions = len(self._search.problem.selection.transitions)
         self.is_triggered = (
-            demand.when is None or transitions + demand.when in self._session.builder.satisfied_trees
+            liveness.when is None or transitions + liveness.when in self._session.builder.satisfied_trees
         )
-        found = (self._graph.least(first, end) for first, end in pairwise(self._level_starts))
-        return next((state for state in found if state is not None), None)
+        candidates = (self._graph.find_violation(first, end) for first, end in pairwise(self._level_starts))
+        return next((state for state in candidates if state is not None), None)
 
     def mark_bounds(self) -> bool:
         """Find the states in which a bound disables a step, once; return whether there may be any."""
@@ -98,19 +104,19 @@ class NativeGraph:
         return bool(paths)
 
     def list_edges(self, state: int) -> list[tuple[int, int]]:
-        """The steps from a state: which instance, and the state it leads to."""
+        """Return the outgoing edges of a state as (transition instance, target state)."""
         self._search.problem.poll()
-        return self._graph.steps(state)
+        return self._graph.edges(state)
 
     def get_state(self, state: int) -> State:
-        """The values of a state."""
-        return self._session.builder.decode_state(self._graph.ids(state))
+        """Return the field values of the state with this number."""
+        return self._session.builder.decode_state(self._graph.value_ids(state))
 
     def get_depth(self, state: int) -> int:
-        """The level at which a state was found."""
+        """Return the breadth-first level of a state, counting from 1."""
         return bisect(self._level_starts, state)
 
     def defer_path(self, state: int) -> Callable[[], tuple[State, list[PathStep]]]:
-        """A function that makes the path to a state, by searching once more."""
-        search, depth, ids = self._search, self.get_depth(state), self._graph.ids(state)
+        """Return a function that rebuilds the shortest path to a state by repeating the search."""
+        search, depth, ids = self._search, self.get_depth(state), self._graph.value_ids(state)
         return lambda: search.rebuild_path(depth, ids)

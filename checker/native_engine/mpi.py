@@ -1,6 +1,6 @@
-"""The processes that ``mpirun`` has started: rank 0 runs the command, and the others do to their cores as it says.
+"""Remote calls between MPI ranks: rank 0 runs the command, and the other ranks execute its calls on their shards.
 
-Those never load the model. Each order is one broadcast and one gather; what cores are taught travels with the next.
+Only rank 0 loads the model. Each call costs one broadcast and one gather; table updates are sent with the next call.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from zabcheck.checker.errors import CheckerError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+# Environment variables in which Open MPI, Slurm and MPICH pass the rank and the job size.
 RANK_VARIABLES = ("OMPI_COMM_WORLD_RANK", "PMIX_RANK", "PMI_RANK")
-"""Variables by which Open MPI, Slurm and MPICH tell a process its rank."""
 SIZE_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "PMI_SIZE", "SLURM_STEP_NUM_TASKS")
 
+# A core id, the name of a `Shard` method, and its arguments.
 ShardCall = tuple[int, str, tuple[Any, ...]]
-"""The number of a core, a method of its `Share`, and the arguments."""
 
 
 class MpiWorld:
-    """All ranks, as one of them sees it."""
+    """One rank's connection to the MPI job, with the shards that the rank holds."""
 
+    # Set on rank 0 while a command runs on more than one rank.
     current: MpiWorld | None = None
-    """the one in which this process gives orders"""
 
     def __init__(self, comm: Any) -> None:
         self.comm = comm
@@ -36,69 +36,73 @@ class MpiWorld:
         self.shards: dict[int, Any] = {}
         self._deferred_calls: list[ShardCall] = []
 
-    def call_deferred(self, *order: Any) -> Any:
-        """Carry out an order here and now, and elsewhere before the next `ask`."""
-        answer = self._execute(*order)
-        self._deferred_calls.append(order)
-        return answer
+    def call_deferred(self, *call: Any) -> Any:
+        """Execute a call locally and return its result; the other ranks execute it before the next `call_all`."""
+        result = self._execute(*call)
+        self._deferred_calls.append(call)
+        return result
 
-    def call_all(self, *order: Any) -> list[Any]:
-        """The answer of each rank to an order; an error of any is raised here."""
-        waiting, self._deferred_calls = self._deferred_calls, []
-        self.comm.bcast((waiting, order))
-        answers: list[Any] = self._execute_and_gather(order)
-        for answer in answers:
-            if isinstance(answer, Exception):
-                raise answer
-        return answers
+    def call_all(self, *call: Any) -> list[Any]:
+        """Execute a call on all ranks and return the results by rank, or raise the first error."""
+        deferred, self._deferred_calls = self._deferred_calls, []
+        self.comm.bcast((deferred, call))
+        results: list[Any] = self._execute_and_gather(call)
+        for result in results:
+            if isinstance(result, Exception):
+                raise result
+        return results
 
     def serve(self) -> None:
-        """Carry out orders until rank 0 has finished."""
-        while orders := self.comm.bcast(None):
-            for order in orders[0]:
-                self._execute(*order)
-            self._execute_and_gather(orders[1])
+        """Execute the calls that rank 0 broadcasts, until it broadcasts ``None``."""
+        while message := self.comm.bcast(None):
+            for call in message[0]:
+                self._execute(*call)
+            self._execute_and_gather(message[1])
 
-    def _execute_and_gather(self, order: ShardCall) -> Any:
+    def _execute_and_gather(self, call: ShardCall) -> Any:
+        """Execute a call and gather its result or error on rank 0."""
         try:
-            answer = self._execute(*order)
+            result = self._execute(*call)
         except (CheckerError, OSError, MemoryError) as error:
-            if order[1] == "exchange":  # the others wait for this rank
+            if call[1] == "exchange":  # the other ranks would wait forever in the collective
                 self.comm.Abort(3)
-            answer = error
-        return self.comm.gather(answer)
+            result = error
+        return self.comm.gather(result)
 
-    def _execute(self, number: int, method: str, arguments: tuple[Any, ...]) -> Any:
+    def _execute(self, core_id: int, method: str, arguments: tuple[Any, ...]) -> Any:
+        """Call a method of a local shard. The pseudo-methods "open" and "close" create and drop the shard."""
         if method == "open":
             from zabcheck.checker.native_engine.distributed_core import Shard  # noqa: PLC0415 - needs the compiled core
 
-            return self.shards.setdefault(number, Shard(self.comm, *arguments))
+            return self.shards.setdefault(core_id, Shard(self.comm, *arguments))
         return (
-            self.shards.pop(number) if method == "close" else getattr(self.shards[number], method)(*arguments)
+            self.shards.pop(core_id)
+            if method == "close"
+            else getattr(self.shards[core_id], method)(*arguments)
         )
 
 
 def detect_rank() -> int | None:
-    """The rank of this process, if it is one of several."""
+    """Return this process's MPI rank from the environment, or ``None`` unless it is part of a multi-rank job."""
     if next((os.environ[name] for name in SIZE_VARIABLES if name in os.environ), "") == "1":
         return None
     return next((int(os.environ[name]) for name in RANK_VARIABLES if name in os.environ), None)
 
 
 def run_distributed(command: Callable[[], int]) -> int:
-    """Run a command on rank 0, with its searches spread over all ranks; the exit status of this process."""
+    """Run a command on rank 0 with its searches distributed over all ranks; return this process's exit status."""
     try:
-        from mpi4py import MPI  # noqa: PLC0415 - an extra, and importing it joins the job
+        from mpi4py import MPI  # noqa: PLC0415 - optional, and importing it initializes MPI
     except (ImportError, RuntimeError) as error:
         if detect_rank():
             return 0
         raise UsageError("under mpirun, zabcheck needs mpi4py: pip install 'mpi4py>=4.1'") from error
     world = MpiWorld(MPI.COMM_WORLD)
     if world.comm.rank:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # rank 0 ends the search, and needs all for a checkpoint
+        signal.signal(signal.SIGINT, signal.SIG_IGN)  # rank 0 handles it, and needs all ranks to checkpoint
         try:
             world.serve()
-        except Exception:  # noqa: BLE001 - to end in any other way would leave the others waiting
+        except Exception:  # noqa: BLE001 - any exit but an abort would leave the other ranks waiting
             traceback.print_exc()
             world.comm.Abort(3)
         return 0

@@ -1,4 +1,4 @@
-"""The native core with its teacher: what a search and random walks in C have in common."""
+"""Pairs the C core with its table builder. Shared by the breadth-first search and the random simulation."""
 
 from __future__ import annotations
 
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.exploration.problem import Problem, SearchStats
 
+# The PREDICATE_* codes of csrc/bindings/module.c.
 CORE_PROPERTY_KINDS = {
     PropertyKind.INVARIANT: 0,
     PropertyKind.STEP: 0,
@@ -36,11 +37,10 @@ CORE_PROPERTY_KINDS = {
     PropertyKind.RECOVERY: 3,
     PropertyKind.EVENTUALLY: 3,
 }
-"""The core's codes."""
 
 
 class NativeSession:
-    """A core with its teacher, for one problem."""
+    """A native core and the `TableBuilder` that fills its tables, for one problem and one state layout."""
 
     def __init__(
         self, problem: Problem, layout: Layout | None = None, budget: MemoryBudget | None = None
@@ -51,15 +51,15 @@ class NativeSession:
         self.mappings = build_symmetry_group(problem.evaluator, symmetry=options.symmetry)
         if options.store == "exact" and options.symmetry:
             raise UsageError("--symmetry stores fingerprints of orbits; leave out --store exact")
-        shape = PartitionedSchema(problem.schema, layout.parts, self.mappings)
+        schema = PartitionedSchema(problem.schema, layout.parts, self.mappings)
         records: dict[Any, int] = {}
-        self._record_of = [records.setdefault(f.block, len(records)) for f in shape.fields]
+        self._record_of = [records.setdefault(f.block, len(records)) for f in schema.fields]
         block_of = [layout.blocks[record] if layout.blocks else record for record in self._record_of]
         selection = problem.selection
         world = None if problem.is_simulation else MpiWorld.current
-        make: Any = partial(DistributedCore, world) if world else _core.Core
+        make_core: Any = partial(DistributedCore, world) if world else _core.Core
         try:
-            core = make(
+            core = make_core(
                 block_of,
                 len(selection.transitions),
                 [
@@ -70,31 +70,31 @@ class NativeSession:
                 options.workers,
                 options.store == "exact",
                 options.symmetry,
-                shape.failed_index,
+                schema.failed_index,
             )
         except OverflowError as error:
             raise UsageError(f"{error}; choose smaller bounds, or --engine interpreted") from error
         self.core: _core.Core = core
+        # The same object as `core` under MPI, otherwise None.
         self.distributed: DistributedCore | None = core if world else None
-        """the same, if it is spread over several ranks"""
+        # The part of `core` that runs in this process.
         self.local_core: _core.Core = core.own if world else core
-        """the part of it that is in this process"""
-        self.builder = TableBuilder(problem.evaluator, shape, self.core, self.mappings, block_of, layout)
+        self.builder = TableBuilder(problem.evaluator, schema, self.core, self.mappings, block_of, layout)
         self._budget = budget or MemoryBudget(options.limits.memory)
 
     def with_layout(self, layout: Layout | None) -> NativeSession:
-        """A core to take the place of this one, within the same memory."""
+        """Return an empty session for the same problem and memory budget, to replace this one."""
         return NativeSession(self.problem, layout, self._budget)
 
     @cached_property
     def table_key(self) -> str | None:
-        """The identity of the code and query behind the tables; ``None`` for users' models and with ``--no-cache``."""
+        """The cache key of the tables; ``None`` for users' models and with ``--no-cache``."""
         return make_table_key(self.problem) if self.problem.options.cache else None
 
     def load_cache(self) -> tuple[NativeSession, list[tuple[Any, ...]], int]:
-        """The core for what an earlier run has learned, its journal, and the states it found.
+        """Return a session with the cached layout, the cached journal and the state count of the cached run.
 
-        If none is kept, it is this one, with nothing and 0.
+        If nothing is cached, return this session, an empty journal and 0.
         """
         if not self.table_key:
             return self, [], 0
@@ -102,34 +102,35 @@ class NativeSession:
         return NativeSession(self.problem, journal[0][1]) if journal else self, journal, states
 
     def propose_blocks(self, levels: list[int]) -> Layout | None:
-        """The layout with which a search is quicker even if it begins anew; asked between two levels."""
-        layout, apart = self.builder.layout, tuple(range(max(self._record_of) + 1))
+        """Return a layout whose grouping into blocks is worth a restart, or ``None``. Call between levels."""
+        layout, unmerged = self.builder.layout, tuple(range(max(self._record_of) + 1))
         statistics = self.core.statistics()
         states = statistics["states"]
         if layout.blocks:
-            is_wrong = layout.blocks != apart and block_selection.has_too_many_rows(
+            should_undo = layout.blocks != unmerged and block_selection.has_too_many_rows(
                 statistics["rows"], states
             )
-            return replace(layout, blocks=apart) if is_wrong else None
+            return replace(layout, blocks=unmerged) if should_undo else None
         if not (
             states - levels[-1] < block_selection.SELECT_AFTER_STATES <= states
             and levels[-1] > block_selection.MIN_LEVEL_GROWTH * levels[-2]
         ):
             return None
-        sample = memoryview(self.core.sample(block_selection.SAMPLE_SIZE)).cast("I")
-        columns = [sample[record :: len(apart)].tolist() for record in apart]
+        sample = memoryview(self.core.sample_rows(block_selection.SAMPLE_SIZE)).cast("I")
+        columns = [sample[record :: len(unmerged)].tolist() for record in unmerged]
         chosen = block_selection.select_blocks(columns, self._record_of[self.problem.schema.failed_index])
-        return replace(layout, blocks=chosen) if chosen != apart else None
+        return replace(layout, blocks=chosen) if chosen != unmerged else None
 
     def save_cache(self, states: int) -> None:
-        """Keep what was learned for the next run."""
+        """Cache the journal and the state count for the next run of the same query."""
         if self.table_key:
             store_tables(self.table_key, self.builder.journal, states)
 
     def initialize_tables(self, journal: list[tuple[Any, ...]]) -> None:
-        """Teach what an earlier run learned, or else what happens in the initial states.
+        """Replay ``journal`` or, if it is empty, evaluate the initial states; register them with the core.
 
-        The core has to know the predicates in all of them, and of a transition where it begins to read.
+        Before it starts, the core needs every predicate's value in every initial state, and the first read of every
+        transition. One initial state is enough for the latter.
         """
         if self.problem.options.symmetry:
             require_symmetric_initial_states(self.problem.evaluator)
@@ -146,9 +147,11 @@ class NativeSession:
             del trees[len(properties) :]
 
     def resolve_misses(self, next_miss: Any) -> None:
-        """Learn what the core did not know in its latest phase.
+        """Evaluate each pending miss in Python and add the result to the tables.
 
-        Where `Stop` is raised meanwhile, the core keeps what is still to be learned.
+        Raises:
+            StopSearch: A limit was reached or the search was interrupted; unresolved misses stay queued.
+            ReplayError: The same miss came twice in a row, which is a bug in the engine.
         """
         previous = None
         while (miss := next_miss()) is not None:
@@ -160,16 +163,16 @@ class NativeSession:
 
     @property
     def memory_limit(self) -> int:
-        """Bytes that the core may use."""
+        """The number of bytes that the core may allocate."""
         return self._budget.bytes_for_core(self.evaluations)
 
     @property
     def evaluations(self) -> int:
-        """The number of calls into Python so far."""
+        """The number of misses evaluated in Python so far."""
         return sum(self.builder.evaluations.values())
 
     def take_hits(self) -> Iterator[tuple[str, StateIds]]:
-        """The properties decided since the last call, each with the value numbers of the state that decides it."""
+        """Yield the name of each property decided since the last call, with the value ids of the deciding state."""
         for number, ids in self.core.take_hits():
             if number is None:
                 for name in sorted(self.builder.decode_state(ids)[self.problem.schema.failed_index]):
@@ -178,40 +181,46 @@ class NativeSession:
                 yield self.problem.selection.predicates[number][0].name, ids
 
     def deactivate_properties(self, names: Container[str]) -> None:
-        """Look no longer for goals that were reached and invariants that are violated."""
+        """Stop evaluating the named goals and invariants, which have been reached or violated."""
         for number, (prop, _) in enumerate(self.problem.selection.predicates):
             if prop.kind in (PropertyKind.GOAL, PropertyKind.INVARIANT) and prop.name in names:
                 self.core.set_active(number, False)
 
-    def copy_counters(self, tally: SearchStats) -> None:
-        """Put the core's counters into a tally."""
+    def copy_counters(self, stats: SearchStats) -> None:
+        """Copy the core's counts of generated states, terminal states and fired transitions into ``stats``."""
         statistics = self.core.statistics()
-        tally.generated = statistics["generated"]
-        tally.terminal, tally.deadlocks = statistics["terminal"], statistics["deadlocks"]
-        for instance, count in zip(self.problem.selection.transitions, self.core.fired(), strict=True):
-            tally.fired[instance.name] += count
+        stats.generated = statistics["generated"]
+        stats.terminal, stats.deadlocks = statistics["terminal"], statistics["deadlocks"]
+        for instance, count in zip(self.problem.selection.transitions, self.core.fire_counts(), strict=True):
+            stats.fired[instance.name] += count
 
-    def find_path_through(self, ways: list[set[int]]) -> tuple[State, list[PathStep]]:
-        """The path through marked states that takes the first step wherever there are several, as one core does."""
-        evaluator, teacher = self.problem.evaluator, self.builder
+    def find_path_through(self, ancestors: list[set[int]]) -> tuple[State, list[PathStep]]:
+        """Return an initial state and steps that pass through the given edge-log keys, one set for each level.
 
-        def is_in(state: State, marks: set[int]) -> bool:
-            return teacher.fingerprint(teacher.intern_state(state)) & EDGE_LOG_KEY_MASK in marks
+        Taking the first matching step each time yields the path that a single-rank search would report.
+        """
+        evaluator, builder = self.problem.evaluator, self.builder
 
-        root = state = next(state for state in evaluator.initial if is_in(state, ways[0]))
+        def has_key(state: State, keys: set[int]) -> bool:
+            return builder.fingerprint(builder.intern_state(state)) & EDGE_LOG_KEY_MASK in keys
+
+        root = state = next(state for state in evaluator.initial if has_key(state, ancestors[0]))
         path = []
-        for marks in ways[1:]:
-            taken, state = next(
-                (PathStep(instance, choices), after)
+        for keys in ancestors[1:]:
+            step, state = next(
+                (PathStep(instance, choices), successor)
                 for instance in self.problem.selection.transitions
-                for choices, after in evaluator.successors(state, instance)
-                if is_in(after, marks)
+                for choices, successor in evaluator.successors(state, instance)
+                if has_key(successor, keys)
             )
-            path.append(taken)
+            path.append(step)
         return root, path
 
     def decode_path(self, root: int, steps: list[tuple[int, int]]) -> tuple[State, list[PathStep]]:
-        """A path of the core, as (instance, n-th of its enabled branches), for replaying."""
+        """Convert a path of the core to an initial state and replayable steps.
+
+        ``root`` indexes the initial states. Each step is a transition instance and an index into its enabled branches.
+        """
         evaluator = self.problem.evaluator
         state = evaluator.initial[root]
         path: list[PathStep] = []

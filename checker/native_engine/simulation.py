@@ -1,4 +1,4 @@
-"""Random walks by the native core."""
+"""Random simulation with the native engine."""
 
 from __future__ import annotations
 
@@ -11,45 +11,46 @@ from zabcheck.checker.native_engine.session import NativeSession
 
 
 class NativeSimulation(RandomSimulation):
-    """Random walks in C, with Python called for what is not known yet."""
+    """Random walks that run in the C core and call Python only on a miss."""
 
     engine = "native"
 
     def _run_walks(self) -> None:
-        taught, journal, states = NativeSession(self.problem).load_cache()
-        while self._run_with_session(taught, journal, states):
-            taught, journal = taught.with_layout(taught.builder.required_layout()), []
+        session, journal, states = NativeSession(self.problem).load_cache()
+        while self._run_with_session(session, journal, states):
+            session, journal = session.with_layout(session.builder.required_layout()), []
             self.stats.hits.clear()
 
-    def _run_with_session(self, taught: NativeSession, journal: list[tuple[Any, ...]], states: int) -> bool:
-        """Take all walks; true if they have to begin anew, with another layout."""
-        core, simulation = taught.core, self.simulation
-        taught.initialize_tables(journal)
-        if taught.builder.required_layout():
+    def _run_with_session(self, session: NativeSession, journal: list[tuple[Any, ...]], states: int) -> bool:
+        """Run all walks; return whether they must be restarted with a new layout."""
+        core, simulation = session.core, self.simulation
+        session.initialize_tables(journal)
+        if session.builder.required_layout():
             return True
-        core.walks(simulation.seed, simulation.walks, simulation.length)
+        core.start_simulation(simulation.seed, simulation.walks, simulation.length)
         try:
-            while (why := core.simulate(POLL_INTERVAL)) != _core.WALK_DONE:
-                self._collect_hits(taught)
+            while (reason := core.simulate(POLL_INTERVAL)) != _core.WALK_DONE:
+                self._collect_hits(session)
                 if self.problem.has_violation(self.stats.hits):
                     break
-                if why == _core.WALK_MISS:
-                    taught.builder.memoize(*core.walk_miss())
-                    if taught.builder.required_layout():
+                if reason == _core.WALK_MISS:
+                    session.builder.memoize(*core.simulation_miss())
+                    if session.builder.required_layout():
                         return True
                 self.stats.generated = core.statistics()["generated"]
                 self.problem.poll()
-            self._collect_hits(taught)
-            taught.builder.recheck_samples()
+            self._collect_hits(session)
+            session.builder.recheck_samples()
         except StopSearch as stop:
             self.stats.reason = stop.reason
-        self.walk_count = core.walk()[0]
-        taught.copy_counters(self.stats)
-        taught.save_cache(states)
+        self.walk_count = core.current_walk()[0]
+        session.copy_counters(self.stats)
+        session.save_cache(states)
         return False
 
-    def _collect_hits(self, taught: NativeSession) -> None:
-        if decided := [name for name, _ in taught.take_hits()]:
-            _, _, first, steps, _ = taught.core.walk()
-            self._record_hits(decided, *taught.decode_path(first, steps))
-            taught.deactivate_properties(self.stats.hits)
+    def _collect_hits(self, session: NativeSession) -> None:
+        """Record newly decided properties, with the current walk as their trace, and stop evaluating them."""
+        if decided := [name for name, _ in session.take_hits()]:
+            _, _, initial_index, steps, _ = session.core.current_walk()
+            self._record_hits(decided, *session.decode_path(initial_index, steps))
+            session.deactivate_properties(self.stats.hits)

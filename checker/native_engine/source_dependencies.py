@@ -1,7 +1,7 @@
-"""The modules that a model's meaning may come from: those beside it, and all that its own import, followed.
+"""Finds the modules that can contain a model's code: those in its folders, and everything that they import.
 
-Statements are followed, not values: a number that is imported leaves no other trace. What is not followed is known
-by its version: Python's library, other distributions, and this package's `checker`, which is looked at as a whole.
+Import statements are followed rather than objects, because an imported constant does not record its origin. The
+standard library, other installed distributions and `zabcheck.checker` are not followed.
 """
 
 from __future__ import annotations
@@ -21,20 +21,20 @@ if TYPE_CHECKING:
 
 
 def find_model_modules(roots: set[str]) -> dict[str, str | None]:
-    """The modules with their files, of a model whose functions are declared in the modules ``roots``."""
+    """Return the file of each loaded module that belongs to a model declared in the modules ``roots``."""
     files = {name: getattr(module, "__file__", None) for name, module in list(sys.modules.items())}
-    found = {name: files.get(name) for name in roots} | _find_sibling_modules(roots, files)
-    waiting = list(found)
-    while waiting:
-        for name in _list_imported_modules(waiting.pop(), files):
-            if name not in found and _may_be_model_code(name, files[name], roots):
-                found[name] = files[name]
-                waiting.append(name)
-    return found
+    modules = {name: files.get(name) for name in roots} | _find_sibling_modules(roots, files)
+    pending = list(modules)
+    while pending:
+        for name in _list_imported_modules(pending.pop(), files):
+            if name not in modules and _may_be_model_code(name, files[name], roots):
+                modules[name] = files[name]
+                pending.append(name)
+    return modules
 
 
 def _find_sibling_modules(roots: set[str], files: dict[str, str | None]) -> dict[str, str | None]:
-    """The loaded modules in the folders of the roots or below, however they were imported."""
+    """Return the loaded modules in or below the folders of ``roots``, except installations nested there."""
     folders = tuple(str(Path(file).parent) + os.sep for name in roots if (file := files.get(name)))
     installed = tuple(folder for folder in _list_installation_folders() if folder.startswith(folders))
     return {
@@ -45,7 +45,7 @@ def _find_sibling_modules(roots: set[str], files: dict[str, str | None]) -> dict
 
 
 def _list_installation_folders() -> tuple[str, ...]:
-    """The folders of Python and of what is installed beside it."""
+    """Return the folders of the standard library and of installed packages, each with a trailing separator."""
     return tuple(path + os.sep for path in sysconfig.get_paths().values())
 
 
@@ -58,35 +58,35 @@ def _may_be_model_code(name: str, file: str | None, roots: set[str]) -> bool:
 
 
 def _list_imported_modules(name: str, files: dict[str, str | None]) -> Iterator[str]:
-    """The loaded modules that a module names in its import statements."""
+    """Yield the loaded modules that the import statements of module ``name`` refer to."""
     file = files.get(name)
     if file is None or not file.endswith(".py"):
         return
     with suppress(OSError, SyntaxError, ValueError):
-        for level, words in parse_imports(Path(file).read_bytes()):
-            for word in words:
+        for level, targets in parse_imports(Path(file).read_bytes()):
+            for target in targets:
                 with suppress(ImportError):
                     package = getattr(sys.modules[name], "__package__", None)
-                    named = importlib.util.resolve_name("." * level + word, package)
-                    if named in files and not _is_namespace_package(named, files):
-                        yield named
+                    resolved = importlib.util.resolve_name("." * level + target, package)
+                    if resolved in files and not _is_namespace_package(resolved, files):
+                        yield resolved
 
 
 def _is_namespace_package(name: str, files: dict[str, str | None]) -> bool:
-    """True if a package is a folder and nothing else: there is no code in it."""
+    """Return whether a module is a package without an ``__init__.py``, and thus without code."""
     return files[name] is None and hasattr(sys.modules.get(name), "__path__")
 
 
 @cache
 def parse_imports(source: bytes) -> tuple[tuple[int, tuple[str, ...]], ...]:
-    """For each import statement, how many dots are in front, and every module that it may name."""
-    found: list[tuple[int, tuple[str, ...]]] = []
+    """Return the relative level of each import statement and every module name that it may refer to."""
+    imports: list[tuple[int, tuple[str, ...]]] = []
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.ImportFrom):
             module = node.module or ""
-            inside = [f"{module}.{alias.name}".lstrip(".") for alias in node.names]
-            found.append((node.level, (module, *inside)))
+            submodules = [f"{module}.{alias.name}".lstrip(".") for alias in node.names]
+            imports.append((node.level, (module, *submodules)))
         elif isinstance(node, ast.Import):
             parts = [alias.name.split(".") for alias in node.names]
-            found.append((0, tuple(".".join(p[: n + 1]) for p in parts for n in range(len(p)))))
-    return tuple(found)
+            imports.append((0, tuple(".".join(p[: n + 1]) for p in parts for n in range(len(p)))))
+    return tuple(imports)

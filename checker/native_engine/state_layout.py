@@ -1,4 +1,4 @@
-"""The decisions that the native engine takes before it learns anything; where one proves wrong, it begins anew."""
+"""The choices that the native engine makes before it builds any table. Changing one restarts the search."""
 
 from __future__ import annotations
 
@@ -7,11 +7,14 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True)
 class Layout:
-    """The arrangement of a model's states and tables in a core. Fields are given by their numbers in the `Shape`."""
+    """The representation of a model's states in the core. Fields are given by their indexes in the `StateSchema`.
 
+    Checkpoints pickle this class, so its name and fields must not change.
+    """
+
+    # By set: the number of fields that store it, if more than one (see `set_partitioning`).
     parts: dict[int, int] = field(default_factory=dict)
-    """by set, the number of fields that it is kept in, if that is more than one (`parts`)"""
+    # By step property instance: every field that it reads in any state. Steps that write none of them skip it.
     watched: dict[int, frozenset[int]] = field(default_factory=dict)
-    """by instance of a step property, all fields that it reads in any state; other writes need not be shown to it"""
+    # By record: its block (see `block_selection`). Empty until blocks are selected, meaning one block per record.
     blocks: tuple[int, ...] = ()
-    """by record of the state, the block that it shares with others (`blocks`); empty until that is chosen"""

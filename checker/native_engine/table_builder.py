@@ -1,8 +1,12 @@
-"""The teacher of the native core, which turns runs of Python functions into tables.
+"""Memoizes model functions as decision trees for the native core.
 
-A function is run on a *tracking* tree that notes which fields it reads, in which order, with which values, and what
-it writes. It is deterministic, so its outcome depends on nothing else: the reads are a path in a decision tree,
-the writes its leaf. Every other state that agrees on those reads is then handled without Python.
+A function runs on a tracking accessor, which records the slots that it reads, in order and with their values, and the
+writes that it makes. The reads become a path of a decision tree and the writes its leaf. The core then handles every
+state that agrees on those reads without calling Python.
+
+This is sound if each function is deterministic and depends only on the state and its parameters. That cannot be
+proved for Python code, so the builder tests it: it repeats a sample of the evaluations and rejects paths that
+contradict each other.
 """
 
 from __future__ import annotations
@@ -52,85 +56,86 @@ if TYPE_CHECKING:
     from zabcheck.checker.native_engine.set_partitioning import PartitionedSchema
     from zabcheck.checker.native_engine.state_layout import Layout
 
+# Flattened (slot, value id) pairs; a choice among n options is (-n, option).
 Path = tuple[int, ...]
-"""Flattened (slot, value id) pairs; a choice among n options is (-n, option)."""
 
+# A field, then WRITE_SET and a value id, or WRITE_APPLY and a lookup table.
 Write = tuple[int, int, int]
-"""A field, then `WRITE_SET` and a value id, or `WRITE_APPLY` and a lookup table."""
 
+# The outcomes of a path that are not leaves. For a transition, FALSE means disabled.
 FALSE, TRUE = -1, -2
-"""Outcomes of a path that are not leaves: disabled or false, and true."""
 
+# One field is blamed for a high miss rate if its distinct values exceed this share of the distinct paths.
 DOMINANT_FIELD_SHARE = 0.3
-"""A field with values for more than this share of the situations of a function is what makes them new."""
+# The states that the core explores in the time that Python needs for one new value of a set, and the number of
+# further values to assume. Together they estimate whether splitting a set repays a restart.
 STATES_PER_VALUE, EXPECTED_SET_VALUES = 1000, 100
-"""States that the core explores while Python learns of one value; and values that a set is always expected to get."""
+# The states of this many recent misses are kept for measuring the interpreter's speed.
 RECENT_STATE_COUNT = 32
-"""States that were learned of last, by which the cost of plain Python is measured."""
 
+# The first evaluations all run twice, later ones occasionally. The samples run once more when the search ends.
 ALWAYS_RECHECK_COUNT, MAX_RECHECK_SAMPLES = 256, 512
-"""So many evaluations at first are run twice, later ones now and then; so many are run again at the end."""
 
 
 class TableBuilder(ValueInterner):
-    """Evaluates instances on states given by the numbers of their values, and teaches a core what came out.
+    """Evaluates instances in Python and adds the results to a core's tables.
 
-    What the core is taught, and so what a later run can teach it again, is the journal: the `Layout`, and then the
-    methods `_add_…` with their arguments. Trees are numbered: transitions, predicates, step properties.
+    Every update is appended to `journal`, whose first record is the `Layout`. Each later record is a tag and the
+    arguments of the method ``_add_<tag>``. Checkpoints store the journal, so those methods must keep their names and
+    parameters. Trees are numbered in the order transitions, predicates, step properties.
     """
 
     def __init__(
         self,
         evaluator: Evaluator,
-        shape: PartitionedSchema,
+        schema: PartitionedSchema,
         core: Core,
         mappings: list[dict[Id, Id]],
         blocks: list[int],
         layout: Layout,
     ) -> None:
-        super().__init__(shape)
-        self.partitions = shape
-        shape.on_assign = self._add_members
+        super().__init__(schema)
+        self.partitions = schema
+        schema.on_assign = self._add_members
         self.evaluator = evaluator
         self.selection = evaluator.selection
         self.core = core
         self.journal: list[tuple[Any, ...]] = [("layout", layout)]
         self.layout = layout
+        # By step property: the fields that the leaves assume it reads, and those that it has been seen to read.
         self._watched, self._observed_reads = dict(layout.watched), dict(layout.watched)
-        """the fields that step properties read, as the leaves rely on it, and as it is known by now"""
         self.evaluations: dict[str, int] = {}
         self.miss_count = 0
         self.recent_states: deque[StateIds] = deque(maxlen=RECENT_STATE_COUNT)
+        # Names of the assertions that some enabled step has evaluated.
         self.checked_assertions: set[str] = set()
-        """names of the assertions that enabled steps have checked"""
+        # Predicates that are true in some state.
         self.satisfied_trees: set[int] = set()
-        """the trees of predicates that are true in some state"""
+        # Paths on which `require_bound` disabled a transition other than a fault.
         self.bound_paths: set[Path] = set()
-        """the paths on which `require_bound` disabled a transition that is no fault"""
         self._mappings = mappings
         self._symmetric_images = [
             InternedPermutation(self, self.selection, mapping)
             for mapping in select_test_permutations(mappings)
         ]
+        # Reads to record before the function runs, because it makes them in a symmetric image of the state.
         self._forced_reads: list[FieldRead] = []
-        """fields and views to read before a function is run, since it reads them where ids have changed places"""
+        # For each enabled branch of the last evaluation: the (field, new value id) pairs that it changed.
         self._last_changes: set[frozenset[tuple[int, int]]] = set()
-        """for each way to take the step that was run last, the fields that it changes with their new value"""
         self._block_of = blocks
         self._permuted_keys = [
             [self.schema.fields[i].key for i in self.schema.permute_fields(mapping)] for mapping in mappings
         ]
+        # By field and value id: the 128-bit hashes under all permutations, concatenated.
         self._hashes: dict[tuple[int, int], int] = {}
-        """by field and value, its hashes under all permutations, side by side"""
         self._projection_tables: dict[int, int] = {}
         self._effect_tables: dict[Any, int] = {}
         self._effect_entries: dict[tuple[int, int], int] = {}
         self._ops: dict[Any, int] = {}
         self._leaves: dict[Any, int] = {}
         self.leaf_writes: dict[int, tuple[Write, ...]] = {}
-        """by leaf"""
+        # By lookup table: the operations that fill it, and a transition that uses them.
         self._operations: dict[int, tuple[list[Operation], Declaration]] = {}
-        """by lookup table: the operations that fill it, and a transition that uses them"""
         self._tracker = TrackingAccessor(self)
         self._state_proxy = self.schema.build_proxy(self._tracker)
         self._read_only_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._tracker))
@@ -139,9 +144,10 @@ class TableBuilder(ValueInterner):
         self._recheck_samples: list[tuple[int, StateIds, list[FieldRead], list[tuple[Path, int]]]] = []
 
     def required_layout(self, states: int = 0) -> Layout | None:
-        """The layout to begin anew with, if a set needs more fields, or a step property was not shown all it reads.
+        """Return the layout to restart with, or ``None`` if the current one is adequate.
 
-        A set that has had few values in so many ``states`` is not worth that.
+        A restart is necessary if a step property reads a field that the leaves did not watch. It is worthwhile if
+        a set needs more parts, unless the set has had few values in the ``states`` states found so far.
         """
         values = max((len(self.values[slots[-1]]) for slots in self.partitions.slots.values()), default=0)
         parts = (
@@ -153,43 +159,45 @@ class TableBuilder(ValueInterner):
             return None
         return replace(self.layout, parts=parts or self.layout.parts, watched=self._observed_reads, blocks=())
 
-    # -- what the core is taught --
+    # Table updates.
 
     def replay_journal(self, journal: list[tuple[Any, ...]]) -> None:
-        """Teach the core, which must be new, what an earlier run learned."""
-        for word, *rest in journal[1:]:
-            getattr(self, f"_add_{word}")(*rest)
+        """Apply the updates of an earlier run to a core whose tables are empty."""
+        for tag, *arguments in journal[1:]:
+            getattr(self, f"_add_{tag}")(*arguments)
 
-    def inherit_counters(self, earlier: TableBuilder) -> None:
-        """Count on from a teacher whose journal this one was taught."""
+    def inherit_counters(self, previous_builder: TableBuilder) -> None:
+        """Take over the counters and recheck samples of the builder whose journal this one replays."""
         self.evaluations, self.miss_count, self._recheck_samples = (
-            earlier.evaluations,
-            earlier.miss_count,
-            earlier._recheck_samples,
+            previous_builder.evaluations,
+            previous_builder.miss_count,
+            previous_builder._recheck_samples,
         )
 
     def intern_state(self, state: Exact) -> StateIds:
-        """The numbers of a state's values."""
+        """Return the value ids of a state, with its sets split into parts."""
         return super().intern_state(self.partitions.split_state(state))
 
     def decode_state(self, ids: StateIds) -> Exact:
-        """The state whose values have these numbers."""
+        """Return the state with these value ids, with the parts of its sets merged."""
         return self.partitions.merge_state(super().decode_state(ids))
 
     def fingerprint(self, ids: StateIds) -> int:
-        """The number by which the core tells a state from others; with symmetry, its orbit from others."""
-        sums = reduce(xor, (self._hashes[value] for value in enumerate(ids)))
-        return min(sums >> 128 * place & (1 << 128) - 1 for place in range(len(self._mappings)))
+        """Return the 128-bit fingerprint that the core computes for a state; with symmetry, for its orbit."""
+        hashes = reduce(xor, (self._hashes[value] for value in enumerate(ids)))
+        return min(hashes >> 128 * permutation & (1 << 128) - 1 for permutation in range(len(self._mappings)))
 
     def hash_values(self, count: int) -> int:
         """Combine the fingerprints of the first ``count`` values, which depend on class and enum member names."""
         return reduce(xor, islice(self._hashes.values(), count))
 
-    def _add_members(self, family: int, members: frozenset[Any], number: int) -> None:
-        self.journal.append(("members", family, members, number))
-        self.partitions.assign_members(family, members, number)
+    def _add_members(self, representative: int, members: frozenset[Any], part: int) -> None:
+        """Assign members of a partitioned set to a part."""
+        self.journal.append(("members", representative, members, part))
+        self.partitions.assign_members(representative, members, part)
 
     def _add_value(self, slot: int, value: Any) -> int:
+        """Intern a new value. The core also gets the hashes of a field's value, but not of a projection's."""
         if slot < len(self.schema.fields):
             self.journal.append(("value", slot, value))
             hashes = b"".join(
@@ -200,29 +208,33 @@ class TableBuilder(ValueInterner):
         return super()._add_value(slot, value)
 
     def _add_view(self, index: int, function: str, args: Exact) -> int:
+        """Register a projection of field ``index`` and return its slot."""
         self.journal.append(("view", index, function, args))
         slot = super()._add_view(index, function, args)
         _, self._projection_tables[slot] = self.core.add_projection(index)
         return slot
 
-    def _add_result(self, slot: int, identity: int, result: Any) -> int:
-        self.journal.append(("result", slot, identity, result))
-        number = super()._add_result(slot, identity, result)
-        self.core.set_map(self._projection_tables[slot], identity, number)
-        return number
+    def _add_result(self, slot: int, value_id: int, result: Any) -> int:
+        """Memoize the result of a projection for one value of its field, and return the result's id."""
+        self.journal.append(("result", slot, value_id, result))
+        result_id = super()._add_result(slot, value_id, result)
+        self.core.set_map(self._projection_tables[slot], value_id, result_id)
+        return result_id
 
     def _add_effect(self, index: int, chain: tuple[tuple[str, Exact], ...]) -> int:
+        """Create and return the lookup table for a chain of ``apply`` operations on field ``index``."""
         self.journal.append(("effect", index, chain))
-        table = self._effect_tables[index, chain] = self.core.add_apply(index)
+        table = self._effect_tables[index, chain] = self.core.add_effect(index)
         return table
 
-    def _add_entry(self, table: int, identity: int, after: int) -> None:
-        self.journal.append(("entry", table, identity, after))
-        self._effect_entries[table, identity] = after
-        self.core.set_map(table, identity, after)
+    def _add_entry(self, table: int, value_id: int, after: int) -> None:
+        """Record that the operations of a lookup table turn the value ``value_id`` into the value ``after``."""
+        self.journal.append(("entry", table, value_id, after))
+        self._effect_entries[table, value_id] = after
+        self.core.set_map(table, value_id, after)
 
     def _add_leaf(self, *writes: Write) -> int:
-        """The core has the writes to each block as one operation; the journal fits any choice of blocks."""
+        """Add a leaf and return its id. Only the core groups writes by block, so a journal fits any grouping."""
         self.journal.append(("leaf", *writes))
         by_block: dict[int, tuple[int, ...]] = {}
         for write in writes:
@@ -236,41 +248,46 @@ class TableBuilder(ValueInterner):
         return leaf
 
     def _add_outcome(self, tree: int, path: Path, outcome: int) -> None:
-        if not self.core.learn(tree, path, outcome):
+        """Add a path to a decision tree; raise `ContractError` if it contradicts an earlier path."""
+        if not self.core.add_path(tree, path, outcome):
             raise self._make_nondeterminism_error(tree)
         self.journal.append(("outcome", tree, path, outcome))
         if outcome == TRUE:
             self.satisfied_trees.add(tree)
 
     def _add_bound(self, path: Path) -> None:
+        """Record a path that ended in a false `require_bound`."""
         if path not in self.bound_paths:
             self.journal.append(("bound", path))
             self.bound_paths.add(path)
 
     def _add_checked(self, names: set[str]) -> None:
+        """Record assertions as evaluated, so that they are not reported as vacuous."""
         self.journal.append(("checked", names))
         self.checked_assertions |= names
 
     def _add_watched(self, number: int, fields: frozenset[int]) -> None:
+        """Record the fields that a step property reads. Once leaves exist, watching them requires a restart."""
         self.journal.append(("watched", number, fields))
         self._observed_reads[number] = fields
         if not self._leaves:
             self._watched[number] = fields
 
-    # -- evaluation --
+    # Evaluation.
 
     def choose(self, count: int) -> int:
-        """Take an option on behalf of the transition under way."""
+        """Return the option for a ``choose`` call of the running transition, and record it in the path."""
         option = self._choices.choose(count)
         self._tracker.path += (-count, option)
         return option
 
     def fail(self, name: str) -> None:
-        """Note that an assertion failed in the transition under way."""
+        """Add a failed assertion to the successor state, if that assertion is being checked."""
         if name in self.selection.assertions:
             self._tracker.apply(self.schema.failed_index, _add_member, (name,))
 
     def _start_tracking(self, ids: StateIds) -> None:
+        """Reset the tracker to a state and record the reads that its symmetric images require."""
         self._tracker.begin(ids)
         for index, function, args in self._forced_reads:
             if function is None:
@@ -281,16 +298,17 @@ class TableBuilder(ValueInterner):
     def _evaluate_transition(
         self, instance: Instance, ids: StateIds, branch: list[int] | None
     ) -> list[tuple[Path, int]]:
+        """Return the path and outcome of every branch of a transition, or only of the given ``branch``."""
         declared = self.evaluator.model.transitions[instance.name]
         outcomes = []
-        tree = self._tracker
+        tracker = self._tracker
         self._choices = ChoiceEnumerator(self.evaluator.poll, branch or ())
         previous = set_step_context(self)
         try:
             for _ in self._choices.iterate_runs() if branch is None else (None,):
                 self._start_tracking(ids)
                 if self.selection.clears_failed_assertions:
-                    tree.write(self.schema.failed_index, frozenset())
+                    tracker.write(self.schema.failed_index, frozenset())
                 checked_assertions.clear()
                 try:
                     run_transition(
@@ -302,33 +320,36 @@ class TableBuilder(ValueInterner):
                     )
                     with attribute_errors_to(declared):
                         self._check_step_properties()
-                except NotEnabled as refusal:
-                    if isinstance(refusal, BoundReached) and not declared.fault:
-                        self._add_bound(tuple(tree.path))
-                    outcomes.append((tuple(tree.path), FALSE))
+                except NotEnabled as disabled:
+                    if isinstance(disabled, BoundReached) and not declared.fault:
+                        self._add_bound(tuple(tracker.path))
+                    outcomes.append((tuple(tracker.path), FALSE))
                     continue
                 if not checked_assertions <= self.checked_assertions:
                     self._add_checked(checked_assertions - self.checked_assertions)
                 with attribute_errors_to(declared):
                     leaf = self._intern_leaf(ids, declared)
-                outcomes.append((tuple(tree.path), leaf))
+                outcomes.append((tuple(tracker.path), leaf))
         finally:
             set_step_context(previous)
         return outcomes
 
     def _check_step_properties(self) -> None:
-        """Evaluate the step properties on the step made; those that never read what it wrote hold by stuttering."""
-        tree = self._tracker
-        written = {self.partitions.owner[index] for index in (*tree.assigned, *tree.applied)}
+        """Evaluate the step properties on the step just taken, and record failures in the successor.
+
+        A property that reads none of the written fields sees a stuttering step and is skipped.
+        """
+        tracker = self._tracker
+        written = {self.partitions.owner[index] for index in (*tracker.assigned, *tracker.applied)}
         for number, (prop, instance) in enumerate(self.selection.step_properties):
-            is_concerned = not written.isdisjoint(self._watched.get(number, ()))
-            if is_concerned and not evaluate_property(
+            is_affected = not written.isdisjoint(self._watched.get(number, ()))
+            if is_affected and not evaluate_property(
                 prop, instance, self._before_proxy, self._read_only_proxy
             ):
-                tree.apply(self.schema.failed_index, _add_member, (prop.name,))
+                tracker.apply(self.schema.failed_index, _add_member, (prop.name,))
 
     def _evaluate_stuttering(self, number: int, ids: StateIds) -> list[tuple[Path, int]]:
-        """A step property on a step that changes nothing, asked in every state to see which fields it reads there."""
+        """Evaluate a step property on a stuttering step, to check that it holds and to find the fields it reads."""
         prop, instance = self.selection.step_properties[number]
         self._start_tracking(ids)
         if not evaluate_property(prop, instance, self._read_only_proxy, self._read_only_proxy):
@@ -346,51 +367,52 @@ class TableBuilder(ValueInterner):
         return [(tuple(self._tracker.path), TRUE)]
 
     def _field_of(self, slot: int) -> int:
-        """The field of the model's state that a slot is, or is a part or a view of."""
+        """Return the model's field that a slot reads, directly or through a part or a projection."""
         return self.partitions.owner[self.projections[slot][0] if slot in self.projections else slot]
 
     def _intern_leaf(self, ids: StateIds, declared: Declaration) -> int:
-        """The number of the leaf with the writes of the step just made."""
-        tree = self._tracker
+        """Return the id of the leaf that holds the writes of the step just taken."""
+        tracker = self._tracker
         writes, changes = [], set()
-        for index in sorted({*tree.assigned, *tree.applied}):
-            if index in tree.assigned:
-                identity = self.intern(index, tree.assigned[index])
-                if index in tree.fully_read and identity == ids[index]:
+        for index in sorted({*tracker.assigned, *tracker.applied}):
+            if index in tracker.assigned:
+                value_id = self.intern(index, tracker.assigned[index])
+                if index in tracker.fully_read and value_id == ids[index]:
                     continue
-                write = (index, _core.WRITE_SET, identity)
+                write = (index, _core.WRITE_SET, value_id)
             else:
-                table = self._intern_effect(index, tree.applied[index], ids[index], declared)
+                table = self._intern_effect(index, tracker.applied[index], ids[index], declared)
                 write = (index, _core.WRITE_APPLY, table)
-                identity = self._effect_entries[table, ids[index]]
-            if identity != ids[index]:
-                changes.add((index, identity))
+                value_id = self._effect_entries[table, ids[index]]
+            if value_id != ids[index]:
+                changes.add((index, value_id))
             writes.append(write)
         self._last_changes.add(frozenset(changes))
         leaf = self._leaves.get(tuple(writes))
         return self._add_leaf(*writes) if leaf is None else leaf
 
-    def _intern_effect(self, index: int, chain: list[Operation], identity: int, declared: Declaration) -> int:
-        """The table of a chain of operations on a field, with an entry for the value ``identity``."""
+    def _intern_effect(self, index: int, chain: list[Operation], value_id: int, declared: Declaration) -> int:
+        """Return the lookup table of a chain of operations, after ensuring that it has an entry for ``value_id``."""
         name = (index, tuple((get_operation_name(function), args) for function, args in chain))
         table = self._effect_tables.get(name)
         if table is None:
             table = self._add_effect(*name)
             self._operations[table] = chain, declared
-        if (table, identity) not in self._effect_entries:
-            value = self.apply_operations(index, chain, self.values[index][identity], declared.where)
-            self._add_entry(table, identity, self.intern(index, value))
+        if (table, value_id) not in self._effect_entries:
+            value = self.apply_operations(index, chain, self.values[index][value_id], declared.where)
+            self._add_entry(table, value_id, self.intern(index, value))
         return table
 
     def _evaluate_predicate(self, number: int, ids: StateIds) -> list[tuple[Path, int]]:
         prop, instance = self.selection.predicates[number]
         self._start_tracking(ids)
-        said = evaluate_property(prop, instance, self._read_only_proxy)
-        if said:
+        holds = evaluate_property(prop, instance, self._read_only_proxy)
+        if holds:
             self._last_changes.add(frozenset())
-        return [(tuple(self._tracker.path), TRUE if said else FALSE)]
+        return [(tuple(self._tracker.path), TRUE if holds else FALSE)]
 
     def _evaluate(self, tree: int, ids: StateIds, branch: list[int] | None = None) -> list[tuple[Path, int]]:
+        """Run the instance of any tree in a state and return its (path, outcome) pairs, without adding them."""
         self._last_changes = set()
         transitions = self.selection.transitions
         if tree < len(transitions):
@@ -403,11 +425,16 @@ class TableBuilder(ValueInterner):
         )
 
     def memoize(self, tree: int, ids: StateIds) -> None:
-        """Evaluate an instance, and teach the core every path of it."""
-        elsewhere = self._evaluate_symmetric_images(tree, ids)
+        """Evaluate an instance in a state and add the paths of all its branches to its decision tree.
+
+        Raises:
+            ContractError: The function is not deterministic, or does not commute with the symmetry group.
+        """
+        image_changes = self._evaluate_symmetric_images(tree, ids)
         outcomes = self._evaluate(tree, ids)
         if any(
-            done != {image.permute_changes(ways) for ways in self._last_changes} for image, done in elsewhere
+            expected != {image.permute_changes(changes) for changes in self._last_changes}
+            for image, expected in image_changes
         ):
             raise make_asymmetry_error(self._declaration_of(tree).name)
         name = self._declaration_of(tree).name
@@ -430,40 +457,41 @@ class TableBuilder(ValueInterner):
         self._add_outcome(tree, path, outcome)
         return path, outcome
 
-    def apply_write(self, write: Write, identity: int) -> int:
-        """Return the id of a field's value after a write that this teacher has evaluated."""
+    def apply_write(self, write: Write, value_id: int) -> int:
+        """Return the id of a field's value after a write that this builder has evaluated."""
         index, kind, argument = write
         if kind == _core.WRITE_SET:
             return argument
         chain, declared = self._operations[argument]
         with attribute_errors_to(declared):
-            return self._effect_entries[self._intern_effect(index, chain, identity, declared), identity]
+            return self._effect_entries[self._intern_effect(index, chain, value_id, declared), value_id]
 
     def _evaluate_symmetric_images(
         self, tree: int, ids: StateIds
     ) -> list[tuple[InternedPermutation, set[frozenset[tuple[int, int]]]]]:
-        """Run an instance where ids have changed places; what it reads there is read here, too.
+        """Evaluate an instance in the symmetric images of a state; return each image with the changes made there.
 
-        So the same outcome is learned only of states in which it was compared.
+        The reads made in the images are mapped back and forced into this state's path. A memoized outcome then
+        applies only to states for which the comparison with the images would give the same result.
         """
-        self._forced_reads, reads, elsewhere = [], {}, []
+        self._forced_reads, reads, image_changes = [], {}, []
         for image in self._symmetric_images:
-            there = image.permute_state(ids)
-            outcomes = self._evaluate(image.instance_map[tree], there)
-            elsewhere.append((image, self._last_changes))
+            permuted_ids = image.permute_state(ids)
+            outcomes = self._evaluate(image.instance_map[tree], permuted_ids)
+            image_changes.append((image, self._last_changes))
             for path, _ in outcomes:
-                for slot, identity in zip(path[::2], path[1::2], strict=True):
+                for slot, value_id in zip(path[::2], path[1::2], strict=True):
                     if slot >= 0 and (image, slot) not in reads:
-                        reads[image, slot] = image.find_read_preimage(slot, identity, ids)
+                        reads[image, slot] = image.find_read_preimage(slot, value_id, ids)
         self._forced_reads = list(dict.fromkeys(reads.values()))
-        return elsewhere
+        return image_changes
 
     def _recheck(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
         if self._evaluate(tree, ids) != outcomes:
             raise self._make_nondeterminism_error(tree)
 
     def recheck_samples(self) -> None:
-        """Run some of the evaluations again: a function that keeps state of its own answers differently."""
+        """Repeat the sampled evaluations, to detect a function whose result depends on hidden state."""
         for tree, ids, reads, outcomes in self._recheck_samples:
             self._forced_reads = reads
             self._recheck(tree, ids, outcomes)
@@ -484,29 +512,29 @@ class TableBuilder(ValueInterner):
         )
 
     def explain_miss_rate(self, name: str) -> str:
-        """The reason why little is learned of a function: the field, or fields, whose values make situations new."""
-        asked = {tree for tree, instance in enumerate(self.selection.instances) if instance.name == name}
+        """Return a phrase that names the fields whose many values cause the misses of function ``name``."""
+        trees = {tree for tree, instance in enumerate(self.selection.instances) if instance.name == name}
         values: dict[int, set[Path]] = {}
-        situations, begun = set(), set()
-        for word, *rest in self.journal:
-            if word == "outcome" and rest[0] in asked:
+        combinations, prefixes = set(), set()
+        for tag, *arguments in self.journal:
+            if tag == "outcome" and arguments[0] in trees:
                 fields: dict[int, Path] = {}
-                begin = None
-                for slot, value in zip(rest[1][::2], rest[1][1::2], strict=True):
+                prefix = None
+                for slot, value in zip(arguments[1][::2], arguments[1][1::2], strict=True):
                     if slot < 0:
-                        begin = begin or tuple(fields.values())
+                        prefix = prefix or tuple(fields.values())
                         continue
                     index = self._field_of(slot)
                     fields[index] = (*fields.get(index, ()), slot, value)
-                for index, seen in fields.items():
-                    values.setdefault(index, set()).add(seen)
-                situations.add(tuple(fields.values()))
-                begun.add(begin or tuple(fields.values()))
-        varied = sorted(values, key=lambda index: -len(values[index]))
-        labels = [self.schema.fields[index].label for index in varied]
-        if len(values[varied[0]]) > DOMINANT_FIELD_SHARE * len(begun):
-            what = f"{labels[0]}, which has {len(values[varied[0]]):,} values so far"
+                for index, reads in fields.items():
+                    values.setdefault(index, set()).add(reads)
+                combinations.add(tuple(fields.values()))
+                prefixes.add(prefix or tuple(fields.values()))
+        by_variety = sorted(values, key=lambda index: -len(values[index]))
+        labels = [self.schema.fields[index].label for index in by_variety]
+        if len(values[by_variety[0]]) > DOMINANT_FIELD_SHARE * len(prefixes):
+            cause = f"{labels[0]}, which has {len(values[by_variety[0]]):,} values so far"
         else:
             named = ", ".join(labels[:3]) + (f" and {len(labels) - 3} more" if len(labels) > 3 else "")
-            what = f"{named} together, in {len(situations):,} combinations so far"
-        return f"reads {what}: little is learned of it"
+            cause = f"{named} together, in {len(combinations):,} combinations so far"
+        return f"reads {cause}: little is learned of it"

@@ -1,17 +1,25 @@
-"""Proofs without bounds: protocols in first-order logic, and obligations that z3 decides. It knows nothing of Zab.
+"""Unbounded safety proofs by inductive invariants, and refinement checks that tie a model to a proved protocol.
 
-=================  ========================================================================
-`formula`          sorts, relations and formulas, as values
-`theory`           transitions, an invariant, safety; mutants of all that
-`obligations`      what must be shown
-`solving`          put to z3; `proving` does so for a whole theory
-`smtlib`           the same for other solvers
-`compiling`        formulas as Python functions
-`finite`           states with so many individuals, and runs in them
-`counterexample`   what z3 found against an obligation, as such a state
-`refinement`       whether an executable model does only what a theory allows
-`result`           what came of it
-=================  ========================================================================
+A protocol is a first-order transition system (a *theory*), in the style of Ivy. Its invariant is *inductive* if it
+holds initially and every transition preserves it; if it also implies the safety properties, they hold for any number
+of servers. Each of these conditions is an *obligation*, which z3 discharges. A *structure* is a finite state of a
+theory, and its elements are *individuals*. Nothing here is specific to Zab.
 
-A protocol is written with `formula`, `theory` and `finite`; z3 is loaded only by who proves.
+=====================  ====================================================================
+`formula`              sorts, relations and formulas as immutable values
+`theory`               transitions, invariant and safety properties; mutants of a theory
+`obligations`          generates the verification conditions
+`solver`               encodes and solves one obligation with z3
+`prover`               discharges all obligations, with retries
+`smtlib`               exports obligations for other solvers
+`formula_compiler`     compiles formulas to Python functions
+`finite_model`         finite structures, and runs of a theory in them
+`counterexample`       minimizes and confirms z3's counterexamples
+`refinement`           checks that an executable model simulates a theory
+`quorum_intersection`  checks arbitrary quorum systems with z3
+`result`               result types
+=====================  ====================================================================
+
+May import `errors`, `result`, `dsl`, `evaluation`, `counterexample` and `exploration` from the checker, and z3.
+z3 is slow to load, so `formula`, `theory`, `finite_model`, `refinement` and `result` must not import it.
 """

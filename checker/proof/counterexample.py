@@ -1,4 +1,4 @@
-"""A model of z3 as a finite structure with few individuals, checked by evaluating it in plain Python."""
+"""Converts a z3 model to a small finite counterexample, and confirms it by evaluation in Python."""
 
 from __future__ import annotations
 
@@ -22,59 +22,59 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
     from zabcheck.checker.proof.result import NamedTuples, ObligationResult
 
+# Minimization tries no larger size; the sort then keeps the size that z3 chose.
 MAX_SORT_SIZE = 6
-"""More individuals of a sort are not tried: the model that was found is shown as it is."""
 
 
 def minimize_model(
-    language: Z3Encoder,
+    encoder: Z3Encoder,
     obligation: Obligation,
-    answer: SolverResult,
+    result: SolverResult,
     budget: Budget,
     bounds: Mapping[Sort, int],
 ) -> SolverResult:
-    """A model of a refuted obligation with as few individuals of each sort as possible, the first sort first."""
-    known = dict(bounds)
-    for sort in language.theory.sorts:
-        for count in range(1, min(known.get(sort, MAX_SORT_SIZE), MAX_SORT_SIZE) + 1):
-            found = solve(language, obligation, budget, bounds={**known, sort: count})
-            if found.verdict == "refuted":
-                answer, known[sort] = found, count
+    """Return a model of a refuted obligation with few individuals, minimizing one sort at a time in order."""
+    sizes = dict(bounds)
+    for sort in encoder.theory.sorts:
+        for count in range(1, min(sizes.get(sort, MAX_SORT_SIZE), MAX_SORT_SIZE) + 1):
+            candidate = solve(encoder, obligation, budget, bounds={**sizes, sort: count})
+            if candidate.verdict == "refuted":
+                result, sizes[sort] = candidate, count
                 break
-    return answer
+    return result
 
 
 def extract_refutation(
-    language: Z3Encoder,
+    encoder: Z3Encoder,
     obligation: Obligation,
-    judged: ObligationResult,
+    obligation_result: ObligationResult,
     model: Any,
-    names: Callable[[Structure], Domain],
+    name_individuals: Callable[[Structure], Domain],
 ) -> Refutation:
-    """The counterexample in a model of z3, with names for the individuals.
+    """Return the counterexample in a z3 model, with its individuals named by ``name_individuals``.
 
     Raises:
-        AssertionError: evaluated in plain Python, the model is no counterexample.
+        AssertionError: Evaluation in Python does not confirm the counterexample.
     """
-    language = Z3Encoder(language.theory, model.ctx)  # a model evaluates only terms of its own context
-    reader = _ModelReader(language, model)
+    encoder = Z3Encoder(encoder.theory, model.ctx)  # a model evaluates only terms of its own context
+    reader = _ModelReader(encoder, model)
     structure, after, step = reader.read_structure(), None, None
     if obligation.transition is not None:
-        values = language.declare_parameters(obligation.transition)
+        values = encoder.declare_parameters(obligation.transition)
         step = TheoryStep(obligation.transition, tuple(reader.index_of(symbol) for symbol in values.values()))
         if step.find_false(structure, step.transition.guards):
             raise AssertionError(f"the counterexample to {obligation.name} does not enable the step")
         after = step.apply_to(structure)
-    _confirm_counterexample(language, obligation, structure, after, step)
-    domain = names(structure)
+    _confirm_counterexample(encoder, obligation, structure, after, step)
+    domain = name_individuals(structure)
     final = after if after and obligation.in_post_state else structure
     return Refutation(
-        judged=judged,
+        judged=obligation_result,
         step=step.format_call(domain) if step else "",
         individuals=domain.names,
-        domains={r.name: tuple(s.name for s in r.domain) for r in language.theory.relations},
-        before=_name_tuples(structure, domain, language.theory.relations),
-        after=_name_tuples(after or structure, domain, language.theory.relations),
+        domains={r.name: tuple(s.name for s in r.domain) for r in encoder.theory.relations},
+        before=_name_tuples(structure, domain, encoder.theory.relations),
+        after=_name_tuples(after or structure, domain, encoder.theory.relations),
         false_for=_describe_witness(obligation, final, domain)
         if step is None or obligation.in_post_state
         else (),
@@ -82,40 +82,43 @@ def extract_refutation(
 
 
 def _confirm_counterexample(
-    language: Z3Encoder,
+    encoder: Z3Encoder,
     obligation: Obligation,
     structure: Structure,
     after: Structure | None,
     step: TheoryStep | None,
 ) -> None:
-    """Refuse a model that plain Python takes for something else than z3 does."""
-    theory = language.theory
+    """Raise `AssertionError` unless the premises hold and the claim fails when evaluated without z3."""
+    theory = encoder.theory
     assumed = () if obligation.stage == INITIAL_STAGE else theory.invariant
     if not all(structure.holds(f.formula) for f in (*theory.axioms, *assumed)):
         raise AssertionError(f"the counterexample to {obligation.name} is not within the invariant")
     if obligation.in_post_state and after is not None:
-        false = not after.holds(obligation.claim.formula)
+        is_violated = not after.holds(obligation.claim.formula)
     elif step is not None:
-        false = bool(step.find_false(structure, (obligation.claim,)))
+        is_violated = bool(step.find_false(structure, (obligation.claim,)))
     else:
-        false = not structure.holds(obligation.claim.formula)
-    if not false:
+        is_violated = not structure.holds(obligation.claim.formula)
+    if not is_violated:
         raise AssertionError(f"the counterexample to {obligation.name} is none")
 
 
 def _describe_witness(obligation: Obligation, structure: Structure, domain: Domain) -> tuple[str, ...]:
+    """Return "variable = individual" bindings that falsify a universal claim; for other claims, nothing."""
     formula = obligation.claim.formula
-    found = compile_witness_search(formula)(structure.relations, domain.functions, domain.ranges())
-    if not found or not isinstance(formula, Quantified):
+    candidate = compile_witness_search(formula)(structure.relations, domain.functions, domain.ranges())
+    if not candidate or not isinstance(formula, Quantified):
         return ()
     return tuple(
-        f"{v.name} = {domain.names[v.sort.name][i]}" for v, i in zip(formula.variables, found, strict=True)
+        f"{v.name} = {domain.names[v.sort.name][i]}"
+        for v, i in zip(formula.variables, candidate, strict=True)
     )
 
 
 def _name_tuples(
     structure: Structure, domain: Domain, relations: tuple[Relation, ...]
 ) -> dict[str, NamedTuples]:
+    """Return the tuples of each relation, with names in place of the individuals' indexes."""
     return {
         r.name: frozenset(
             tuple(domain.names[s.name][i] for s, i in zip(r.domain, row, strict=True))
@@ -126,14 +129,15 @@ def _name_tuples(
 
 
 class _ModelReader:
-    """Reads the individuals and relations of a model."""
+    """Reads the individuals, functions and relations of a z3 model."""
 
-    def __init__(self, language: Z3Encoder, model: Any) -> None:
-        self._encoder = language
+    def __init__(self, encoder: Z3Encoder, model: Any) -> None:
+        self._encoder = encoder
         self._model = model
-        self._universe = {sort: self._read_universe(sort) for sort in language.theory.sorts}
+        self._universe = {sort: self._read_universe(sort) for sort in encoder.theory.sorts}
 
     def _read_universe(self, sort: Sort) -> list[Any]:
+        """Return the individuals of a sort, at least one, in ascending order if the sort is ordered."""
         universe = list(self._model.get_universe(self._encoder.sorts[sort]) or ())
         if not universe:
             universe = [self._model.eval(z3.Const("any", self._encoder.sorts[sort]), model_completion=True)]
@@ -146,12 +150,12 @@ class _ModelReader:
         return bool(z3.is_true(self._model.eval(formula, model_completion=True)))
 
     def index_of(self, symbol: Any) -> int:
-        """The number of the individual that a symbol stands for."""
+        """Return the index, within its sort, of the individual that a z3 term denotes."""
         value = self._model.eval(symbol, model_completion=True)
         return next(i for universe in self._universe.values() for i, x in enumerate(universe) if x.eq(value))
 
     def read_structure(self) -> Structure:
-        """The state, with numbers for names."""
+        """Return the model as a finite structure whose individuals are named by their indexes."""
         theory = self._encoder.theory
         functions = {
             f.name: {
@@ -178,6 +182,7 @@ class _ModelReader:
         return Structure(Domain(names, functions), relations)
 
     def _list_tuples(self, domain: tuple[Sort, ...]) -> list[tuple[int, ...]]:
+        """Return every tuple of indexes over the given sorts."""
         rows: list[tuple[int, ...]] = [()]
         for sort in domain:
             rows = [(*row, i) for row in rows for i in range(len(self._universe[sort]))]
@@ -185,7 +190,7 @@ class _ModelReader:
 
 
 def name_by_index(structure: Structure) -> Domain:
-    """Names that are the sort and the number."""
+    """Return the structure's domain with each individual named by sort and index, such as ``server0``."""
     names = {
         sort: tuple(f"{sort}{i}" for i in range(len(numbers)))
         for sort, numbers in structure.domain.names.items()

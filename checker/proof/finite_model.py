@@ -1,6 +1,6 @@
-"""Finite structures: states of a theory with so many individuals, in which its transitions can be taken.
+"""Finite structures: concrete states of a theory, in which formulas can be evaluated and transitions executed.
 
-The individuals of a sort are numbered from 0, in their order if the sort has one.
+The individuals of a sort are indexed from 0, in ascending order if the sort is ordered.
 """
 
 from __future__ import annotations
@@ -23,48 +23,48 @@ Tuples = frozenset[tuple[int, ...]]
 
 @dataclass(frozen=True)
 class Domain:
-    """The individuals of each sort by name, and what the functions make of them."""
+    """The fixed part of a structure: the names of each sort's individuals, and the table of each function."""
 
     names: Mapping[str, tuple[str, ...]]
     functions: Mapping[str, Mapping[tuple[int, ...], int]]
 
     def ranges(self) -> Mapping[str, range]:
-        """The numbers of the individuals of each sort."""
+        """Return the indexes of the individuals of each sort."""
         return {sort: range(len(names)) for sort, names in self.names.items()}
 
 
 @dataclass(frozen=True)
 class Structure:
-    """A state: which tuples are in each relation."""
+    """A finite state of a theory: a domain, and the set of tuples in each relation."""
 
     domain: Domain
     relations: Mapping[str, Tuples]
 
     def holds(self, formula: Formula) -> bool:
-        """True if a formula, which must have no free variables, is true in this state."""
+        """Return whether a closed formula is true in this state."""
         return compile_predicate(formula)(self.relations, self.domain.functions, self.domain.ranges())
 
 
 @dataclass(frozen=True)
 class TheoryStep:
-    """A step of a run: a transition with its arguments as numbers."""
+    """A transition of a theory, with the indexes of the individuals that are its arguments."""
 
     transition: Transition
     arguments: tuple[int, ...]
 
     def format_call(self, domain: Domain) -> str:
-        """The step as people read it."""
+        """Return the step as ``transition(argument, ...)``."""
         return f"{self.transition.name}({', '.join(self.name_arguments(domain).values())})"
 
     def name_arguments(self, domain: Domain) -> dict[str, str]:
-        """The names of the parameters with those of the individuals that are their arguments."""
+        """Map each parameter's name to the name of its argument."""
         return {
             v.name: domain.names[v.sort.name][i]
             for v, i in zip(self.transition.parameters, self.arguments, strict=True)
         }
 
     def find_false(self, structure: Structure, formulas: Iterable[NamedFormula]) -> list[str]:
-        """The names of those guards or assertions that are false."""
+        """Return the names of the guards or assertions that are false for this step in ``structure``."""
         domain = structure.domain
         ranges = domain.ranges()
         return [
@@ -76,13 +76,13 @@ class TheoryStep:
         ]
 
     def apply_to(self, structure: Structure) -> Structure:
-        """The state that the step leads to, whether or not it is enabled."""
+        """Return the state after the step's updates, without checking its guards."""
         domain = structure.domain
         ranges = domain.ranges()
         values = dict(zip(self.transition.parameters, self.arguments, strict=True))
         changed = {}
         for relation, update in self.transition.updates.items():
-            new = compile_update(update, self.transition.parameters)(
+            inserted = compile_update(update, self.transition.parameters)(
                 structure.relations, domain.functions, ranges, *self.arguments
             )
             fixed = [
@@ -91,18 +91,18 @@ class TheoryStep:
                 if term not in update.free
             ]
             kept = {x for x in structure.relations[relation.name] if any(x[i] != v for i, v in fixed)}
-            changed[relation.name] = frozenset(kept | new)
+            changed[relation.name] = frozenset(kept | inserted)
         return replace(structure, relations={**structure.relations, **changed})
 
 
 def build_initial_structure(theory: Theory, domain: Domain, rigid: Mapping[str, Tuples]) -> Structure:
-    """The initial state with these individuals and these relations that never change."""
+    """Return the initial state over ``domain`` with the given rigid relations; raise if an axiom is false."""
     relations = {r.name: rigid.get(r.name, frozenset()) for r in theory.relations}
 
-    def first(update: Update) -> Tuples:
+    def evaluate_update(update: Update) -> Tuples:
         return frozenset(compile_update(update, ())(relations, domain.functions, domain.ranges()))
 
-    structure = Structure(domain, relations | {u.relation.name: first(u) for u in theory.initially})
+    structure = Structure(domain, relations | {u.relation.name: evaluate_update(u) for u in theory.initially})
     for axiom in theory.axioms:
         if not structure.holds(axiom.formula):
             raise UsageError(f"these individuals do not satisfy the axiom: {axiom.name}")
@@ -111,7 +111,7 @@ def build_initial_structure(theory: Theory, domain: Domain, rigid: Mapping[str, 
 
 @dataclass(frozen=True)
 class ExecutedStep:
-    """A step of a run that was played, the state it led to, and the properties that it violated."""
+    """A step of a scripted run, the resulting state, and the assertions and safety properties that it violated."""
 
     step: TheoryStep
     structure: Structure
@@ -119,35 +119,35 @@ class ExecutedStep:
 
 
 def run_script(theory: Theory, start: Structure, script: Iterable[tuple[str, ...]]) -> list[ExecutedStep]:
-    """Take the steps of a script, each a transition and the names of its arguments.
+    """Execute a script in which each step is a transition name followed by the names of its arguments.
 
     Raises:
-        UsageError: a step is not enabled; the message has the guards that are false.
+        UsageError: A step is not enabled; the message lists the false guards.
     """
     run: list[ExecutedStep] = []
     structure = start
     for name, *arguments in script:
         step = resolve_step(theory, start.domain, name, arguments)
-        if closed := step.find_false(structure, step.transition.guards):
+        if false_guards := step.find_false(structure, step.transition.guards):
             raise UsageError(
-                f"step {len(run) + 1}, {step.format_call(start.domain)}, is not enabled: {', '.join(closed)}"
+                f"step {len(run) + 1}, {step.format_call(start.domain)}, is not enabled: {', '.join(false_guards)}"
             )
-        wrong = step.find_false(structure, step.transition.assertions)
+        violated = step.find_false(structure, step.transition.assertions)
         structure = step.apply_to(structure)
-        wrong += [claim.name for claim in theory.safety if not structure.holds(claim.formula)]
-        run.append(ExecutedStep(step, structure, tuple(wrong)))
+        violated += [claim.name for claim in theory.safety if not structure.holds(claim.formula)]
+        run.append(ExecutedStep(step, structure, tuple(violated)))
     return run
 
 
 def replay_until_violation(theory: Theory, start: Structure, script: Iterable[tuple[str, ...]]) -> MutantRun:
-    """A run that was played, for people; it ends where something is violated."""
+    """Execute a script and return its formatted steps up to and including the first violation."""
     run = run_script(theory, start, script)
-    end = next((i for i, moment in enumerate(run) if moment.violated), len(run) - 1)
+    end = next((i for i, executed in enumerate(run) if executed.violated), len(run) - 1)
     return MutantRun(tuple(m.step.format_call(start.domain) for m in run[: end + 1]), run[end].violated)
 
 
 def resolve_step(theory: Theory, domain: Domain, name: str, arguments: Iterable[str]) -> TheoryStep:
-    """A step by the names of its transition and its arguments."""
+    """Look up a transition and its arguments by name; raise `UsageError` for an unknown individual."""
     transition = theory.transitions[name]
     numbers = []
     for variable, argument in zip(transition.parameters, arguments, strict=True):

@@ -1,10 +1,11 @@
-"""First-order formulas as values: written once, then given to a solver or evaluated in a finite structure.
+"""Many-sorted first-order formulas as immutable values, for a solver or for evaluation in a finite structure.
 
-Sorts are uninterpreted, some with a total order; relations say all that varies. There are no integers, sequences or
-arrays, so that formulas whose quantifiers alternate in one direction only can be decided (many-sorted EPR).
+Sorts are uninterpreted and may be totally ordered; only relations change between states. There are no integers,
+sequences or arrays, so formulas whose quantifier alternations form no cycle among the sorts are decidable
+(many-sorted EPR).
 
-``a & b``, ``a | b``, ``~a`` and ``a >> b`` (implies) build formulas, ``x <= y`` and ``x < y`` compare in an ordered
-sort, `equal` is equality: ``==`` compares formulas as values.
+``a & b``, ``a | b``, ``~a`` and ``a >> b`` (implication) build formulas, and ``x <= y`` and ``x < y`` compare terms of
+an ordered sort. Use `equal` for logical equality, because ``==`` compares the Python objects.
 """
 
 from __future__ import annotations
@@ -18,23 +19,23 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Sort:
-    """A kind of individuals, any number of them; ``order`` says whether they are totally ordered."""
+    """An uninterpreted type with any number of individuals, which are totally ordered if ``order`` is true."""
 
     name: str
     order: bool = False
 
     def variables(self, names: str) -> tuple[Variable, ...]:
-        """Variables of this sort, by names with spaces between."""
+        """Return a variable of this sort for each of the space-separated ``names``."""
         return tuple(Variable(name, self) for name in names.split())
 
 
 @dataclass(frozen=True)
 class Term:
-    """A term, which stands for an individual: a variable, or the value of a function."""
+    """An expression that denotes an individual: a variable or a function application."""
 
     @property
     def sort(self) -> Sort:
-        """Its sort."""
+        """The sort of the individual that the term denotes."""
         raise NotImplementedError
 
     def __le__(self, other: Term) -> Formula:
@@ -46,14 +47,13 @@ class Term:
 
 @dataclass(frozen=True)
 class Variable(Term):
-    """A variable, known by its name."""
+    """A logical variable, identified by its name and sort."""
 
     name: str
     of: Sort
 
     @property
     def sort(self) -> Sort:
-        """Its sort."""
         return self.of
 
     def __str__(self) -> str:
@@ -62,28 +62,27 @@ class Variable(Term):
 
 @dataclass(frozen=True)
 class Function:
-    """A function that never changes; without arguments, a constant."""
+    """An uninterpreted function that is the same in every state; with an empty domain, a constant."""
 
     name: str
     domain: tuple[Sort, ...]
     sort: Sort
 
     def __call__(self, *arguments: Term) -> Apply:
-        """The value for these arguments."""
+        """Return the term that applies this function to ``arguments``."""
         check_sorts(self.name, self.domain, arguments)
         return Apply(self, arguments)
 
 
 @dataclass(frozen=True)
 class Apply(Term):
-    """The value of a function."""
+    """The application of a function to terms."""
 
     function: Function
     arguments: tuple[Term, ...]
 
     @property
     def sort(self) -> Sort:
-        """The sort of the value."""
         return self.function.sort
 
     def __str__(self) -> str:
@@ -92,7 +91,7 @@ class Apply(Term):
 
 @dataclass(frozen=True)
 class Formula:
-    """A formula, which is true or false in a state."""
+    """The base class of formulas, with operators for the logical connectives."""
 
     def __and__(self, other: Formula) -> Formula:
         return And((*flatten(And, self), *flatten(And, other)))
@@ -109,7 +108,7 @@ class Formula:
 
 @dataclass(frozen=True)
 class Relation:
-    """A relation between individuals: what it means, and whether it is of the state or never changes."""
+    """A relation symbol, described by ``sentence``. A ``rigid`` relation is the same in every state."""
 
     name: str
     domain: tuple[Sort, ...]
@@ -117,7 +116,7 @@ class Relation:
     rigid: bool = False
 
     def __call__(self, *arguments: Term) -> Atom:
-        """The formula that the relation holds between these."""
+        """Return the atom that applies this relation to ``arguments``."""
         check_sorts(self.name, self.domain, arguments)
         return Atom(self, arguments)
 
@@ -127,7 +126,7 @@ class Relation:
 
 @dataclass(frozen=True)
 class Atom(Formula):
-    """A relation holds between these."""
+    """The application of a relation to terms."""
 
     relation: Relation
     arguments: tuple[Term, ...]
@@ -138,7 +137,7 @@ class Atom(Formula):
 
 @dataclass(frozen=True)
 class Equal(Formula):
-    """Two terms are the same individual."""
+    """The equality of two terms."""
 
     left: Term
     right: Term
@@ -149,7 +148,7 @@ class Equal(Formula):
 
 @dataclass(frozen=True)
 class AtMost(Formula):
-    """One term is not after another, in the order of their sort."""
+    """The comparison ``left <= right`` in an ordered sort."""
 
     left: Term
     right: Term
@@ -160,7 +159,7 @@ class AtMost(Formula):
 
 @dataclass(frozen=True)
 class Not(Formula):
-    """The opposite."""
+    """A negation."""
 
     body: Formula
 
@@ -170,7 +169,7 @@ class Not(Formula):
 
 @dataclass(frozen=True)
 class And(Formula):
-    """All of these; true when there are none."""
+    """A conjunction; the empty one is true."""
 
     parts: tuple[Formula, ...]
 
@@ -180,7 +179,7 @@ class And(Formula):
 
 @dataclass(frozen=True)
 class Or(Formula):
-    """One of these; false when there are none."""
+    """A disjunction; the empty one is false."""
 
     parts: tuple[Formula, ...]
 
@@ -190,7 +189,7 @@ class Or(Formula):
 
 @dataclass(frozen=True)
 class Implies(Formula):
-    """If one, then the other."""
+    """An implication."""
 
     premise: Formula
     conclusion: Formula
@@ -201,7 +200,7 @@ class Implies(Formula):
 
 @dataclass(frozen=True)
 class Iff(Formula):
-    """Both or neither."""
+    """An equivalence."""
 
     left: Formula
     right: Formula
@@ -212,7 +211,7 @@ class Iff(Formula):
 
 @dataclass(frozen=True)
 class Quantified(Formula):
-    """For all individuals, or for some."""
+    """A universally or existentially quantified formula."""
 
     universal: bool
     variables: tuple[Variable, ...]
@@ -226,51 +225,51 @@ TRUE, FALSE = And(()), Or(())
 
 
 def flatten(kind: type[And | Or], formula: Formula) -> tuple[Formula, ...]:
-    """The parts of a conjunction or disjunction; any other formula is its own only part."""
+    """Return the operands of ``formula`` if it is of the connective ``kind``, otherwise the formula alone."""
     return formula.parts if isinstance(formula, kind) else (formula,)
 
 
 def format_application(name: str, arguments: tuple[Term, ...]) -> str:
-    """``name(a, b)``, or just the name."""
+    """Return ``name(a, b)``, or only the name if there are no arguments."""
     return f"{name}({', '.join(map(str, arguments))})" if arguments else name
 
 
 def format_operand(formula: Formula) -> str:
-    """A formula as a part of another: in parentheses, unless it is none."""
+    """Format a subformula, in parentheses unless it is an atom, a negation or a constant."""
     simple = isinstance(formula, (Atom, Not)) or formula in (TRUE, FALSE)
     return str(formula) if simple else f"({formula})"
 
 
 def check_sorts(name: str, domain: tuple[Sort, ...], arguments: tuple[Term, ...]) -> None:
-    """Refuse arguments of another number or sort: a formula would silently mean nothing."""
+    """Raise `TypeError` unless the arguments match ``domain`` in number and sorts."""
     if tuple(argument.sort for argument in arguments) != domain:
-        wanted = ", ".join(sort.name for sort in domain)
-        raise TypeError(f"{name} takes ({wanted}), not ({', '.join(a.sort.name for a in arguments)})")
+        expected = ", ".join(sort.name for sort in domain)
+        raise TypeError(f"{name} takes ({expected}), not ({', '.join(a.sort.name for a in arguments)})")
 
 
 def equal(left: Term, right: Term) -> Formula:
-    """Two terms of one sort are the same individual."""
+    """Return the formula ``left = right``; both terms must have the same sort."""
     check_sorts("equal", (left.sort,), (right,))
     return Equal(left, right)
 
 
 def iff(left: Formula, right: Formula) -> Formula:
-    """Both or neither."""
+    """Return the formula "``left`` if and only if ``right``"."""
     return Iff(left, right)
 
 
 def forall(variables: Variable | tuple[Variable, ...], body: Formula) -> Formula:
-    """For all values of the variables."""
+    """Return the universal quantification of ``body``."""
     return Quantified(True, variables if isinstance(variables, tuple) else (variables,), body)
 
 
 def exists(variables: Variable | tuple[Variable, ...], body: Formula) -> Formula:
-    """For some values of the variables."""
+    """Return the existential quantification of ``body``."""
     return Quantified(False, variables if isinstance(variables, tuple) else (variables,), body)
 
 
 def find_relations(formula: Formula) -> Iterator[Relation]:
-    """The relations that a formula speaks of, perhaps repeatedly."""
+    """Yield the relation of every atom in a formula, with repetitions."""
     match formula:
         case Atom(relation):
             yield relation

@@ -1,7 +1,9 @@
-"""Formulas turned into Python that evaluates them in a finite structure, fast enough for every state of a model.
+"""Compiles formulas to Python functions that are fast enough to evaluate in every state of a model.
 
-A quantifier becomes a loop. Where its body demands that a relation holds, the loop runs over the tuples of that
-relation instead of over all individuals: relations are sparse, domains are not.
+A quantifier becomes a loop. If its condition contains a positive atom, the loop scans the tuples of that relation
+rather than all individuals, as in a nested-loop join, because relations are sparse.
+
+The generated code takes the relations ``R``, the function tables ``F`` and the index ranges ``D``, each by name.
 """
 
 from __future__ import annotations
@@ -34,6 +36,7 @@ BoundVariables = frozenset[Variable]
 
 
 def _emit_term(term: Term) -> str:
+    """Return a Python expression for the index of the individual that a term denotes."""
     match term:
         case Variable(name):
             return name
@@ -49,6 +52,7 @@ def _emit_tuple(terms: tuple[Term, ...]) -> str:
 
 
 def _emit_formula(formula: Formula, bound: BoundVariables) -> str:
+    """Return a Python expression for a formula whose free variables are in ``bound``."""
     match formula:
         case Atom(relation, arguments):
             return f"({_emit_tuple(arguments)} in R[{relation.name!r}])"
@@ -79,42 +83,46 @@ def _emit_formula(formula: Formula, bound: BoundVariables) -> str:
 
 
 def _emit_loops(variables: tuple[Variable, ...], condition: Formula, bound: BoundVariables) -> str:
-    """``for`` and ``if`` clauses that give the variables all values with which the condition is true."""
-    todo = list(condition.parts if isinstance(condition, And) else (condition,))
-    open_, known, clauses = set(variables), set(bound) - set(variables), ""
-    while todo or open_:
-        ready = [part for part in todo if not _free_variables(part) & open_]
+    """Return comprehension clauses that enumerate the values of ``variables`` that satisfy ``condition``.
+
+    Each conjunct is tested as soon as its variables are bound. Atoms with the most bound arguments are scanned first.
+    """
+    conjuncts = list(condition.parts if isinstance(condition, And) else (condition,))
+    unbound, known, clauses = set(variables), set(bound) - set(variables), ""
+    while conjuncts or unbound:
+        ready = [part for part in conjuncts if not _free_variables(part) & unbound]
         for part in ready:
-            todo.remove(part)
+            conjuncts.remove(part)
             clauses += f" if {_emit_formula(part, frozenset(known))}"
-        atoms = [part for part in todo if isinstance(part, Atom) and _can_bind(part, open_)]
+        atoms = [part for part in conjuncts if isinstance(part, Atom) and _can_bind(part, unbound)]
         if atoms:
             best = max(atoms, key=lambda atom: len(set(atom.arguments) & known))
-            todo.remove(best)
-            clauses += _emit_scan(best, open_)
-            fresh = {v for v in open_ if v in best.arguments}
-        elif open_:
-            first = next(v for v in variables if v in open_)
+            conjuncts.remove(best)
+            clauses += _emit_scan(best, unbound)
+            fresh = {v for v in unbound if v in best.arguments}
+        elif unbound:
+            first = next(v for v in variables if v in unbound)
             clauses += f" for {first.name} in D[{first.sort.name!r}]"
             fresh = {first}
         else:
             continue
-        open_ -= fresh
+        unbound -= fresh
         known |= fresh
     return clauses if clauses.startswith(" for") else f" for _ in (0,){clauses}"
 
 
-def _can_bind(atom: Atom, open_: set[Variable]) -> bool:
-    """True if going through the relation gives values to all open variables of an atom."""
-    return bool(set(atom.arguments) & open_) and all(
-        argument in open_ or not _term_variables(argument) & open_ for argument in atom.arguments
+def _can_bind(atom: Atom, unbound: set[Variable]) -> bool:
+    """Return whether the atom has unbound variables and scanning its relation binds all of them."""
+    return bool(set(atom.arguments) & unbound) and all(
+        argument in unbound or not _term_variables(argument) & unbound for argument in atom.arguments
     )
 
 
-def _emit_scan(atom: Atom, open_: set[Variable]) -> str:
+def _emit_scan(atom: Atom, unbound: set[Variable]) -> str:
+    """Return clauses that loop over an atom's relation, binding its unbound variables and testing the rest."""
     names, tests, seen = [], [], set()
     for position, argument in enumerate(atom.arguments):
-        if isinstance(argument, Variable) and argument in open_ and argument not in seen:
+        if isinstance(argument, Variable) and argument in unbound and argument not in seen:
             seen.add(argument)
             names.append(argument.name)
         else:
@@ -142,8 +150,8 @@ def _free_variables(formula: Formula) -> set[Variable]:
             return _free_variables(body)
         case And(parts) | Or(parts):
             return set().union(*map(_free_variables, parts))
-        case Implies(one, other) | Iff(one, other):
-            return _free_variables(one) | _free_variables(other)
+        case Implies(left, right) | Iff(left, right):
+            return _free_variables(left) | _free_variables(right)
         case Quantified(_, variables, body):
             return _free_variables(body) - set(variables)
     raise TypeError(formula)
@@ -151,13 +159,16 @@ def _free_variables(formula: Formula) -> set[Variable]:
 
 @cache
 def compile_predicate(formula: Formula, parameters: tuple[Variable, ...] = ()) -> Callable[..., bool]:
-    """A function of relations, functions, domains and the parameters that says whether a formula is true."""
+    """Compile a formula to a function ``(relations, functions, ranges, *arguments) -> bool``."""
     return _compile_lambda(_emit_formula(formula, frozenset(parameters)), parameters)
 
 
 @cache
 def compile_witness_search(formula: Formula) -> Callable[..., tuple[Any, ...] | None]:
-    """A function that finds values for which a universal formula is false, or ``None``."""
+    """Compile a function that returns values that falsify a universal formula, or ``None`` if the formula holds.
+
+    For any other kind of formula, the function returns an empty tuple.
+    """
     match formula:
         case Quantified(True, variables, body):
             names = f"({', '.join(v.name for v in variables)},)"
@@ -167,12 +178,12 @@ def compile_witness_search(formula: Formula) -> Callable[..., tuple[Any, ...] | 
 
 @cache
 def compile_update(update: Update, parameters: tuple[Variable, ...]) -> Callable[..., set[tuple[int, ...]]]:
-    """A function that finds the tuples which an update puts into its relation."""
+    """Compile a function that returns the tuples that match an update's pattern and satisfy its formula."""
     loops = _emit_loops(update.free, update.value, frozenset(parameters))
     return _compile_lambda(f"{{{_emit_tuple(update.pattern)} {loops}}}", parameters)
 
 
 def _compile_lambda(body: str, parameters: tuple[Variable, ...]) -> Callable[..., Any]:
     names = "".join(f", {v.name}" for v in parameters)
-    made: Callable[..., Any] = eval(f"lambda R, F, D{names}: {body}")  # noqa: S307 - source that was made here
-    return made
+    function: Callable[..., Any] = eval(f"lambda R, F, D{names}: {body}")  # noqa: S307 - generated above
+    return function

@@ -1,4 +1,4 @@
-"""Obligations of a proof: each formula that must be valid, as a premise and a conclusion."""
+"""Generates the proof obligations (verification conditions) of an inductive invariant."""
 
 from __future__ import annotations
 
@@ -15,26 +15,29 @@ INITIAL_STAGE, SAFETY_STAGE = "initial state", "safety"
 
 @dataclass(frozen=True)
 class Obligation:
-    """Wherever the premise is true, ``claim`` is: in the initial states, after a transition, or where it is taken.
+    """A claim that must hold initially, follow from the invariant, or hold before or after a transition.
 
-    The premise is made of the axioms, the invariant and the guards; in the initial states, of the axioms alone.
+    The premises are the axioms, the invariant and the transition's guards. For the initial state, only the axioms.
     """
 
+    # The name of a transition, INITIAL_STAGE or SAFETY_STAGE.
     stage: str
-    """the name of a transition, `INITIAL` or `IMPLIED`"""
     claim: NamedFormula
     transition: Transition | None = None
+    # Whether the claim is evaluated in the state after the transition.
     in_post_state: bool = False
-    """true if the claim is about the state that the transition leads to"""
 
     @property
     def name(self) -> str:
-        """``stage/claim``."""
+        """The name in the form ``stage/claim``."""
         return f"{self.stage}/{self.claim.name}"
 
 
 def generate_obligations(theory: Theory) -> Iterator[Obligation]:
-    """The obligations of a theory: the invariant holds initially and is kept, and it implies the safety."""
+    """Yield the obligations for initiation, each transition's assertions and consecution, and safety.
+
+    If all are valid, the safety properties hold in every reachable state, by induction on the length of a run.
+    """
     for conjunct in theory.invariant:
         yield Obligation(INITIAL_STAGE, conjunct)
     for step in theory.transitions.values():

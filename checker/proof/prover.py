@@ -1,4 +1,4 @@
-"""A theory proved: every obligation put to z3, with other seeds where it gives up."""
+"""Proves a theory by giving each obligation to z3, and retries with other seeds if z3 gives up."""
 
 from __future__ import annotations
 
@@ -22,37 +22,37 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.obligations import Obligation
     from zabcheck.checker.proof.theory import Theory
 
+# The budget of an obligation, in z3 resource units. docs/proof.md describes the measurement.
 DEFAULT_RLIMIT = 50_000_000
-"""The default budget of an obligation, in z3 resource units. docs/proof.md describes the measurement."""
+# The fraction of the budget for each seed: another seed often helps more than a longer search. The remainder is for
+# a counterexample search among SMALL_SORT_SIZE individuals of each sort, or two more if the sort is ordered.
 ATTEMPT_BUDGET_SHARES = (0.2, 0.2, 0.4)
-"""The fraction of the budget for each seed: another seed often helps more than a longer search. The remainder is for
-a counterexample search among `FEW` individuals of each sort, or two more if the sort is ordered."""
 SMALL_SORT_SIZE = 3
 
 
 @dataclass(frozen=True)
 class SolverLimits:
-    """Limits of a proof."""
+    """The solver's budget and seed, and an optional bound on the number of servers."""
 
+    # A wall-clock limit for each obligation, which replaces `rlimit`.
     seconds: float | None = None
-    """a wall-clock limit for each obligation, which replaces ``rlimit``"""
+    # The seed of the first attempt; each retry adds one.
     seed: int = 0
-    """the seed of the first attempt; each retry adds one"""
     servers: int | None = None
+    # z3 resource units for each obligation.
     rlimit: int = DEFAULT_RLIMIT
-    """z3 resource units for each obligation"""
 
 
 def select_obligations(theory: Theory, names: tuple[str, ...]) -> list[Obligation]:
-    """The obligations of these names, each ``stage``, ``stage/claim`` or a claim alone; all when there is none."""
-    every = list(generate_obligations(theory))
+    """Return the obligations that match a name (``stage``, ``claim`` or ``stage/claim``); without names, all."""
+    all_obligations = list(generate_obligations(theory))
     for name in names:
-        if not any(_matches_name(o, name) for o in every):
-            stages = ", ".join(dict.fromkeys(o.stage.replace(" ", "-") for o in every))
+        if not any(_matches_name(o, name) for o in all_obligations):
+            stages = ", ".join(dict.fromkeys(o.stage.replace(" ", "-") for o in all_obligations))
             raise UsageError(
                 f"no obligation is called {name}: name a stage ({stages}), a claim, or stage/claim"
             )
-    return [o for o in every if not names or any(_matches_name(o, name) for name in names)]
+    return [o for o in all_obligations if not names or any(_matches_name(o, name) for name in names)]
 
 
 def _matches_name(obligation: Obligation, name: str) -> bool:
@@ -65,29 +65,29 @@ def prove(
     names: tuple[str, ...] = (),
     effort: SolverLimits | None = None,
     listener: Callable[[ObligationResult], None] = lambda _: None,
-    individuals: Callable[[Structure], Domain] = name_by_index,
+    name_individuals: Callable[[Structure], Domain] = name_by_index,
 ) -> ProofResult:
-    """Decide the obligations of these names; ``individuals`` names those of a counterexample.
+    """Discharge the obligations selected by ``names``, and pass each result to ``listener``.
 
-    What is left when ``listener`` raises `Stop` is unknown.
+    If the listener raises `StopSearch`, the remaining obligations are reported as unknown.
     """
     started = time.monotonic()
     effort = effort or SolverLimits()
-    todo = select_obligations(theory, names)
-    prover = _Prover(theory, effort, individuals)
-    judged: list[ObligationResult] = []
+    selected = select_obligations(theory, names)
+    prover = _Prover(theory, effort, name_individuals)
+    results: list[ObligationResult] = []
     with suppress(StopSearch):
-        for obligation in todo:
-            judged.append(prover.discharge(obligation))
-            listener(judged[-1])
-    judged += [
+        for obligation in selected:
+            results.append(prover.discharge(obligation))
+            listener(results[-1])
+    results += [
         ObligationResult(o.stage, o.claim.name, o.claim.sentence, "unknown", 0.0, INTERRUPTED)
-        for o in todo[len(judged) :]
+        for o in selected[len(results) :]
     ]
     return ProofResult(
         theory.name,
         theory.sentence,
-        tuple(judged),
+        tuple(results),
         len(list(generate_obligations(theory))),
         time.monotonic() - started,
         effort.servers,
@@ -96,50 +96,51 @@ def prove(
 
 
 class _Prover:
-    """Decides obligations, and keeps the counterexample to the first that is refuted."""
+    """Discharges obligations and keeps the counterexample to the first refuted one."""
 
     def __init__(
-        self, theory: Theory, effort: SolverLimits, individuals: Callable[[Structure], Domain]
+        self, theory: Theory, effort: SolverLimits, name_individuals: Callable[[Structure], Domain]
     ) -> None:
         self._encoder = Z3Encoder(theory)
         self._seed = effort.seed
         self._budget = Budget(effort.rlimit, effort.seconds)
-        self._name_individuals = individuals
+        self._name_individuals = name_individuals
         self._bounds: dict[Sort, int] = {} if effort.servers is None else {theory.sorts[0]: effort.servers}
         self.refutation: Refutation | None = None
 
     def discharge(self, obligation: Obligation) -> ObligationResult:
-        """The verdict of z3 on an obligation."""
-        answer = self._solve_with_retries(obligation)
+        """Prove or refute an obligation, and record its counterexample if it is the first refuted one."""
+        result = self._solve_with_retries(obligation)
         claim = obligation.claim
-        judged = ObligationResult(
+        obligation_result = ObligationResult(
             obligation.stage,
             claim.name,
             claim.sentence,
-            answer.verdict,
-            answer.seconds,
-            answer.reason,
-            answer.resources,
+            result.verdict,
+            result.seconds,
+            result.reason,
+            result.resources,
         )
-        if answer.verdict == "refuted" and self.refutation is None:
-            self._record_refutation(obligation, judged, answer)
-        return judged
+        if result.verdict == "refuted" and self.refutation is None:
+            self._record_refutation(obligation, obligation_result, result)
+        return obligation_result
 
     def _solve_with_retries(self, obligation: Obligation) -> SolverResult:
+        """Try successive seeds until z3 decides; after the first failure, also search for a small counterexample."""
         calls: list[SolverResult] = []
         for attempt, share in enumerate(ATTEMPT_BUDGET_SHARES):
-            answer = self._solve(obligation, share, self._seed + attempt, self._bounds)
-            calls.append(answer)
-            if answer.verdict == "unknown" and attempt == 0:
+            result = self._solve(obligation, share, self._seed + attempt, self._bounds)
+            calls.append(result)
+            if result.verdict == "unknown" and attempt == 0:
                 small = self._solve(obligation, share, self._seed, self._small_bounds())
                 calls.append(small)
-                if small.verdict == "refuted":  # that there is none among few proves nothing
-                    answer = small
+                if small.verdict == "refuted":  # the absence of a small counterexample proves nothing
+                    result = small
             # After a refutation, retries cannot change the overall verdict.
-            if answer.verdict != "unknown" or self.refutation:
+            if result.verdict != "unknown" or self.refutation:
                 break
         return replace(
-            answer, seconds=sum(c.seconds for c in calls), resources=sum(c.resources for c in calls)
+            result, seconds=sum(c.seconds for c in calls), resources=sum(c.resources for c in calls)
         )
 
     def _solve(
@@ -148,16 +149,17 @@ class _Prover:
         return solve(self._encoder, obligation, self._budget.scale(share), seed, bounds)
 
     def _small_bounds(self) -> dict[Sort, int]:
-        """Bounds within which z3 finds counterexamples that it does not find among structures of any size."""
-        few = {sort: SMALL_SORT_SIZE + 2 * sort.order for sort in self._encoder.theory.sorts}
-        return few | {sort: min(few[sort], bound) for sort, bound in self._bounds.items()}
+        """Return small sort sizes, within which z3 finds counterexamples that it misses in an unbounded search."""
+        sizes = {sort: SMALL_SORT_SIZE + 2 * sort.order for sort in self._encoder.theory.sorts}
+        return sizes | {sort: min(sizes[sort], bound) for sort, bound in self._bounds.items()}
 
     def _record_refutation(
-        self, obligation: Obligation, judged: ObligationResult, answer: SolverResult
+        self, obligation: Obligation, obligation_result: ObligationResult, result: SolverResult
     ) -> None:
+        """Minimize the model of a refuted obligation and store it as `refutation`."""
         small = minimize_model(
-            self._encoder, obligation, answer, self._budget.scale(ATTEMPT_BUDGET_SHARES[0]), self._bounds
+            self._encoder, obligation, result, self._budget.scale(ATTEMPT_BUDGET_SHARES[0]), self._bounds
         )
         self.refutation = extract_refutation(
-            self._encoder, obligation, judged, small.model, self._name_individuals
+            self._encoder, obligation, obligation_result, small.model, self._name_individuals
         )

@@ -1,10 +1,10 @@
-"""Quorum systems of any kind: whether any two quorums intersect, and which losses leave none.
+"""Checks an arbitrary quorum system with z3: whether all quorums intersect, and which failures leave no quorum.
 
-A system is its members and a predicate that says whether a set is a quorum, told how much of each member is in it: 0
-or 1, or a term of z3 in their place. z3 looks for sets; what it finds is put to the predicate with plain numbers before
-anybody sees it. What it cannot find is proved not to be there.
+A system is a list of members and a predicate. The predicate takes a set as a mapping from each member to 0 or 1, and
+must also accept z3 terms in place of the numbers. Every quorum that z3 finds is confirmed by evaluating the predicate
+on plain numbers; an unsatisfiable query proves that no such set exists.
 
-Importing z3 takes long: nothing else of the checker imports this module.
+z3 is slow to load, so no other module of the checker imports this one.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
     IsQuorum = Callable[[Mapping[int, Any]], Any]
 
+# The number of minimal losses to list. A majority system of 9 members has 126, and one of 11 has 462.
 MAX_LOSSES = 200
-"""Losses that are listed; a majority of 9 has 126, one of 11 has 462."""
 
 
 def analyse_quorum_system(
@@ -35,38 +35,38 @@ def analyse_quorum_system(
     *,
     between: tuple[IsQuorum, IsQuorum] | None = None,
 ) -> QuorumAnalysis:
-    """The analysis of a quorum system by z3, within so many seconds.
+    """Check quorum intersection, and find a smallest quorum and the minimal losses that leave no quorum.
 
-    Two quorums without a common member are a violation, and so is a system that has no quorum at all. They are
-    looked for ``between`` two other systems, if these are given.
+    The verdict is "violated" if two quorums are disjoint or there is no quorum. With ``between``, intersection is
+    checked between those two systems instead. After ``seconds``, the partial analysis is returned with a reason.
     """
     started = time.monotonic()
-    search = _QuorumSolver(sorted(members), is_quorum, None if seconds is None else started + seconds)
-    found = QuorumAnalysis(verdict="incomplete")
+    solver = _QuorumSolver(sorted(members), is_quorum, None if seconds is None else started + seconds)
+    analysis = QuorumAnalysis(verdict="incomplete")
     try:
-        if disjoint := search.find_disjoint_quorums(*(between or (is_quorum, is_quorum))):
-            found = replace(found, verdict="violated", disjoint=disjoint)
-        smallest = search.find_smallest_quorum()
+        if disjoint := solver.find_disjoint_quorums(*(between or (is_quorum, is_quorum))):
+            analysis = replace(analysis, verdict="violated", disjoint=disjoint)
+        smallest = solver.find_smallest_quorum()
         intersecting = disjoint is None and smallest is not None
-        found = replace(found, verdict="holds" if intersecting else "violated", smallest=smallest)
-        for loss in islice(losses := search.find_minimal_losses(), MAX_LOSSES):
-            found = replace(found, losses=(*found.losses, loss))
-        found = replace(found, losses_complete=next(losses, None) is None)
+        analysis = replace(analysis, verdict="holds" if intersecting else "violated", smallest=smallest)
+        for loss in islice(losses := solver.find_minimal_losses(), MAX_LOSSES):
+            analysis = replace(analysis, losses=(*analysis.losses, loss))
+        analysis = replace(analysis, losses_complete=next(losses, None) is None)
     except _UndecidedError as error:
-        found = replace(found, reason=str(error))
-    ordered = tuple(sorted(found.losses, key=lambda loss: (len(loss), sorted(loss))))
-    return replace(found, losses=ordered, seconds=time.monotonic() - started)
+        analysis = replace(analysis, reason=str(error))
+    ordered = tuple(sorted(analysis.losses, key=lambda loss: (len(loss), sorted(loss))))
+    return replace(analysis, losses=ordered, seconds=time.monotonic() - started)
 
 
 _TIMEOUT = "the time limit was reached"
 
 
 class _UndecidedError(Exception):
-    """z3 gave up; the text says why."""
+    """z3 returned "unknown"; the message is the reason."""
 
 
 class _SymbolicSet:
-    """A set that z3 is to find: it has 0 or 1 of each member."""
+    """A set of members for z3 to solve for, encoded as one 0/1 variable per member."""
 
     def __init__(self, name: str, members: list[int]) -> None:
         self.inside = {member: z3.Int(f"{name}{member}") for member in members}
@@ -75,19 +75,19 @@ class _SymbolicSet:
         self.bounds = z3.And([z3.And(term >= 0, term <= 1) for term in self.inside.values()])
 
     def intersects(self, members: Iterable[int]) -> z3.BoolRef:
-        """The set has one of these, or more."""
+        """Return the constraint that the set contains at least one of ``members``."""
         return z3.Or([self.inside[member] == 1 for member in members])
 
     def is_disjoint_from(self, members: Iterable[int]) -> z3.BoolRef:
-        """The set has none of these."""
+        """Return the constraint that the set contains none of ``members``."""
         return z3.And([self.inside[member] == 0 for member in members])
 
     def omits_some_of(self, members: Iterable[int]) -> z3.BoolRef:
-        """The set has not all of these."""
+        """Return the constraint that at least one of ``members`` is not in the set."""
         return z3.Or([self.inside[member] == 0 for member in members])
 
     def read_model(self, solver: z3.Solver) -> frozenset[int]:
-        """The set that z3 found."""
+        """Return the value of the set in the solver's latest model."""
         model = solver.model()
         return frozenset(
             member
@@ -97,7 +97,7 @@ class _SymbolicSet:
 
 
 class _QuorumSolver:
-    """Questions to z3 about one quorum system."""
+    """SMT queries on one quorum system, with a shared deadline."""
 
     def __init__(self, members: list[int], is_quorum: IsQuorum, deadline: float | None) -> None:
         self._members = members
@@ -107,23 +107,23 @@ class _QuorumSolver:
     def find_disjoint_quorums(
         self, first: IsQuorum, second: IsQuorum
     ) -> tuple[frozenset[int], frozenset[int]] | None:
-        """A quorum of each of two systems without a common member, neither larger than it need be."""
+        """Return two disjoint minimal quorums, one of each system, or ``None`` if all such pairs intersect."""
         one, other = _SymbolicSet("one", self._members), _SymbolicSet("other", self._members)
         solver = self._make_solver(one.bounds, other.bounds)
         solver.add(first(one.inside), second(other.inside))
         solver.add([one.inside[member] + other.inside[member] <= 1 for member in self._members])
         if not self._is_satisfiable(solver):
             return None
-        found = (
+        quorums = (
             self._minimize_quorum(one.read_model(solver), first),
             self._minimize_quorum(other.read_model(solver), second),
         )
-        if found[0] & found[1]:
-            raise AssertionError(f"z3 takes {sorted(found[0])} and {sorted(found[1])} for disjoint")
-        return found
+        if quorums[0] & quorums[1]:
+            raise AssertionError(f"z3 takes {sorted(quorums[0])} and {sorted(quorums[1])} for disjoint")
+        return quorums
 
     def find_smallest_quorum(self) -> frozenset[int] | None:
-        """A quorum that is as small as any; of several, the one with the smaller members."""
+        """Return a quorum of minimum size, preferring low member ids, or ``None`` if there is no quorum."""
         quorum = _SymbolicSet("quorum", self._members)
         solver = self._make_solver(quorum.bounds, self._is_quorum(quorum.inside))
         for size in range(len(self._members) + 1):
@@ -137,10 +137,10 @@ class _QuorumSolver:
         return None
 
     def find_minimal_losses(self) -> Iterator[frozenset[int]]:
-        """Every set of members whose loss leaves no quorum, without those that contain another; smaller ones first.
+        """Yield the minimal sets of members whose loss leaves no quorum, in order of size.
 
-        The rest after a loss may be no quorum and yet contain one, where a member counts against its side. So each
-        candidate is put to z3 again, and a quorum that is left keeps it and its like out.
+        The predicate need not be monotone, so survivors that are not a quorum may still contain one. Each candidate
+        is therefore checked with a second query; a surviving quorum excludes all candidates that are disjoint from it.
         """
         lost, quorum = _SymbolicSet("lost", self._members), _SymbolicSet("quorum", self._members)
         candidates = self._make_solver(lost.bounds)
@@ -156,27 +156,29 @@ class _QuorumSolver:
                     yield loss
 
     def _make_solver(self, *constraints: Any) -> z3.Solver:
-        """A solver without the tactics of z3's default one, which turn 31 voters into bits and then take for ever."""
+        """Return a solver without z3's default tactics, whose bit-blasting does not finish for 31 voters."""
         solver = z3.SimpleSolver()
         solver.add(*constraints)
         return solver
 
-    def _is_satisfiable(self, solver: z3.Solver, *more: Any) -> bool:
-        """True if the constraints can be met together; ``solver`` then has the model that z3 found."""
+    def _is_satisfiable(self, solver: z3.Solver, *assumptions: Any) -> bool:
+        """Return whether the solver has a model under ``assumptions``; raise `_UndecidedError` if z3 gives up."""
         if self._deadline is not None:
-            left = self._deadline - time.monotonic()
-            if left <= 0:
+            remaining = self._deadline - time.monotonic()
+            if remaining <= 0:
                 raise _UndecidedError(_TIMEOUT)
-            solver.set("timeout", math.ceil(left * 1000))
-        answer = solver.check(*more)
-        if answer == z3.unknown:
+            solver.set("timeout", math.ceil(remaining * 1000))
+        result = solver.check(*assumptions)
+        if result == z3.unknown:
             late = self._deadline is not None and time.monotonic() >= self._deadline
-            why = solver.reason_unknown()
-            raise _UndecidedError(_TIMEOUT if late else "interrupted" if why == "canceled" else f"z3: {why}")
-        return bool(answer == z3.sat)
+            reason = solver.reason_unknown()
+            raise _UndecidedError(
+                _TIMEOUT if late else "interrupted" if reason == "canceled" else f"z3: {reason}"
+            )
+        return bool(result == z3.sat)
 
     def _minimize_quorum(self, quorum: frozenset[int], is_quorum: IsQuorum | None = None) -> frozenset[int]:
-        """A quorum inside one that z3 found, from which no member can be taken; all by the plain predicate."""
+        """Confirm a quorum with the concrete predicate, then drop members, highest first, while it stays a quorum."""
 
         def contains_quorum(members: frozenset[int]) -> bool:
             return bool(

@@ -1,9 +1,11 @@
-"""Refinement: a model does only what a theory allows. This is a forward simulation, checked edge by edge.
+"""Checks that an executable model refines a theory, by testing a forward simulation on every step in the scope.
 
-A run of the model is followed by a run of the theory. Each step of the model is mapped to steps of the theory, perhaps
-none; their guards must be true, and afterwards the two states must agree. What the theory remembers and the model does
-not (who promised what, the history of an epoch that has ended) is carried along, so what is explored are pairs of
-states. Every state of the theory that is met is held against its invariant and its safety.
+Each step of the model maps to zero or more steps of the theory. Their guards must hold, and the two resulting states
+must agree. The theory has history that the model lacks, such as past promises and the logs of ended epochs, so the
+search explores pairs of a model state and a theory state. Every theory state is also checked against the invariant
+and the safety properties.
+
+A complete search shows refinement only within the model's scope, and only relative to the given mapping.
 """
 
 from __future__ import annotations
@@ -38,54 +40,54 @@ REFINEMENT_PROPERTY = "Refinement"
 
 
 class Refinement(Protocol):
-    """A mapping of the states and steps of a model to those of a theory."""
+    """A refinement mapping from the states and steps of a model to those of a theory."""
 
     def start(self, theory: Theory, scope: Any) -> Structure:
-        """The state of the theory from which `initial_steps` begin."""
+        """Return the theory state from which `initial_steps` start."""
 
     def initial_steps(self, state: Any, /) -> Iterable[tuple[str, ...]]:
-        """The steps of the theory that lead from `start` to an initial state of the model."""
+        """Return the theory steps that lead from `start` to the counterpart of an initial model state."""
 
     def steps(self, before: Any, after: Any, instance: Instance) -> Iterable[tuple[str, ...]]:
-        """The steps of the theory that a step of the model is, each a transition and the names of its arguments."""
+        """Return the theory steps that correspond to a model step, each as a transition name and argument names."""
 
     def differences(self, state: Any, structure: Structure) -> list[str]:
-        """In what a state of the model and one of the theory disagree."""
+        """Describe each way in which a model state and a theory state disagree."""
 
 
 def check_refinement(
     problem: Problem, theory: Theory, refinement: Refinement, edges: int | None = None
 ) -> RefinementResult:
-    """Follow every step of the model, breadth first, to the end, to the first that is wrong, or to a limit.
+    """Check every model step breadth first, until the first violation or a limit.
 
-    The limits are so many ``edges``, which are steps of the model, and the seconds that the problem has.
+    ``edges`` limits the number of model steps; the problem's time limit also applies.
     """
-    check = _RefinementChecker(problem, theory, refinement, edges)
-    return check.run(check.search_breadth_first)
+    checker = _RefinementChecker(problem, theory, refinement, edges)
+    return checker.run(checker.search_breadth_first)
 
 
 def check_refinement_randomly(
     problem: Problem, theory: Theory, refinement: Refinement, edges: int
 ) -> RefinementResult:
-    """Follow random walks through the model for so many steps; they get deeper sooner, and are never complete."""
-    check = _RefinementChecker(problem, theory, refinement, edges)
-    return check.run(lambda: check.walk_randomly(Random(0)))
+    """Check ``edges`` steps of random walks, which reach deep states sooner but can never establish refinement."""
+    checker = _RefinementChecker(problem, theory, refinement, edges)
+    return checker.run(lambda: checker.walk_randomly(Random(0)))
 
 
 def check_refinement_of_run(
     problem: Problem, theory: Theory, refinement: Refinement, root: State, path: Sequence[PathStep]
 ) -> RefinementResult:
-    """Follow one run of the model, to its end or to the first step that is wrong; this is never complete."""
-    check = _RefinementChecker(problem, theory, refinement, None)
-    return check.run(lambda: check.check_run(root, path))
+    """Check the steps of one model run; without a violation the verdict is "incomplete"."""
+    checker = _RefinementChecker(problem, theory, refinement, None)
+    return checker.run(lambda: checker.check_run(root, path))
 
 
+# The value ids of a model state, and the id of a theory state.
 StatePair = tuple["StateIds", int]
-"""a state of the model, by the numbers of its values, and the number of a state of the theory"""
 
 
 class Mismatch(NamedTuple):
-    """A fault of a step: in the terms of the theory, and as a sentence."""
+    """A reason why the theory rejects a step, in the theory's terms and in plain words."""
 
     formal: str
     description: str
@@ -93,21 +95,28 @@ class Mismatch(NamedTuple):
 
 @dataclass(frozen=True)
 class _FailingPath:
+    """A model run whose last step the theory rejects."""
+
     root: State
     path: tuple[PathStep, ...]
-    reasons: tuple[Mismatch, ...]
+    mismatches: tuple[Mismatch, ...]
 
 
 class _RefinementChecker:
+    """Runs a model and a theory in lockstep.
+
+    Each search method returns a `_FailingPath`, or else the reason why it is incomplete; "" means complete.
+    """
+
     def __init__(
         self,
         problem: Problem,
         theory: Theory,
         refinement: Refinement,
-        most_edges: int | None,
+        max_edges: int | None,
     ) -> None:
         self._problem, self._theory, self._refinement = problem, theory, refinement
-        self._max_edges = most_edges
+        self._max_edges = max_edges
         self._memoized = MemoizedEvaluator(problem.evaluator)
         self._before, self._after = DirectAccessor(problem.schema), DirectAccessor(problem.schema)
         self._before_view = problem.schema.build_proxy(ReadOnlyAccessor(self._before))
@@ -123,22 +132,24 @@ class _RefinementChecker:
         self._start_id = self._intern_structure(refinement.start(theory, problem.scope))
 
     def _map_root(self, root: State) -> int:
-        """Return the number of the theory's state that corresponds to an initial state."""
+        """Return the id of the theory state that corresponds to an initial model state."""
         steps = tuple(self._refinement.initial_steps(self._problem.evaluator.load_proxy(root)))
-        reasons, number = self._apply_theory_steps(self._start_id, steps)
-        if reasons:
-            raise UsageError(f"the proved protocol cannot reach an initial state: {reasons[0].description}")
-        return number
+        mismatches, structure_id = self._apply_theory_steps(self._start_id, steps)
+        if mismatches:
+            raise UsageError(
+                f"the proved protocol cannot reach an initial state: {mismatches[0].description}"
+            )
+        return structure_id
 
     def run(self, explore: Callable[[], _FailingPath | str]) -> RefinementResult:
-        """The result of an exploration, which returns a wrong step, the reason why it is not complete, or nothing."""
+        """Run one of the search methods under the problem's limits and build the result."""
         outcome: _FailingPath | str
         try:
             with self._problem.enable_polling(self._measure_progress):
                 outcome = explore()
-        except StopSearch as why:
-            outcome = why.reason
-        wrong = outcome if isinstance(outcome, _FailingPath) else None
+        except StopSearch as stop:
+            outcome = stop.reason
+        failure = outcome if isinstance(outcome, _FailingPath) else None
         return RefinementResult(
             model=self._problem.model.name,
             scope={
@@ -146,30 +157,36 @@ class _RefinementChecker:
             },
             variants=self._problem.variants,
             theory=self._theory.name,
-            verdict="violated" if wrong else "incomplete" if outcome else "holds",
+            verdict="violated" if failure else "incomplete" if outcome else "holds",
             reason=outcome if isinstance(outcome, str) else "",
             edges=self._edges,
             pairs=len(self._parents),
             structures=len(self._structures),
             taken=self._transition_counts,
-            misstep=self._build_violation(wrong) if wrong else None,
+            misstep=self._build_violation(failure) if failure else None,
             seconds=self._problem.seconds,
         )
 
-    def _build_violation(self, wrong: _FailingPath) -> RefinementViolation:
+    def _build_violation(self, failure: _FailingPath) -> RefinementViolation:
+        """Replay a failing path and return it as a violation with a trace."""
         evaluator = self._problem.evaluator
-        states = replay_path(evaluator, wrong.root, wrong.path)
-        reasons, plain = tuple(each.formal for each in wrong.reasons), wrong.reasons[0].description
-        trace = replace(
-            build_trace(evaluator, states, wrong.path), property=REFINEMENT_PROPERTY, clause=plain
+        states = replay_path(evaluator, failure.root, failure.path)
+        mismatches, description = (
+            tuple(item.formal for item in failure.mismatches),
+            failure.mismatches[0].description,
         )
-        if course := build_lifecycle(evaluator, states, trace):
+        trace = replace(
+            build_trace(evaluator, states, failure.path), property=REFINEMENT_PROPERTY, clause=description
+        )
+        if lifecycle := build_lifecycle(evaluator, states, trace):
             words = trace.steps[-1].words
-            trace = replace(trace, followed=course.with_turning_point(len(trace.steps), words, plain, ""))
-        return RefinementViolation(str(wrong.path[-1].instance), reasons, plain, trace)
+            trace = replace(
+                trace, followed=lifecycle.with_turning_point(len(trace.steps), words, description, "")
+            )
+        return RefinementViolation(str(failure.path[-1].instance), mismatches, description, trace)
 
     def search_breadth_first(self) -> _FailingPath | str:
-        """Explore pairs."""
+        """Explore all reachable pairs of a model state and a theory state."""
         roots = self._problem.evaluator.initial
         frontier: deque[StatePair] = deque(
             (self._memoized.intern_state(root), self._map_root(root)) for root in roots
@@ -179,48 +196,52 @@ class _RefinementChecker:
             self._level_sizes.append(len(frontier))
             for _ in range(len(frontier)):
                 pair = frontier.popleft()
-                for step, after, reasons, number in self._expand(*pair):
-                    if reasons:
+                for step, after, mismatches, structure_id in self._expand(*pair):
+                    if mismatches:
                         root, path = self._rebuild_path(pair)
-                        return _FailingPath(root, (*path, step), reasons)
-                    if (after, number) not in self._parents:
-                        self._parents[after, number] = pair, step
-                        frontier.append((after, number))
+                        return _FailingPath(root, (*path, step), mismatches)
+                    if (after, structure_id) not in self._parents:
+                        self._parents[after, structure_id] = pair, step
+                        frontier.append((after, structure_id))
                     self._frontier_size = len(frontier)
                     self._poll()
         return ""
 
     def walk_randomly(self, random: Random) -> _FailingPath | str:
-        """Walk from an initial state until there is no step, again and again."""
+        """Take random walks from an initial to a terminal state, until a violation or a limit."""
         while True:
             root = random.choice(self._problem.evaluator.initial)
-            state, number, path = self._memoized.intern_state(root), self._map_root(root), list[PathStep]()
+            state, structure_id, path = (
+                self._memoized.intern_state(root),
+                self._map_root(root),
+                list[PathStep](),
+            )
             while options := list(self._memoized.successors(state)):
                 step, after = random.choice(options)
                 path.append(step)
                 before, state = state, after
-                reasons, number = self._check_step(
+                mismatches, structure_id = self._check_step(
                     self._memoized.decode_state(before),
                     self._memoized.decode_state(after),
                     step.instance,
-                    number,
+                    structure_id,
                 )
-                if reasons:
-                    return _FailingPath(root, tuple(path), reasons)
+                if mismatches:
+                    return _FailingPath(root, tuple(path), mismatches)
                 self._poll()
 
     def check_run(self, root: State, path: Sequence[PathStep]) -> _FailingPath | str:
-        """Follow a run."""
-        number = self._map_root(root)
+        """Check each step of one model run."""
+        structure_id = self._map_root(root)
         states = replay_path(self._problem.evaluator, root, path)
         for i, step in enumerate(path):
-            reasons, number = self._check_step(states[i], states[i + 1], step.instance, number)
-            if reasons:
-                return _FailingPath(root, tuple(path[: i + 1]), reasons)
+            mismatches, structure_id = self._check_step(states[i], states[i + 1], step.instance, structure_id)
+            if mismatches:
+                return _FailingPath(root, tuple(path[: i + 1]), mismatches)
         return "only one run was followed"
 
     def _poll(self) -> None:
-        """Keep the limits, and let the listener speak."""
+        """Report progress, and raise `StopSearch` if a limit has been reached."""
         if self._max_edges is not None and self._edges >= self._max_edges:
             raise StopSearch(f"the limit of {self._max_edges:,} steps was reached")
         self._problem.poll()
@@ -237,52 +258,52 @@ class _RefinementChecker:
         )
 
     def _expand(
-        self, ids: StateIds, number: int
+        self, ids: StateIds, structure_id: int
     ) -> Iterator[tuple[PathStep, StateIds, tuple[Mismatch, ...], int]]:
-        """The steps of a pair, each with what it leads to, and what is wrong with it."""
+        """Yield each model step from a pair, with the successor, the mismatches and the resulting theory state's id."""
         state = self._memoized.decode_state(ids)
         for step, after in self._memoized.successors(ids):
             yield (
                 step,
                 after,
-                *self._check_step(state, self._memoized.decode_state(after), step.instance, number),
+                *self._check_step(state, self._memoized.decode_state(after), step.instance, structure_id),
             )
 
     def _check_step(
-        self, before: State, after: State, instance: Instance, number: int
+        self, before: State, after: State, instance: Instance, structure_id: int
     ) -> tuple[tuple[Mismatch, ...], int]:
-        """The faults of a step, if it has any, and the number of the state of the theory that it leads to."""
+        """Map a model step to the theory; return its mismatches and the id of the resulting theory state."""
         self._edges += 1
         self._before.values, self._after.values = list(before), list(after)
         steps = tuple(self._refinement.steps(self._before_view, self._after_view, instance))
         for name, *_ in steps:
             self._transition_counts[name] = self._transition_counts.get(name, 0) + 1
-        if (number, steps) not in self._step_cache:
-            self._step_cache[number, steps] = self._apply_theory_steps(number, steps)
-        reasons, reached = self._step_cache[number, steps]
-        if not reasons:
-            differences = self._refinement.differences(self._after_view, self._structures[reached])
-            reasons = tuple(Mismatch(each, each) for each in differences)
-        return reasons, reached
+        if (structure_id, steps) not in self._step_cache:
+            self._step_cache[structure_id, steps] = self._apply_theory_steps(structure_id, steps)
+        mismatches, target_id = self._step_cache[structure_id, steps]
+        if not mismatches:
+            differences = self._refinement.differences(self._after_view, self._structures[target_id])
+            mismatches = tuple(Mismatch(item, item) for item in differences)
+        return mismatches, target_id
 
     def _apply_theory_steps(
-        self, number: int, steps: Iterable[tuple[str, ...]]
+        self, structure_id: int, steps: Iterable[tuple[str, ...]]
     ) -> tuple[tuple[Mismatch, ...], int]:
-        """Take steps of the theory; if one cannot be taken, or leads out of the invariant, say why."""
-        structure = self._structures[number]
+        """Execute theory steps from a state; return any mismatches and the id of the resulting state."""
+        structure = self._structures[structure_id]
         for name, *arguments in steps:
             try:
                 step = resolve_step(self._theory, structure.domain, name, arguments)
             except UsageError:
                 missing = f"the protocol does not have the step {name}({', '.join(arguments)})"
-                return (Mismatch(missing, missing),), number
-            if wrong := _check_guards_and_assertions(self._theory, structure, step):
-                return wrong, number
+                return (Mismatch(missing, missing),), structure_id
+            if failure := _check_guards_and_assertions(self._theory, structure, step):
+                return failure, structure_id
             structure = step.apply_to(structure)
         return tuple(self._check_claims(structure)), self._intern_structure(structure)
 
     def _check_claims(self, structure: Structure) -> list[Mismatch]:
-        """The conjuncts and properties that are false in a state of the theory."""
+        """Return the invariant conjuncts and safety properties that are false; a state seen before is skipped."""
         if self._structure_key(structure) in self._structure_ids:
             return []
         claims = (*self._theory.invariant, *self._theory.safety)
@@ -293,7 +314,7 @@ class _RefinementChecker:
         ]
 
     def _holds(self, claim: NamedFormula, structure: Structure) -> bool:
-        """True if a formula is; states that differ only in relations of which it does not speak share the answer."""
+        """Evaluate a claim, memoized on the values of the relations that it mentions."""
         key = (claim.name, *(structure.relations[name] for name in claim.relations))
         known = self._claim_cache.get(key)
         if known is None:
@@ -305,13 +326,13 @@ class _RefinementChecker:
         return tuple(structure.relations.values())
 
     def _intern_structure(self, structure: Structure) -> int:
-        number = self._structure_ids.setdefault(self._structure_key(structure), len(self._structures))
-        if number == len(self._structures):
+        structure_id = self._structure_ids.setdefault(self._structure_key(structure), len(self._structures))
+        if structure_id == len(self._structures):
             self._structures.append(structure)
-        return number
+        return structure_id
 
     def _rebuild_path(self, pair: StatePair) -> tuple[State, list[PathStep]]:
-        """The initial state and the steps that lead to a pair."""
+        """Return the initial model state and the steps that lead to a pair."""
         path = []
         while (parent := self._parents[pair]) is not None:
             pair, step = parent
@@ -322,19 +343,21 @@ class _RefinementChecker:
 def _check_guards_and_assertions(
     theory: Theory, structure: Structure, step: TheoryStep
 ) -> tuple[Mismatch, ...]:
-    """The guards that keep a step of the theory from being taken, or else the assertions that it breaks."""
+    """Return a mismatch for each false guard of a theory step or, if it is enabled, for each false assertion."""
     transition, names = step.transition, step.name_arguments(structure.domain)
-    shown = step.format_call(structure.domain)
+    call = step.format_call(structure.domain)
 
-    def reason(name: str, formal: str) -> Mismatch:
+    def make_mismatch(name: str, formal: str) -> Mismatch:
         mistake = theory.mistakes.get(name)
         return Mismatch(formal, mistake.format_map(names) if mistake else formal)
 
-    if closed := step.find_false(structure, transition.guards):
-        return tuple(reason(guard, f"{shown} needs “{guard}”: {transition.sentence}") for guard in closed)
+    if false_guards := step.find_false(structure, transition.guards):
+        return tuple(
+            make_mismatch(guard, f"{call} needs “{guard}”: {transition.sentence}") for guard in false_guards
+        )
     broken = step.find_false(structure, transition.assertions)
     return tuple(
-        reason(claim.name, f"{shown} breaks {claim.name}: {claim.sentence}")
+        make_mismatch(claim.name, f"{call} breaks {claim.name}: {claim.sentence}")
         for claim in transition.assertions
         if claim.name in broken
     )

@@ -1,4 +1,4 @@
-"""Results of proofs and refinements, as plain values that reports can show."""
+"""Result types of proofs and refinement checks."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Verdict as Decision
 
 Verdict = Literal["proved", "refuted", "unknown"]
+# The tuples of a relation, with individuals given by name.
 NamedTuples = frozenset[tuple[str, ...]]
 
-# Values of `Judged.reason`; any other value is a message from z3.
+# Values of `ObligationResult.reason`; any other value is a message from z3.
 INTERRUPTED = "interrupted"
 RESOURCE_LIMIT = "resource limit"
 TIMEOUT = "timeout"
@@ -23,7 +24,7 @@ TIMEOUT = "timeout"
 
 @dataclass(frozen=True)
 class ObligationResult:
-    """One obligation, with what became of it; ``reason`` says why it is unknown."""
+    """The verdict on one proof obligation; ``reason`` explains an unknown verdict. The fields are JSON keys."""
 
     stage: str
     claim: str
@@ -31,28 +32,28 @@ class ObligationResult:
     verdict: Verdict
     seconds: float = 0.0
     reason: str = ""
+    # z3 resource units consumed by all attempts.
     resources: int = 0
-    """z3 resource units consumed by all attempts"""
 
 
 @dataclass(frozen=True)
 class Refutation:
     """A finite state in which an obligation fails.
 
-    For a conjunct and a transition it is a counterexample to induction: all conjuncts are true in the state, and after
-    the step one is not. It need not be reachable.
+    For a conjunct and a transition, this is a counterexample to induction: the invariant holds before the step and
+    the conjunct is false after it. The state need not be reachable.
     """
 
     judged: ObligationResult
     step: str
+    # The names of the individuals of each sort, after minimization.
     individuals: Mapping[str, tuple[str, ...]]
-    """by sort, as few of each as was found"""
+    # The argument sorts of each relation.
     domains: Mapping[str, tuple[str, ...]]
-    """for each relation, the sorts of its arguments"""
     before: Mapping[str, NamedTuples]
     after: Mapping[str, NamedTuples]
+    # Variable bindings that falsify the claim, if it is universally quantified.
     false_for: tuple[str, ...]
-    """values for which the claim is false, if it is about all"""
 
     @property
     def size(self) -> Mapping[str, int]:
@@ -62,7 +63,7 @@ class Refutation:
 
 @dataclass(frozen=True)
 class MutantRun:
-    """A concrete run of a mutant: its steps, and what the last of them violates."""
+    """A concrete run of a mutant: its formatted steps, and the properties that the last step violates."""
 
     steps: tuple[str, ...]
     violated: tuple[str, ...]
@@ -70,16 +71,16 @@ class MutantRun:
 
 @dataclass(frozen=True)
 class ProofResult:
-    """The answer: proved only if every obligation that was asked for is."""
+    """The results of the selected obligations of a theory."""
 
     theory: str
     sentence: str
     judged: tuple[ObligationResult, ...]
+    # The number of obligations of the theory, including those that were not selected.
     total: int
-    """the number of obligations there are; fewer may have been asked for"""
     seconds: float
+    # The bound on the number of servers, or None if the proof is unbounded.
     servers: int | None = None
-    """the bound on the number of servers, ``None`` for none"""
     mutant: str = ""
     mutant_sentence: str = ""
     refutation: Refutation | None = None
@@ -97,7 +98,7 @@ class ProofResult:
 
     @property
     def verdict(self) -> Verdict:
-        """The worst that is known: one refuted obligation refutes, and anything undecided is no proof."""
+        """The overall verdict: refuted if any obligation is refuted, proved if all are proved, otherwise unknown."""
         counts = self.counts
         if counts["refuted"]:
             return "refuted"
@@ -106,37 +107,37 @@ class ProofResult:
 
 @dataclass(frozen=True)
 class RefinementViolation:
-    """A step of a model that the theory does not allow, with the run that leads there."""
+    """A model step that the theory does not allow, with the run that leads to it."""
 
     step: str
+    # Why the theory rejects the step, in the theory's terms.
     reasons: tuple[str, ...]
-    """the objections of the theory, in its own terms"""
+    # The first reason, worded for readers who do not know the theory.
     plain: str
-    """the first of the reasons as a sentence for people who do not know the theory"""
+    # Ends with the rejected step.
     trace: Trace
-    """its last step is the wrong one"""
 
 
 @dataclass(frozen=True)
 class RefinementResult:
-    """The verdict on a refinement: ``holds`` only if every step in the scope was seen, and the theory allows each."""
+    """The result of a refinement check, which holds only if the theory allows every model step in the scope."""
 
     model: str
     scope: Mapping[str, object]
     variants: tuple[str, ...]
     theory: str
     verdict: Decision
+    # Why the check is incomplete.
     reason: str
-    """the reason why it is incomplete"""
+    # Model steps checked.
     edges: int
-    """steps of the model that were followed"""
+    # Distinct pairs of a model state and a theory state; 0 if only single runs were checked.
     pairs: int
-    """states of the model, each with a state of the theory; 0 where single runs were followed"""
+    # Distinct theory states, each of which was checked against the invariant and the safety properties.
     structures: int
-    """states of the theory, in each of which every conjunct and property was evaluated"""
+    # How often each transition of the theory was taken.
     taken: Mapping[str, int]
-    """transitions of the theory, each with the number of times it was taken"""
     misstep: RefinementViolation | None
     seconds: float
+    # The model's description, as a noun phrase for reports.
     subject: str = ""
-    """the model that was followed, within a sentence"""

@@ -1,4 +1,4 @@
-"""Obligations as SMT-LIB, for any other solver: each is proved where the answer is ``unsat``."""
+"""Exports obligations as SMT-LIB scripts for other solvers. An obligation is proved if its script is ``unsat``."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.solver import Z3Encoder
 
 
-def format_script(language: Z3Encoder, obligation: Obligation) -> str:
-    """The negation of an obligation as a script of SMT-LIB 2.6."""
-    solver = z3.Solver(ctx=language.context)
-    solver.add(language.build_query(obligation))
+def format_script(encoder: Z3Encoder, obligation: Obligation) -> str:
+    """Return an SMT-LIB 2.6 script that asserts the negation of an obligation."""
+    solver = z3.Solver(ctx=encoder.context)
+    solver.add(encoder.build_query(obligation))
     text = re.sub(r"\(set-info :status .*\)\n|^; .*\n", "", solver.to_smt2(), flags=re.MULTILINE)
-    sentence = f"; {obligation.name}: {obligation.claim.sentence or 'an assertion'}\n"
-    return f"{sentence}; unsat means proved\n; {EXPORT.comment}\n(set-logic UF)\n{text}"
+    heading = f"; {obligation.name}: {obligation.claim.sentence or 'an assertion'}\n"
+    return f"{heading}; unsat means proved\n; {EXPORT.comment}\n(set-logic UF)\n{text}"
 
 
 def make_file_name(number: int, obligation: Obligation) -> str:
-    """A name under which scripts are listed in the order of the proof."""
+    """Return a file name for an obligation's script that sorts in the order of the proof."""
     return f"{number:04}-{obligation.stage.replace(' ', '-')}-{obligation.claim.name}.smt2"

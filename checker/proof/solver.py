@@ -1,4 +1,4 @@
-"""Obligations put to z3. Whatever z3 does not decide is unknown, and unknown is never proved."""
+"""Encodes proof obligations for z3 and solves them. Only ``unsat`` counts as proved."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ Bindings = dict[Variable, Any]
 
 
 class Z3Encoder:
-    """The symbols of a theory in a z3 context; by default in a new one."""
+    """Translates a theory's symbols, formulas and obligations to z3 terms in one context, by default a new one."""
 
     def __init__(self, theory: Theory, context: Any = None) -> None:
         self.theory = theory
@@ -65,7 +65,7 @@ class Z3Encoder:
         self._invariant = [self.encode_formula(conjunct.formula) for conjunct in theory.invariant]
 
     def declare_constant(self, variable: Variable) -> Any:
-        """A symbol for a parameter."""
+        """Return the z3 constant that stands for a transition parameter."""
         return z3.Const(variable.name, self.sorts[variable.sort])
 
     def _declare_bound(self, variable: Variable) -> Any:
@@ -74,6 +74,7 @@ class Z3Encoder:
         return z3.Const(f"{variable.name}!{self._bound_variables}", self.sorts[variable.sort])
 
     def _encode_order_axioms(self) -> list[Any]:
+        """Return totality, antisymmetry and transitivity for each ordered sort."""
         axioms = []
         for sort, at_most in self.orders.items():
             x, y, w = (z3.Const(name, self.sorts[sort]) for name in "xyw")
@@ -84,69 +85,77 @@ class Z3Encoder:
             ]
         return axioms
 
-    def encode_term(self, term: Term, values: Bindings) -> Any:
-        """A term, with these values of its variables."""
+    def encode_term(self, term: Term, bindings: Bindings) -> Any:
+        """Translate a term, replacing its variables by ``bindings``."""
         match term:
             case Variable():
-                return values[term]
+                return bindings[term]
             case Apply(function, arguments):
-                return self.functions[function](*(self.encode_term(a, values) for a in arguments))
+                return self.functions[function](*(self.encode_term(a, bindings) for a in arguments))
         raise TypeError(term)
 
-    def encode_formula(self, formula: Formula, values: Bindings | None = None, reading: Any = None) -> Any:
-        """A formula, with these values of its variables, and relations read in this way."""
-        values, reading = values or {}, reading or self.relations
+    def encode_formula(
+        self, formula: Formula, bindings: Bindings | None = None, interpretation: Any = None
+    ) -> Any:
+        """Translate a formula. ``interpretation`` gives the meaning of each relation; by default the pre-state."""
+        bindings, interpretation = bindings or {}, interpretation or self.relations
 
-        def make(part: Formula) -> Any:
-            return self.encode_formula(part, values, reading)
+        def encode(part: Formula) -> Any:
+            return self.encode_formula(part, bindings, interpretation)
 
         match formula:
             case Atom(relation, arguments):
-                return reading[relation](*(self.encode_term(a, values) for a in arguments))
+                return interpretation[relation](*(self.encode_term(a, bindings) for a in arguments))
             case Equal(left, right):
-                return self.encode_term(left, values) == self.encode_term(right, values)
+                return self.encode_term(left, bindings) == self.encode_term(right, bindings)
             case AtMost(left, right):
-                return self.orders[left.sort](self.encode_term(left, values), self.encode_term(right, values))
+                return self.orders[left.sort](
+                    self.encode_term(left, bindings), self.encode_term(right, bindings)
+                )
             case Not(body):
-                return z3.Not(make(body))
+                return z3.Not(encode(body))
             case And(parts):
-                return z3.And(*map(make, parts)) if parts else z3.BoolVal(True, self.context)
+                return z3.And(*map(encode, parts)) if parts else z3.BoolVal(True, self.context)
             case Or(parts):
-                return z3.Or(*map(make, parts)) if parts else z3.BoolVal(False, self.context)
+                return z3.Or(*map(encode, parts)) if parts else z3.BoolVal(False, self.context)
             case Implies(premise, conclusion):
-                return z3.Implies(make(premise), make(conclusion))
+                return z3.Implies(encode(premise), encode(conclusion))
             case Iff(left, right):
-                return make(left) == make(right)
+                return encode(left) == encode(right)
             case Quantified(universal, variables, body):
                 bound = [self._declare_bound(v) for v in variables]
-                inner = self.encode_formula(body, values | dict(zip(variables, bound, strict=True)), reading)
+                inner = self.encode_formula(
+                    body, bindings | dict(zip(variables, bound, strict=True)), interpretation
+                )
                 return (z3.ForAll if universal else z3.Exists)(bound, inner)
         raise TypeError(formula)
 
-    def interpret_post_state(self, updates: Mapping[Relation, Update], values: Bindings) -> Any:
-        """The reading of relations after a step: the updated ones as their updates say, and the rest as before."""
+    def interpret_post_state(self, updates: Mapping[Relation, Update], bindings: Bindings) -> Any:
+        """Return an interpretation of all relations after a step, expressed in terms of the pre-state."""
         return {
-            r: self._interpret_update(updates[r], values) if r in updates else f
+            r: self._interpret_update(updates[r], bindings) if r in updates else f
             for r, f in self.relations.items()
         }
 
-    def _interpret_update(self, update: Update, values: Bindings) -> Callable[..., Any]:
+    def _interpret_update(self, update: Update, bindings: Bindings) -> Callable[..., Any]:
+        """Return a function that encodes whether a tuple is in the relation after an update."""
+
         def read(*arguments: Any) -> Any:
             given = {v: x for v, x in zip(update.pattern, arguments, strict=True) if v in update.free}
             matches = [
-                self.encode_term(term, values) == x
+                self.encode_term(term, bindings) == x
                 for term, x in zip(update.pattern, arguments, strict=True)
                 if term not in update.free
             ]
-            inside = self.encode_formula(update.value, values | given)
+            new_value = self.encode_formula(update.value, bindings | given)
             if not matches:
-                return inside
-            return z3.If(z3.And(*matches), inside, self.relations[update.relation](*arguments))
+                return new_value
+            return z3.If(z3.And(*matches), new_value, self.relations[update.relation](*arguments))
 
         return read
 
     def encode_size_bound(self, sort: Sort, count: int) -> Any:
-        """A sort has so many individuals, or fewer."""
+        """Return the constraint that a sort has at most ``count`` individuals."""
         names = [z3.Const(f"{sort.name}_{i}", self.sorts[sort]) for i in range(count)]
         x = z3.Const("x", self.sorts[sort])
         return z3.ForAll([x], z3.Or([x == name for name in names]))
@@ -164,39 +173,41 @@ class Z3Encoder:
         return query
 
     def encode_premise(self, obligation: Obligation) -> list[Any]:
-        """The premise of an obligation: the axioms and, but for initial states, the invariant, guards and lemmas."""
+        """Return an obligation's assumptions: the axioms and, except initially, the invariant, guards and lemmas."""
         if obligation.stage == INITIAL_STAGE:
             return self.axioms
         premise = [*self.axioms, *self._invariant]
         step = obligation.transition
         if step is not None:
-            values = self.declare_parameters(step)
-            premise.append(self.encode_formula(step.guard, values))
+            bindings = self.declare_parameters(step)
+            premise.append(self.encode_formula(step.guard, bindings))
             if (
                 obligation.in_post_state
             ):  # the assertions are obligations of their own, and so may be used as lemmas
-                premise += [self.encode_formula(lemma.formula, values) for lemma in step.assertions]
+                premise += [self.encode_formula(lemma.formula, bindings) for lemma in step.assertions]
         return premise
 
     def encode_claim(self, obligation: Obligation) -> Any:
-        """The conclusion, which must follow from the premise."""
+        """Return an obligation's conclusion, evaluated in the initial state, the pre-state or the post-state."""
         step = obligation.transition
         if obligation.stage == INITIAL_STAGE:
             return self.encode_formula(obligation.claim.formula, {}, self._interpret_initial_state())
         if step is None:
             return self.encode_formula(obligation.claim.formula)
-        values = self.declare_parameters(step)
-        reading = self.interpret_post_state(step.updates, values) if obligation.in_post_state else None
-        return self.encode_formula(obligation.claim.formula, values, reading)
+        bindings = self.declare_parameters(step)
+        interpretation = (
+            self.interpret_post_state(step.updates, bindings) if obligation.in_post_state else None
+        )
+        return self.encode_formula(obligation.claim.formula, bindings, interpretation)
 
     def _interpret_initial_state(self) -> Any:
-        """The reading of relations in the initial state: empty, unless they never change or start otherwise."""
+        """Return the initial interpretation: a relation is empty unless it is rigid or has an initial update."""
         empty = {r: (lambda *_: z3.BoolVal(False, self.context)) for r in self.relations if not r.rigid}
         given = {u.relation: self._interpret_update(u, {}) for u in self.theory.initially}
         return {**self.relations, **empty, **given}
 
     def declare_parameters(self, step: Transition) -> Bindings:
-        """Symbols for the parameters of a transition."""
+        """Bind each parameter of a transition to a z3 constant."""
         return {v: self.declare_constant(v) for v in step.parameters}
 
 
@@ -215,19 +226,19 @@ class Budget:
 
 @dataclass(frozen=True)
 class SolverResult:
-    """The verdict of z3 on an obligation, and the model it found against it."""
+    """The outcome of one solver call, with z3's model if the obligation is refuted."""
 
     verdict: Verdict
     seconds: float
     reason: str = ""
+    # Belongs to the z3 context of the solver call.
     model: Any = None
-    """belongs to the z3 context of the solver call"""
+    # Resource units consumed, as counted by z3's rlimit.
     resources: int = 0
-    """resource units consumed, as counted by z3's rlimit"""
 
 
 def solve(
-    language: Z3Encoder,
+    encoder: Z3Encoder,
     obligation: Obligation,
     budget: Budget,
     seed: int = 0,
@@ -244,22 +255,22 @@ def solve(
         context = z3.Context()
         # Unlike z3.Solver, this solver runs no tactics, some of which have their own timeouts.
         solver = z3.SimpleSolver(ctx=context)
-        # An interruption is Python's to handle: z3 would forget one that comes as it finds its answer.
+        # Leave Ctrl-C to Python: z3 would lose an interrupt that arrives just as it finds its answer.
         solver.set("random_seed", seed, "ctrl_c", False)
         if budget.seconds is None:
             solver.set("rlimit", budget.rlimit)
         else:
             solver.set("timeout", max(1, int(budget.seconds * 1000)))
-        solver.add(language.build_query(obligation, bounds).translate(context))
-        answer = solver.check()
+        solver.add(encoder.build_query(obligation, bounds).translate(context))
+        result = solver.check()
         resources = getattr(solver.statistics(), "rlimit_count", 0)
-        if answer == z3.unknown:
+        if result == z3.unknown:
             reason = _explain_unknown(solver.reason_unknown(), budget, resources)
-        elif answer == z3.sat:
+        elif result == z3.sat:
             model = solver.model()
-    except z3.Z3Exception as error:  # out of memory, for one
-        answer, reason = z3.unknown, str(error)
-    verdict: Verdict = "proved" if answer == z3.unsat else "refuted" if answer == z3.sat else "unknown"
+    except z3.Z3Exception as error:  # for example, out of memory
+        result, reason = z3.unknown, str(error)
+    verdict: Verdict = "proved" if result == z3.unsat else "refuted" if result == z3.sat else "unknown"
     return SolverResult(verdict, time.monotonic() - started, reason, model, resources)
 
 

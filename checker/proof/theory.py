@@ -1,9 +1,8 @@
-"""A protocol in first-order logic: relations, transitions, an invariant, and the safety that follows from it.
+"""A protocol as a first-order transition system, with an inductive invariant and the safety properties it implies.
 
-A transition is a Python function that is run once, with a variable for each parameter. It states guards, asserts what
-must be true wherever it can be taken, and says which relations are different afterwards. What it does not mention
-stays. So a step needs no frame conditions, and the weakest precondition of a formula is the formula itself, with each
-relation read as what it is after the step.
+A transition is a Python function that runs once, on symbolic parameters, and declares guards, assertions and updates.
+Relations without an update keep their value, so no frame conditions are needed. The weakest precondition of a formula
+is obtained by substituting the updates for the relations.
 """
 
 from __future__ import annotations
@@ -32,9 +31,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Update:
-    """A relation after a step: at the places that match, a formula; elsewhere what it was.
+    """An assignment to a relation: a tuple that matches ``pattern`` is in the relation iff ``value`` holds.
 
-    A place is given by a term for each argument; ``free`` are the variables among them that stand for any individual.
+    ``free`` lists the variables of the pattern that match any individual. Other tuples are unchanged.
     """
 
     relation: Relation
@@ -45,7 +44,7 @@ class Update:
 
 @dataclass(frozen=True)
 class NamedFormula:
-    """A formula with its name, and why it is there."""
+    """A guard, assertion, axiom, conjunct or safety property, with its description and rationale."""
 
     name: str
     formula: Formula
@@ -54,12 +53,12 @@ class NamedFormula:
 
     @cached_property
     def relations(self) -> tuple[str, ...]:
-        """The names of the relations that the formula speaks of."""
+        """The sorted names of the relations that occur in the formula."""
         return tuple(sorted({relation.name for relation in find_relations(self.formula)}))
 
 
 class TransitionBuilder:
-    """The guards, assertions and updates that the function of a transition states."""
+    """Collects the guards, assertions and updates that a transition's function declares."""
 
     def __init__(self, parameters: tuple[Variable, ...]) -> None:
         self.parameters = parameters
@@ -68,31 +67,34 @@ class TransitionBuilder:
         self.updates: dict[Relation, Update] = {}
 
     def require(self, name: str, formula: Formula) -> None:
-        """A guard, with a name by which a mutant can leave it out."""
+        """Add a guard. A mutant can remove it by ``name``."""
         self.guards.append(NamedFormula(name, formula))
 
     def ensure(self, name: str, formula: Formula, sentence: str) -> None:
-        """An assertion, which must be true whenever the guards are: a property of the step, which is proved."""
+        """Add an assertion, which must be proved from the invariant and the guards."""
         self.assertions.append(NamedFormula(name, formula, sentence))
 
-    def insert(self, relation: Relation, *place: Term) -> None:
-        """The relation holds at this place from now on."""
-        self.assign(relation, *place, value=TRUE)
+    def insert(self, relation: Relation, *pattern: Term) -> None:
+        """Add the tuples that match ``pattern`` to a relation."""
+        self.assign(relation, *pattern, value=TRUE)
 
-    def assign(self, relation: Relation, *place: Term, value: Formula) -> None:
-        """The relation becomes ``value``, read before the step, at the places that match."""
+    def assign(self, relation: Relation, *pattern: Term, value: Formula) -> None:
+        """Set the tuples that match ``pattern`` to ``value``, which is evaluated in the pre-state.
+
+        Variables of the pattern that are not parameters match any individual.
+        """
         if relation in self.updates or relation.rigid:
             raise TypeError(f"{relation.name} is changed twice in one step, or never changes")
-        relation(*place)  # checks the sorts
-        free = tuple(term for term in place if isinstance(term, Variable) and term not in self.parameters)
+        relation(*pattern)  # checks the sorts
+        free = tuple(term for term in pattern if isinstance(term, Variable) and term not in self.parameters)
         if len(set(free)) < len(free):
             raise TypeError(f"{relation.name}: a free variable stands for one argument")
-        self.updates[relation] = Update(relation, place, value, free)
+        self.updates[relation] = Update(relation, pattern, value, free)
 
 
 @dataclass(frozen=True)
 class Transition:
-    """A transition, with its parameters as variables."""
+    """A parameterized action of a theory: guards, assertions and simultaneous updates."""
 
     name: str
     sentence: str
@@ -103,18 +105,18 @@ class Transition:
 
     @property
     def guard(self) -> Formula:
-        """All guards."""
+        """The conjunction of all guards."""
         return And(tuple(guard.formula for guard in self.guards))
 
 
 def split_docstring(function: Callable[..., object]) -> tuple[str, str]:
-    """The first paragraph of a docstring and the rest, each on one line."""
+    """Return the first paragraph of a function's docstring and the remainder, each joined into one line."""
     first, _, rest = (inspect.getdoc(function) or "").partition("\n\n")
     return " ".join(first.split()), " ".join(rest.split())
 
 
 def build_transition(function: Callable[..., None], parameters: Mapping[str, Variable]) -> Transition:
-    """The transition that a function describes; its parameters, by their names, after the step itself."""
+    """Run ``function`` on a `TransitionBuilder` and the variables that its other parameters name."""
     _, *names = inspect.signature(function).parameters
     variables = tuple(parameters[name] for name in names)
     step = TransitionBuilder(variables)
@@ -131,9 +133,9 @@ def build_transition(function: Callable[..., None], parameters: Mapping[str, Var
 
 @dataclass(frozen=True)
 class Theory:
-    """A protocol, what is assumed of its surroundings, and what is claimed.
+    """A first-order transition system with its axioms, inductive invariant and safety properties.
 
-    The relations are empty in the initial state, except where ``initially`` says otherwise.
+    A relation is initially empty unless it is rigid or ``initially`` assigns it.
     """
 
     name: str
@@ -146,17 +148,17 @@ class Theory:
     transitions: Mapping[str, Transition]
     invariant: tuple[NamedFormula, ...] = ()
     safety: tuple[NamedFormula, ...] = ()
+    # By guard or assertion name: a message for when it is false, with parameter names in braces.
     mistakes: Mapping[str, str] = field(default_factory=dict)
-    """guards and assertions by name, each with what is wrong without it; parameters are in braces"""
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """A deliberate change of a theory: guards or axioms left out, transitions replaced.
+    """A deliberate change to a theory that removes guards or axioms or replaces transitions.
 
-    ``refutes`` names the safety property that a run of the mutant violates; empty for a harmless one, which is proved
-    like the protocol. ``script`` is that run, each step a transition and the names of its arguments; ``quorums`` are
-    those of the ensemble it runs in, where they are not the usual ones.
+    ``refutes`` names the safety property that the mutant violates; it is empty if the mutant is harmless and can still
+    be proved. ``script`` is the violating run, each step a transition name followed by argument names. ``quorums``
+    overrides the default quorums of the ensemble in which the script runs.
     """
 
     name: str
@@ -170,7 +172,7 @@ class Mutant:
     replaced: tuple[Transition, ...] = ()
 
     def apply(self, theory: Theory) -> Theory:
-        """The theory with this change."""
+        """Return a copy of ``theory`` with the mutation applied."""
         transitions = dict(theory.transitions)
         for changed in self.replaced:
             if changed.name not in transitions:

@@ -1,159 +1,177 @@
-/* The methods of `Core` by which a search is saved between two phases, and taken up again. */
+/* The methods of `Core` that save and restore a search between phases.
+ *
+ * A checkpoint has three parts: the tuple from dump, the frontier from write_frontier and the raw visited set from
+ * visited_memory. Their layout is a file format (native_engine/persistence/checkpoint.py).
+ */
 #include "bindings/module.h"
 
 #include <stdlib.h>
 
-#define PIECE 4096 /* states of the frontier that are read at a time */
+#define READ_BATCH_STATES 4096 /* frontier states per call of read() */
 
-/* The value ids of the rows of a block from one on, as bytes. */
-PyObject *rows_from(const Block *block, u32 first) {
-    size_t row = block->components * sizeof(u32);
-    return PyBytes_FromStringAndSize((const char *)row_ids(block, first), (Py_ssize_t)((block->count - first) * row));
+/* Returns the value ids of a block's rows from `first` on, as bytes. */
+PyObject *rows_to_bytes(const Block *block, u32 first) {
+    size_t row_bytes = block->field_count * sizeof(u32);
+    return PyBytes_FromStringAndSize((const char *)row_ids(block, first),
+                                     (Py_ssize_t)((block->row_count - first) * row_bytes));
 }
 
-/* All of a search but frontier and keys, as `load` takes it: rows by block, the number of states left of the level and
- * found of the next, what was not known, the layout of exact keys, their words and number, and the counters. */
-PyObject *Core_dump(Object *self, PyObject *Py_UNUSED(unused)) {
+/* Returns the tuple that `load` takes: the rows of each block; the number of unexpanded states in the current level
+ * and of states in the next; the unresolved misses; the layout and word count of the keys; the count and capacity of
+ * the visited set; the fire counts; and the other counters. */
+PyObject *Core_dump(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
-    if (core->out_of_memory) return PyErr_NoMemory(); /* and states are missing */
-    PyObject *blocks = PyList_New(core->blocks);
-    for (u32 b = 0; blocks && b < core->blocks; b++) PyList_SetItem(blocks, b, rows_from(&core->block[b], 0));
+    if (core->out_of_memory) return PyErr_NoMemory(); /* states were dropped, so a checkpoint would be unsound */
+    PyObject *blocks = PyList_New(core->block_count);
+    for (u32 b = 0; blocks && b < core->block_count; b++) PyList_SetItem(blocks, b, rows_to_bytes(&core->blocks[b], 0));
     if (!blocks) return NULL;
     u64 counts[2] = {0, 0};
-    for (u32 i = 0; i < core->unit_count; i++) counts[0] += core->units[i].to - core->units[i].from;
-    for (Chunk *chunk = core->following; chunk; chunk = chunk->next) counts[1] += chunk->count;
-    const Buffer *found = &core->worker[0].misses;
-    size_t item = miss_size(core), left = (core->pending.count - core->pending_at) * item, more = found->count * item;
-    PyObject *misses = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(left + more));
+    for (u32 i = 0; i < core->unit_count; i++) counts[0] += core->units[i].end - core->units[i].begin;
+    for (FrontierChunk *chunk = core->next_chunks; chunk; chunk = chunk->next) counts[1] += chunk->count;
+    const Buffer *unqueued = &core->workers[0].misses;
+    size_t item_bytes = miss_size(core),
+           pending_bytes = (core->pending_misses.count - core->pending_index) * item_bytes,
+           unqueued_bytes = unqueued->count * item_bytes;
+    PyObject *misses = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(pending_bytes + unqueued_bytes));
     if (!misses) return NULL;
-    if (left) memcpy(PyBytes_AsString(misses), core->pending.items + core->pending_at * item, left);
-    if (more) memcpy(PyBytes_AsString(misses) + left, found->items, more);
+    if (pending_bytes)
+        memcpy(PyBytes_AsString(misses), core->pending_misses.items + core->pending_index * item_bytes, pending_bytes);
+    if (unqueued_bytes) memcpy(PyBytes_AsString(misses) + pending_bytes, unqueued->items, unqueued_bytes);
     PyObject *layout = PyList_New(0);
-    for (u32 b = 0; layout && b < core->blocks; b++)
-        append(&layout, Py_BuildValue("III", core->width[b], core->word[b], core->shift[b]));
-    Counters sum = counters(core);
+    for (u32 b = 0; layout && b < core->block_count; b++)
+        list_append_steal(&layout, Py_BuildValue("III", core->key_width[b], core->key_word[b], core->key_shift[b]));
+    Counters sum = sum_counters(core);
     return Py_BuildValue("NKKNNIKKN(KKKKK)", blocks, counts[0], counts[1], misses, layout, core->key_words,
-                         (u64)core->seen.count, (u64)core->seen.capacity, Core_fired(self, NULL), sum.generated,
-                         sum.terminal, sum.deadlocks, sum.orbit_states, core->current_count);
+                         (u64)core->visited.count, (u64)core->visited.capacity, Core_fire_counts(self, NULL),
+                         sum.generated, sum.terminal, sum.deadlocks, sum.orbit_states, core->current_level_size);
 }
 
-static bool write_states(const Core *core, Unit unit, PyObject *write) {
-    size_t count = unit.to - unit.from;
-    PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(count * core->blocks * sizeof(u32)));
+static bool write_states(const Core *core, WorkUnit unit, PyObject *write) {
+    size_t count = unit.end - unit.begin;
+    PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(count * core->block_count * sizeof(u32)));
     for (size_t i = 0; bytes && i < count; i++)
-        state_rows(core, unit.chunk, unit.from + (u32)i, (u32 *)(void *)PyBytes_AsString(bytes) + i * core->blocks);
+        chunk_read_state(core, unit.chunk, unit.begin + (u32)i,
+                         (u32 *)(void *)PyBytes_AsString(bytes) + i * core->block_count);
     PyObject *written = PyObject_CallFunction(write, "N", bytes);
     Py_XDECREF(written);
     return written;
 }
 
-/* Gives the rows of the states that `dump` counts to a function, piece by piece: there may be no memory for a copy. */
-PyObject *Core_write_frontier(Object *self, PyObject *write) {
+/* Passes the row ids of the states that `dump` counts to `write`. It does so piecewise, because there may be no
+ * memory for a copy of the frontier. */
+PyObject *Core_write_frontier(CoreObject *self, PyObject *write) {
     const Core *core = &self->core;
     for (u32 i = 0; i < core->unit_count; i++)
         if (!write_states(core, core->units[i], write)) return NULL;
-    for (Chunk *chunk = core->following; chunk; chunk = chunk->next)
-        if (!write_states(core, (Unit){chunk, 0, chunk->count}, write)) return NULL;
+    for (FrontierChunk *chunk = core->next_chunks; chunk; chunk = chunk->next)
+        if (!write_states(core, (WorkUnit){chunk, 0, chunk->count}, write)) return NULL;
     Py_RETURN_NONE;
 }
 
-/* Makes so many states, as `read` gives them, the next level; false when they make no sense. */
+/* Reads `count` states into the next level, each with all transitions in its mask. Returns false if the data is
+ * invalid. */
 static bool read_states(Core *core, u64 count, PyObject *read) {
-    Worker *worker = &core->worker[0];
-    bool good = true;
+    Worker *worker = &core->workers[0];
+    bool valid = true;
     worker->new_states = count;
-    for (u64 piece; good && (piece = count < PIECE ? count : PIECE); count -= piece) {
-        Py_ssize_t size = (Py_ssize_t)(piece * core->blocks * sizeof(u32));
+    for (u64 batch; valid && (batch = count < READ_BATCH_STATES ? count : READ_BATCH_STATES); count -= batch) {
+        Py_ssize_t size = (Py_ssize_t)(batch * core->block_count * sizeof(u32));
         PyObject *bytes = PyObject_CallFunction(read, "n", size);
-        good = bytes && PyBytes_Size(bytes) == size;
-        for (u64 i = 0; good && i < piece; i++) {
-            worker_load(worker, (const u32 *)(void *)PyBytes_AsString(bytes) + i * core->blocks);
-            for (u32 b = 0; b < core->blocks; b++) good &= worker->loaded[b] < core->block[b].count;
-            frontier_append(worker, &worker->loaded, 1);
+        valid = bytes && PyBytes_Size(bytes) == size;
+        for (u64 i = 0; valid && i < batch; i++) {
+            worker_load(worker, (const u32 *)(void *)PyBytes_AsString(bytes) + i * core->block_count);
+            for (u32 b = 0; b < core->block_count; b++) valid &= worker->current[b] < core->blocks[b].row_count;
+            frontier_append(worker, &worker->current, 1);
         }
         Py_XDECREF(bytes);
     }
-    return good;
+    return valid;
 }
 
-/* The memory of the seen table, to be written to a file or read from one; valid until the search goes on. */
-PyObject *Core_slots(Object *self, PyObject *Py_UNUSED(unused)) {
-    return PyMemoryView_FromMemory((char *)self->core.seen.slots, (Py_ssize_t)seen_bytes(&self->core.seen), PyBUF_WRITE);
+/* Returns a writable view of the visited set's buckets, valid until the search continues. */
+PyObject *Core_visited_memory(CoreObject *self, PyObject *Py_UNUSED(unused)) {
+    return PyMemoryView_FromMemory((char *)self->core.visited.buckets, (Py_ssize_t)visited_bytes(&self->core.visited),
+                                   PyBUF_WRITE);
 }
 
-/* Puts the misses of a checkpoint back; false when they make no sense. */
-static bool take_misses(Core *core, const Py_buffer *misses) {
-    size_t item = miss_size(core);
-    for (size_t at = 0; at + item <= (size_t)misses->len; at += item) {
-        Miss *miss = buffer_push(core, &core->pending, item);
-        memcpy(miss, (const u8 *)misses->buf + at, item);
-        u32 instances = miss->kind == MISS_TRANSITION ? core->transitions : miss->kind == MISS_PREDICATE ? core->predicates : 2;
+/* Queues the misses of a checkpoint. Returns false if they are invalid. */
+static bool restore_misses(Core *core, const Py_buffer *misses) {
+    size_t item_bytes = miss_size(core);
+    for (size_t offset = 0; offset + item_bytes <= (size_t)misses->len; offset += item_bytes) {
+        Miss *miss = buffer_push(core, &core->pending_misses, item_bytes);
+        memcpy(miss, (const u8 *)misses->buf + offset, item_bytes);
+        u32 instances = miss->kind == MISS_TRANSITION  ? core->transition_count
+                        : miss->kind == MISS_PREDICATE ? core->predicate_count
+                                                       : 2;
         if (miss->kind > MISS_TERMINAL || miss->instance >= instances) return false;
-        for (u32 b = 0; b < core->blocks; b++)
-            if (miss->rows[b] >= core->block[b].count) return false;
+        for (u32 b = 0; b < core->block_count; b++)
+            if (miss->rows[b] >= core->blocks[b].row_count) return false;
     }
-    return (size_t)misses->len % item == 0;
+    return (size_t)misses->len % item_bytes == 0;
 }
 
-/* Takes up a search that was dumped, with its rows in their old order. The keys follow through slots. */
-PyObject *Core_load(Object *self, PyObject *args) {
+/* Restores a dumped search into a core that already has the tables. Rows are interned in their original order, so
+ * they keep their ids. The caller then fills the visited set through visited_memory. */
+PyObject *Core_load(CoreObject *self, PyObject *args) {
     PyObject *blocks, *layout, *fired, *read;
     Py_buffer misses;
-    unsigned long long current, following, memory_limit, states, capacity, generated, terminal, deadlocks, orbit_states, level;
-    unsigned words;
-    if (!PyArg_ParseTuple(args, "(OKKy*OIKKO(KKKKK))OK", &blocks, &current, &following, &misses, &layout, &words,
-                          &states, &capacity, &fired, &generated, &terminal, &deadlocks, &orbit_states, &level,
-                          &read, &memory_limit))
+    unsigned long long current_count, next_count, memory_limit, states, capacity, generated, terminal, deadlocks,
+        orbit_states, level_size;
+    unsigned key_words;
+    if (!PyArg_ParseTuple(args, "(OKKy*OIKKO(KKKKK))OK", &blocks, &current_count, &next_count, &misses, &layout,
+                          &key_words, &states, &capacity, &fired, &generated, &terminal, &deadlocks, &orbit_states,
+                          &level_size, &read, &memory_limit))
         return NULL;
     Core *core = &self->core;
-    bool good = true;
+    bool valid = true;
     core->memory_limit = memory_limit;
-    if (!core->rooted) core_root(core);
-    for (u32 b = 0; b < core->blocks && good; b++) {
-        Block *block = &core->block[b];
+    if (!core->roots_assigned) assign_tree_roots(core);
+    for (u32 b = 0; b < core->block_count && valid; b++) {
+        Block *block = &core->blocks[b];
         PyObject *bytes = PySequence_GetItem(blocks, b);
         char *data;
         Py_ssize_t size;
-        good = bytes && !PyBytes_AsStringAndSize(bytes, &data, &size) && size % (Py_ssize_t)(block->components * sizeof(u32)) == 0;
-        u32 count = good ? (u32)((size_t)size / (block->components * sizeof(u32))) : 0;
-        for (u32 row = 0; row < count && good; row++) {
-            const u32 *ids = (const u32 *)(void *)(data + (size_t)row * block->components * sizeof(u32));
-            for (u32 i = 0; i < block->components; i++) good &= ids[i] < core->component[block->member[i]].count;
-            good = good && row_intern(core, b, ids, true) == row;
+        valid = bytes && !PyBytes_AsStringAndSize(bytes, &data, &size) &&
+                size % (Py_ssize_t)(block->field_count * sizeof(u32)) == 0;
+        u32 count = valid ? (u32)((size_t)size / (block->field_count * sizeof(u32))) : 0;
+        for (u32 row = 0; row < count && valid; row++) {
+            const u32 *ids = (const u32 *)(void *)(data + (size_t)row * block->field_count * sizeof(u32));
+            for (u32 i = 0; i < block->field_count; i++) valid &= ids[i] < core->fields[block->fields[i]].value_count;
+            valid = valid && row_intern(core, b, ids, true) == row;
         }
         Py_XDECREF(bytes);
     }
-    core->key_words = words;
-    for (u32 b = 0; b < core->blocks && good; b++) {
+    core->key_words = key_words;
+    for (u32 b = 0; b < core->block_count && valid; b++) {
         PyObject *entry = PySequence_GetItem(layout, b);
-        good = entry && PyArg_ParseTuple(entry, "III", &core->width[b], &core->word[b], &core->shift[b]) &&
-               core->width[b] < 32 && core->shift[b] < 63 &&
-               core->word[b] + (core->shift[b] + core->width[b] > 63) < words;
+        valid = entry && PyArg_ParseTuple(entry, "III", &core->key_width[b], &core->key_word[b], &core->key_shift[b]) &&
+                core->key_width[b] < 32 && core->key_shift[b] < 63 &&
+                core->key_word[b] + (core->key_shift[b] + core->key_width[b] > 63) < key_words;
         Py_XDECREF(entry);
     }
-    good = good && words >= 2 && words <= (core->store == STORE_EXACT ? key_room(core) : 2);
-    if (good) open_workers(core);
+    valid = valid && key_words >= 2 && key_words <= (core->store == STORE_EXACT ? max_key_words(core) : 2);
+    if (valid) reset_workers(core);
     Py_ssize_t transitions = 0;
-    int64_t *counts = good ? numbers(fired, &transitions) : NULL;
-    good = counts && transitions == (Py_ssize_t)core->transitions && take_misses(core, &misses);
-    if (good && !(good = seen_open(core, capacity))) PyErr_NoMemory();
-    if (good) {
-        core->seen.count = states;
-        Worker *worker = &core->worker[0];
-        for (u32 t = 0; t < core->transitions; t++) worker->fired[t] = (u64)counts[t];
+    int64_t *counts = valid ? parse_int64_array(fired, &transitions) : NULL;
+    valid = counts && transitions == (Py_ssize_t)core->transition_count && restore_misses(core, &misses);
+    if (valid && !(valid = visited_open(core, capacity))) PyErr_NoMemory();
+    if (valid) {
+        core->visited.count = states;
+        Worker *worker = &core->workers[0];
+        for (u32 t = 0; t < core->transition_count; t++) worker->fired[t] = (u64)counts[t];
         worker->generated = generated;
         worker->terminal = terminal;
         worker->deadlocks = deadlocks;
         worker->orbit_states = orbit_states;
-        good = read_states(core, current, read);
-        next_level(core);
-        good = good && read_states(core, following, read);
-        core->current_count = level;
-        rows_refresh(core);
+        valid = read_states(core, current_count, read);
+        advance_level(core);
+        valid = valid && read_states(core, next_count, read);
+        core->current_level_size = level_size;
+        refresh_derived_tables(core);
     }
     free(counts);
     PyBuffer_Release(&misses);
-    if (!good) {
+    if (!valid) {
         if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "inconsistent checkpoint");
         return NULL;
     }

@@ -1,14 +1,19 @@
-/* The Python type `Core`: teaching, running, asking. Everything here holds the interpreter lock except run() and
- * simulate(), which release it and touch no Python object meanwhile. */
+/* The extension module and its type `Core`. _core.pyi documents the methods.
+ *
+ * Only run() and simulate() release the GIL; they touch no Python object until they have reacquired it.
+ */
 #include "bindings/module.h"
 
 #include "liveness/graph.h"
 
 #include <stdlib.h>
 
-/* ---- arguments ---- */
+/* The codes in the `kinds` argument. A step property is passed as an invariant. */
+enum { PREDICATE_INVARIANT, PREDICATE_GOAL, PREDICATE_FINAL, PREDICATE_LIVENESS };
 
-int64_t *numbers(PyObject *sequence, Py_ssize_t *count) {
+/* ---- Argument conversion ---- */
+
+int64_t *parse_int64_array(PyObject *sequence, Py_ssize_t *count) {
     PyObject *items = PySequence_Tuple(sequence);
     if (!items) return NULL;
     *count = PyTuple_Size(items);
@@ -24,8 +29,8 @@ int64_t *numbers(PyObject *sequence, Py_ssize_t *count) {
     return result;
 }
 
-u32 *small_numbers(PyObject *sequence, Py_ssize_t *count) {
-    int64_t *wide = numbers(sequence, count);
+u32 *parse_u32_array(PyObject *sequence, Py_ssize_t *count) {
+    int64_t *wide = parse_int64_array(sequence, count);
     u32 *result = wide ? malloc((size_t)(*count + 1) * sizeof *result) : NULL;
     for (Py_ssize_t i = 0; result && i < *count; i++) {
         result[i] = (u32)wide[i];
@@ -38,13 +43,13 @@ u32 *small_numbers(PyObject *sequence, Py_ssize_t *count) {
     return result;
 }
 
-bool in_range(Py_ssize_t value, size_t end, const char *what) {
+bool check_index(Py_ssize_t value, size_t end, const char *description) {
     if (value >= 0 && (size_t)value < end) return true;
-    PyErr_Format(PyExc_ValueError, "no such %s: %zd", what, value);
+    PyErr_Format(PyExc_ValueError, "no such %s: %zd", description, value);
     return false;
 }
 
-void append(PyObject **list, PyObject *item) {
+void list_append_steal(PyObject **list, PyObject *item) {
     if (!item || PyList_Append(*list, item)) Py_CLEAR(*list);
     Py_XDECREF(item);
 }
@@ -55,285 +60,292 @@ void free_object(PyObject *self) {
     Py_DECREF(type);
 }
 
-/* Refuses more of something than the core can number. */
-static bool can_hold(size_t count, size_t most, const char *what) {
-    if (count <= most) return true;
-    PyErr_Format(PyExc_OverflowError, "the native core takes at most %zu %s, not %zu", most, what, count);
+/* Returns false with an OverflowError set if `count` exceeds a limit of the engine. */
+static bool check_capacity(size_t count, size_t limit, const char *description) {
+    if (count <= limit) return true;
+    PyErr_Format(PyExc_OverflowError, "the native core takes at most %zu %s, not %zu", limit, description, count);
     return false;
 }
 
-/* ---- making ---- */
+/* ---- Construction and destruction ---- */
 
-static void destroy(Core *core) {
+static void core_destroy(Core *core) {
     frontier_clear(core);
-    seen_close(core, &core->seen);
-    if (core->worker)
-        for (u32 w = 0; w < core->workers; w++) worker_close(core, &core->worker[w]);
-    for (u32 c = 0; core->component && c < core->components; c++) {
-        free(core->component[c].hash), free(core->component[c].watch), free(core->component[c].watch_mask);
+    visited_close(core, &core->visited);
+    if (core->workers)
+        for (u32 w = 0; w < core->worker_count; w++) worker_close(core, &core->workers[w]);
+    for (u32 f = 0; core->fields && f < core->field_count; f++) {
+        free(core->fields[f].hashes), free(core->fields[f].watched_slots), free(core->fields[f].watcher_masks);
     }
-    for (u32 t = 0; core->tree && t < core->transitions + core->predicates; t++) {
-        for (u32 k = 0; k < LENSES; k++) lens_release(core, core->tree[t].lens[k]);
-        free(core->tree[t].slot);
+    for (u32 t = 0; core->trees && t < core->transition_count + core->predicate_count; t++) {
+        for (u32 k = 0; k < MAX_CLASSIFIERS; k++) classifier_release(core, core->trees[t].classifiers[k]);
+        free(core->trees[t].slots);
     }
-    for (u32 b = 0; core->block && b < core->blocks; b++) {
-        Block *block = &core->block[b];
-        free(block->member), free(block->hash), free(block->open), free(block->ids);
-        free(block->index), free(block->root);
-        for (u32 r = 0; block->foreign && r < core->ranks; r++) free(block->foreign[r].items);
-        free(block->foreign);
+    for (u32 b = 0; core->blocks && b < core->block_count; b++) {
+        Block *block = &core->blocks[b];
+        free(block->fields), free(block->hashes), free(block->candidates), free(block->ids);
+        free(block->index), free(block->rooted_trees);
+        for (u32 r = 0; block->remote_rows && r < core->rank_count; r++) free(block->remote_rows[r].items);
+        free(block->remote_rows);
     }
-    core_free_packed(core);
-    for (u32 o = 0; o < core->ops; o++) free(core->op[o].writes);
-    if (core->parents) fclose(core->parents);
-    if (core->trail) fclose(core->trail);
-    free(core->component), free(core->block), free(core->slot), free(core->map), free(core->node), free(core->op);
-    free(core->leaf), free(core->tree), free(core->memo), free(core->masks);
-    free(core->mask_index), free(core->all), free(core->final), free(core->active), free(core->width);
-    free(core->word), free(core->shift), free(core->units), free(core->worker), free(core->pending.items);
+    arena_free_all(core);
+    for (u32 o = 0; o < core->op_count; o++) free(core->ops[o].writes);
+    if (core->parent_log) fclose(core->parent_log);
+    if (core->edge_log) fclose(core->edge_log);
+    free(core->fields), free(core->blocks), free(core->slots), free(core->maps), free(core->nodes), free(core->ops);
+    free(core->leaves), free(core->trees), free(core->write_cache), free(core->masks);
+    free(core->mask_index), free(core->all_instances), free(core->final_predicates), free(core->active_predicates),
+        free(core->key_width);
+    free(core->key_word), free(core->key_shift), free(core->units), free(core->workers),
+        free(core->pending_misses.items);
     memset(core, 0, sizeof *core);
 }
 
-static void Core_dealloc(Object *self) {
-    destroy(&self->core);
-    free(self->initial), free(self->simulation.path), free(self->simulation.rows);
+static void Core_dealloc(CoreObject *self) {
+    core_destroy(&self->core);
+    free(self->initial_rows), free(self->simulation.path), free(self->simulation.rows);
     free_object((PyObject *)self);
 }
 
-static int Core_init(Object *self, PyObject *args, PyObject *kwargs) {
-    static char *names[] = {"block_of", "transitions", "kinds", "permutations", "workers", "exact", "symmetric",
-                            "failed", "rank", "ranks", NULL};
+static int Core_init(CoreObject *self, PyObject *args, PyObject *kwargs) {
+    static char *keywords[] = {"block_of",  "transitions", "kinds", "permutations", "workers", "exact",
+                               "symmetric", "failed",      "rank",  "ranks",        NULL};
     PyObject *block_of, *kinds;
     unsigned transitions, permutations, workers, failed, rank = 0, ranks = 1;
     int exact, symmetric;
-    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "OIOIIppI|II", names, &block_of, &transitions, &kinds, &permutations,
-                                     &workers, &exact, &symmetric, &failed, &rank, &ranks))
+    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "OIOIIppI|II", keywords, &block_of, &transitions, &kinds,
+                                     &permutations, &workers, &exact, &symmetric, &failed, &rank, &ranks))
         return -1;
     Core *core = &self->core;
-    destroy(core);
-    Py_ssize_t components, predicates;
-    u32 *blocks = small_numbers(block_of, &components);
-    u32 *kind = blocks ? small_numbers(kinds, &predicates) : NULL;
-    if (!kind || !can_hold((size_t)predicates + transitions, MOST_INSTANCES, "instances of transitions and properties")) {
+    core_destroy(core);
+    Py_ssize_t field_count, predicates;
+    u32 *blocks = parse_u32_array(block_of, &field_count);
+    u32 *kind = blocks ? parse_u32_array(kinds, &predicates) : NULL;
+    if (!kind ||
+        !check_capacity((size_t)predicates + transitions, MAX_INSTANCES, "instances of transitions and properties")) {
         free(blocks), free(kind);
         return -1;
     }
-    core->components = (u32)components;
-    core->transitions = transitions;
-    core->predicates = (u32)predicates;
-    core->permutations = permutations;
-    core->workers = workers < 1 ? 1 : workers > MOST_WORKERS ? MOST_WORKERS : workers;
-    core->transition_words = transitions ? (transitions + 127) / 128 * 2 : 2; /* two words are handled at once */
-    core->predicate_words = predicates ? (core->predicates + 127) / 128 * 2 : 2;
-    core->words = core->transition_words + core->predicate_words;
+    core->field_count = (u32)field_count;
+    core->transition_count = transitions;
+    core->predicate_count = (u32)predicates;
+    core->permutation_count = permutations;
+    core->worker_count = workers < 1 ? 1 : workers > MAX_WORKERS ? MAX_WORKERS : workers;
+    core->transition_words =
+        transitions ? (transitions + 127) / 128 * 2 : 2; /* masks are processed in whole 128-bit vectors */
+    core->predicate_words = predicates ? (core->predicate_count + 127) / 128 * 2 : 2;
+    core->mask_words = core->transition_words + core->predicate_words;
     core->store = exact ? STORE_EXACT : STORE_FINGERPRINT;
     core->symmetric = symmetric;
-    core->rank = rank, core->ranks = ranks;
+    core->rank = rank, core->rank_count = ranks;
     core->memory_limit = UINT64_MAX;
-    for (u32 c = 0; c < core->components; c++)
-        if (blocks[c] >= core->blocks) core->blocks = blocks[c] + 1;
-    if (!can_hold(core->blocks, MOST_FIELDS, "records and members of families")) {
-        core->blocks = core->components = core->predicates = core->workers = 0;
+    for (u32 f = 0; f < core->field_count; f++)
+        if (blocks[f] >= core->block_count) core->block_count = blocks[f] + 1;
+    if (!check_capacity(core->block_count, MAX_FIELDS, "records and members of families")) {
+        core->block_count = core->field_count = core->predicate_count = core->worker_count = 0;
         free(blocks), free(kind);
         return -1;
     }
-    core->pairs = core->words / 2 + (core->blocks + 3) / 4;
-    memo_grow(core);
-    core->component = core_resize(core, NULL, 0, core->components * sizeof(Component));
-    core->block = core_resize(core, NULL, 0, core->blocks * sizeof(Block));
-    for (u32 c = 0; c < core->components; c++) {
-        Block *block = &core->block[blocks[c]];
-        block->member = core_resize(core, block->member, block->components * sizeof(u32),
-                                    (block->components + 1) * sizeof(u32));
-        block->member[block->components] = c;
-        core->component[c] = (Component){.block = blocks[c], .offset = block->components++};
+    core->state_vectors = core->mask_words / 2 + (core->block_count + 3) / 4;
+    write_cache_grow(core);
+    core->fields = core_realloc_zeroed(core, NULL, 0, core->field_count * sizeof(Field));
+    core->blocks = core_realloc_zeroed(core, NULL, 0, core->block_count * sizeof(Block));
+    for (u32 f = 0; f < core->field_count; f++) {
+        Block *block = &core->blocks[blocks[f]];
+        block->fields = core_realloc_zeroed(core, block->fields, block->field_count * sizeof(u32),
+                                            (block->field_count + 1) * sizeof(u32));
+        block->fields[block->field_count] = f;
+        core->fields[f] = (Field){.block = blocks[f], .offset = block->field_count++};
     }
-    for (u32 c = 0; c < core->components; c++) core_add_slot(core, c, false);
+    for (u32 f = 0; f < core->field_count; f++) core_add_slot(core, f, false);
     bool fits = true;
-    for (u32 b = 0; b < core->blocks; b++) {
-        core->block[b].foreign = core_resize(core, NULL, 0, ranks * sizeof(Buffer));
-        fits = fits && can_hold(core->block[b].components, MOST_FIELDS, "fields in one record");
+    for (u32 b = 0; b < core->block_count; b++) {
+        core->blocks[b].remote_rows = core_realloc_zeroed(core, NULL, 0, ranks * sizeof(Buffer));
+        fits = fits && check_capacity(core->blocks[b].field_count, MAX_FIELDS, "fields in one record");
     }
     core->failed_block = blocks[failed];
-    core->tree = core_resize(core, NULL, 0, (transitions + core->predicates) * sizeof(Tree));
-    core->final = core_resize(core, NULL, 0, core->predicate_words * sizeof(u64));
-    core->active = core_resize(core, NULL, 0, core->predicate_words * sizeof(u64));
-    for (u32 p = 0; p < core->predicates; p++) {
-        if (kind[p] == 2) core->final[p / 64] |= (u64)1 << p % 64;
-        if (kind[p] < 2) core->active[p / 64] |= (u64)1 << p % 64;
+    core->trees = core_realloc_zeroed(core, NULL, 0, (transitions + core->predicate_count) * sizeof(Tree));
+    core->final_predicates = core_realloc_zeroed(core, NULL, 0, core->predicate_words * sizeof(u64));
+    core->active_predicates = core_realloc_zeroed(core, NULL, 0, core->predicate_words * sizeof(u64));
+    for (u32 p = 0; p < core->predicate_count; p++) {
+        if (kind[p] == PREDICATE_FINAL) core->final_predicates[p / 64] |= (u64)1 << p % 64;
+        if (kind[p] <= PREDICATE_GOAL) core->active_predicates[p / 64] |= (u64)1 << p % 64;
     }
-    core->all = core_resize(core, NULL, 0, core->words * sizeof(u64));
-    for (u32 t = 0; t < transitions + core->predicates; t++) {
+    core->all_instances = core_realloc_zeroed(core, NULL, 0, core->mask_words * sizeof(u64));
+    for (u32 t = 0; t < transitions + core->predicate_count; t++) {
         bool predicate = t >= transitions;
-        core->tree[t].bit = predicate ? core->transition_words * 64 + t - transitions : t;
-        core->tree[t].idle = !predicate || kind[t - transitions] == 1 ? REF_FALSE : REF_TRUE;
-        core->all[core->tree[t].bit / 64] |= (u64)1 << core->tree[t].bit % 64;
+        core->trees[t].bit = predicate ? core->transition_words * 64 + t - transitions : t;
+        core->trees[t].idle_outcome = !predicate || kind[t - transitions] == PREDICATE_GOAL ? REF_FALSE : REF_TRUE;
+        core->all_instances[core->trees[t].bit / 64] |= (u64)1 << core->trees[t].bit % 64;
     }
-    core->width = core_resize(core, NULL, 0, core->blocks * sizeof(u32));
-    core->word = core_resize(core, NULL, 0, core->blocks * sizeof(u32));
-    core->shift = core_resize(core, NULL, 0, core->blocks * sizeof(u32));
-    core->worker = own_lines(core->workers, sizeof(Worker));
+    core->key_width = core_realloc_zeroed(core, NULL, 0, core->block_count * sizeof(u32));
+    core->key_word = core_realloc_zeroed(core, NULL, 0, core->block_count * sizeof(u32));
+    core->key_shift = core_realloc_zeroed(core, NULL, 0, core->block_count * sizeof(u32));
+    core->workers = alloc_isolated(core->worker_count, sizeof(Worker));
     free(blocks), free(kind);
     return fits ? 0 : -1;
 }
 
-/* ---- teaching ---- */
+/* ---- Table updates ---- */
 
-static PyObject *Core_add_value(Object *self, PyObject *args) {
-    unsigned component;
+static PyObject *Core_add_value(CoreObject *self, PyObject *args) {
+    unsigned field;
     Py_buffer hashes;
-    if (!PyArg_ParseTuple(args, "Iy*", &component, &hashes)) return NULL;
+    if (!PyArg_ParseTuple(args, "Iy*", &field, &hashes)) return NULL;
     Core *core = &self->core;
-    bool fits = (size_t)hashes.len == core->permutations * sizeof(Hash) && component < core->components;
-    u32 id = fits ? core_add_value(core, component, hashes.buf) : 0;
+    bool valid = (size_t)hashes.len == core->permutation_count * sizeof(Hash) && field < core->field_count;
+    u32 id = valid ? core_add_value(core, field, hashes.buf) : 0;
     PyBuffer_Release(&hashes);
-    if (!fits) return PyErr_Format(PyExc_ValueError, "bad component or hashes");
+    if (!valid) return PyErr_Format(PyExc_ValueError, "bad field or hashes");
     return PyLong_FromUnsignedLong(id);
 }
 
-static PyObject *Core_add_projection(Object *self, PyObject *args) {
-    unsigned component;
-    if (!PyArg_ParseTuple(args, "I", &component) || !in_range(component, self->core.components, "component"))
-        return NULL;
-    u32 slot = core_add_slot(&self->core, component, true);
-    return Py_BuildValue("II", slot, self->core.maps - 1);
+static PyObject *Core_add_projection(CoreObject *self, PyObject *args) {
+    unsigned field;
+    if (!PyArg_ParseTuple(args, "I", &field) || !check_index(field, self->core.field_count, "field")) return NULL;
+    u32 slot = core_add_slot(&self->core, field, true);
+    return Py_BuildValue("II", slot, self->core.map_count - 1);
 }
 
-static PyObject *Core_add_apply(Object *self, PyObject *args) {
-    unsigned component;
-    if (!PyArg_ParseTuple(args, "I", &component) || !in_range(component, self->core.components, "component"))
-        return NULL;
-    return PyLong_FromUnsignedLong(core_add_map(&self->core, component));
+static PyObject *Core_add_effect(CoreObject *self, PyObject *args) {
+    unsigned field;
+    if (!PyArg_ParseTuple(args, "I", &field) || !check_index(field, self->core.field_count, "field")) return NULL;
+    return PyLong_FromUnsignedLong(core_add_map(&self->core, field));
 }
 
-static PyObject *Core_set_map(Object *self, PyObject *args) {
-    unsigned map, from, to;
-    if (!PyArg_ParseTuple(args, "III", &map, &from, &to) || !in_range(map, self->core.maps, "map")) return NULL;
-    if (!in_range(from, self->core.component[self->core.map[map].component].count, "value")) return NULL;
-    map_set(&self->core, map, from, to);
+static PyObject *Core_set_map(CoreObject *self, PyObject *args) {
+    unsigned map, from_id, to_id;
+    if (!PyArg_ParseTuple(args, "III", &map, &from_id, &to_id) || !check_index(map, self->core.map_count, "map"))
+        return NULL;
+    if (!check_index(from_id, self->core.fields[self->core.maps[map].field].value_count, "value")) return NULL;
+    map_set(&self->core, map, from_id, to_id);
     Py_RETURN_NONE;
 }
 
-static PyObject *Core_add_op(Object *self, PyObject *args) {
+static PyObject *Core_add_op(CoreObject *self, PyObject *args) {
     unsigned block;
     PyObject *writes;
     Py_ssize_t count;
     if (!PyArg_ParseTuple(args, "IO", &block, &writes)) return NULL;
-    u32 *triples = small_numbers(writes, &count);
+    u32 *triples = parse_u32_array(writes, &count);
     if (!triples) return NULL;
     u32 op = core_add_op(&self->core, block, triples, (u32)(count / 3));
     free(triples);
     return PyLong_FromUnsignedLong(op);
 }
 
-static PyObject *Core_add_leaf(Object *self, PyObject *args) {
+static PyObject *Core_add_leaf(CoreObject *self, PyObject *args) {
     PyObject *sequence;
     Py_ssize_t count;
     if (!PyArg_ParseTuple(args, "O", &sequence)) return NULL;
-    u32 *ops = small_numbers(sequence, &count);
+    u32 *ops = parse_u32_array(sequence, &count);
     if (!ops) return NULL;
     u32 leaf = core_add_leaf(&self->core, ops, (u32)count);
     free(ops);
     return PyLong_FromUnsignedLong(leaf);
 }
 
-static PyObject *Core_learn(Object *self, PyObject *args) {
+static PyObject *Core_add_path(CoreObject *self, PyObject *args) {
     unsigned tree;
     PyObject *sequence;
-    long outcome; /* -1: disabled or false, -2: true, otherwise a leaf */
+    long outcome; /* -1: disabled or false; -2: true; otherwise the index of a leaf */
     Py_ssize_t count;
     if (!PyArg_ParseTuple(args, "IOl", &tree, &sequence, &outcome)) return NULL;
     Core *core = &self->core;
-    if (!in_range(tree, core->transitions + core->predicates, "tree")) return NULL;
-    int64_t *path = numbers(sequence, &count);
+    if (!check_index(tree, core->transition_count + core->predicate_count, "tree")) return NULL;
+    int64_t *path = parse_int64_array(sequence, &count);
     if (!path) return NULL;
-    Ref ref = outcome == -1 ? REF_FALSE : outcome == -2 ? REF_TRUE : REF_LEAF | (Ref)outcome;
-    int result = tree_learn(core, tree, path, (size_t)count / 2, ref);
+    TreeRef ref = outcome == -1 ? REF_FALSE : outcome == -2 ? REF_TRUE : REF_LEAF | (TreeRef)outcome;
+    int result = tree_add_path(core, tree, path, (size_t)count / 2, ref);
     free(path);
     return PyBool_FromLong(result == 0);
 }
 
-/* ---- running ---- */
+/* ---- Breadth-first search ---- */
 
-static u32 *rows_of_ids(Core *core, PyObject *sequence) {
+/* Converts a sequence of value ids, one per field, to a malloc'ed array of row ids. Returns NULL on a Python error. */
+static u32 *intern_value_ids(Core *core, PyObject *sequence) {
     Py_ssize_t count;
-    u32 *ids = small_numbers(sequence, &count);
+    u32 *ids = parse_u32_array(sequence, &count);
     if (!ids) return NULL;
-    u32 *rows = calloc(core->blocks, sizeof(u32)), *part = calloc(core->components, sizeof(u32));
-    for (u32 b = 0; b < core->blocks; b++) {
-        for (u32 i = 0; i < core->block[b].components; i++) part[i] = ids[core->block[b].member[i]];
-        rows[b] = row_intern(core, b, part, true);
+    u32 *rows = calloc(core->block_count, sizeof(u32)), *block_ids = calloc(core->field_count, sizeof(u32));
+    for (u32 b = 0; b < core->block_count; b++) {
+        for (u32 i = 0; i < core->blocks[b].field_count; i++) block_ids[i] = ids[core->blocks[b].fields[i]];
+        rows[b] = row_intern(core, b, block_ids, true);
     }
-    free(ids), free(part);
+    free(ids), free(block_ids);
     return rows;
 }
 
-static PyObject *Core_add_initial(Object *self, PyObject *ids) {
+static PyObject *Core_add_initial(CoreObject *self, PyObject *ids) {
     Core *core = &self->core;
-    u32 *rows = rows_of_ids(core, ids);
+    u32 *rows = intern_value_ids(core, ids);
     if (!rows) return NULL;
-    size_t state = core->blocks * sizeof(u32), held = self->initials * state;
-    self->initial = realloc(self->initial, held + state);
-    memcpy((u8 *)self->initial + held, rows, state);
-    self->initials++;
+    size_t state_bytes = core->block_count * sizeof(u32), used_bytes = self->initial_count * state_bytes;
+    self->initial_rows = realloc(self->initial_rows, used_bytes + state_bytes);
+    memcpy((u8 *)self->initial_rows + used_bytes, rows, state_bytes);
+    self->initial_count++;
     free(rows);
     Py_RETURN_NONE;
 }
 
-void open_workers(Core *core) {
-    for (u32 w = 0; w < core->workers; w++) {
-        worker_close(core, &core->worker[w]);
-        worker_open(core, &core->worker[w]);
+void reset_workers(Core *core) {
+    for (u32 w = 0; w < core->worker_count; w++) {
+        worker_close(core, &core->workers[w]);
+        worker_open(core, &core->workers[w]);
     }
 }
 
-/* Begins a search: an empty seen table (with room for `expected` states), the initial states as first level. With
- * `parents` true, each state's parent goes to a temporary file, for rebuilding a path. */
-static PyObject *Core_start(Object *self, PyObject *args) {
+/* Starts a search: empties the visited set, sizes it for `expected` states and makes the initial states the next
+ * level. With `log_parents`, the search writes the parent log, or on several ranks the edge log, to a temporary
+ * file. */
+static PyObject *Core_start(CoreObject *self, PyObject *args) {
     unsigned long long expected, memory_limit;
-    int parents;
-    if (!PyArg_ParseTuple(args, "KKp", &expected, &memory_limit, &parents)) return NULL;
+    int log_parents;
+    if (!PyArg_ParseTuple(args, "KKp", &expected, &memory_limit, &log_parents)) return NULL;
     Core *core = &self->core;
     frontier_clear(core);
-    seen_close(core, &core->seen);
-    core->out_of_memory = core->parents_failed = false;
+    visited_close(core, &core->visited);
+    core->out_of_memory = core->log_write_failed = false;
     core->memory_limit = memory_limit;
-    FILE **log = core->ranks > 1 ? &core->trail : &core->parents;
+    FILE **log = core->rank_count > 1 ? &core->edge_log : &core->parent_log;
     if (*log) fclose(*log);
-    *log = parents ? tmpfile() : NULL;
-    if (parents && !*log) return PyErr_SetFromErrno(PyExc_OSError);
-    if (!core->rooted) core_root(core);
-    keys_layout(core);
-    open_workers(core);
-    if (!seen_open_for(core, expected)) return PyErr_NoMemory();
-    rows_refresh(core);
-    Worker *worker = &core->worker[0];
-    worker->alone = true;
-    for (u32 i = 0; i < self->initials; i++) begin_with(worker, self->initial + (size_t)i * core->blocks, i);
+    *log = log_parents ? tmpfile() : NULL;
+    if (log_parents && !*log) return PyErr_SetFromErrno(PyExc_OSError);
+    if (!core->roots_assigned) assign_tree_roots(core);
+    keys_choose_layout(core);
+    reset_workers(core);
+    if (!visited_open_for_states(core, expected)) return PyErr_NoMemory();
+    refresh_derived_tables(core);
+    Worker *worker = &core->workers[0];
+    worker->exclusive = true;
+    for (u32 i = 0; i < self->initial_count; i++)
+        add_initial_state(worker, self->initial_rows + (size_t)i * core->block_count, i);
     worker_flush(worker);
-    core->pending.count = core->pending_at = 0;
+    core->pending_misses.count = core->pending_index = 0;
     if (worker->misses.count) return PyErr_Format(PyExc_ValueError, "evaluate the initial states first");
     Py_RETURN_NONE;
 }
 
 /* Tests a loaded search by inserting the initial states. After a false result the core must be discarded. */
-static PyObject *Core_has_initial_states(Object *self, PyObject *Py_UNUSED(unused)) {
+static PyObject *Core_has_initial_states(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
-    Worker *worker = &core->worker[0];
-    u64 states = core->seen.count, generated = worker->generated;
-    worker->alone = true;
-    for (u32 i = 0; i < self->initials; i++) begin_with(worker, self->initial + (size_t)i * core->blocks, i);
+    Worker *worker = &core->workers[0];
+    u64 states = core->visited.count, generated = worker->generated;
+    worker->exclusive = true;
+    for (u32 i = 0; i < self->initial_count; i++)
+        add_initial_state(worker, self->initial_rows + (size_t)i * core->block_count, i);
     worker_flush(worker);
     worker->generated = generated;
-    return PyBool_FromLong(core->seen.count == states);
+    return PyBool_FromLong(core->visited.count == states);
 }
 
-static PyObject *Core_next_level(Object *self, PyObject *Py_UNUSED(unused)) {
-    next_level(&self->core);
-    return PyLong_FromUnsignedLongLong(self->core.current_count);
+static PyObject *Core_next_level(CoreObject *self, PyObject *Py_UNUSED(unused)) {
+    advance_level(&self->core);
+    return PyLong_FromUnsignedLongLong(self->core.current_level_size);
 }
 
-static PyObject *Core_run(Object *self, PyObject *args) {
+static PyObject *Core_run(CoreObject *self, PyObject *args) {
     double seconds;
     unsigned long long states, memory;
     if (!PyArg_ParseTuple(args, "dKK", &seconds, &states, &memory)) return NULL;
@@ -341,88 +353,92 @@ static PyObject *Core_run(Object *self, PyObject *args) {
     self->core.memory_limit = memory;
     int outcome;
     Py_BEGIN_ALLOW_THREADS
-    outcome = explore(&self->core, seconds);
+    outcome = expand_level(&self->core, seconds);
     Py_END_ALLOW_THREADS
-    if (self->core.parents_failed) return PyErr_Format(PyExc_OSError, "cannot write to the temporary folder");
+    if (self->core.log_write_failed) return PyErr_Format(PyExc_OSError, "cannot write to the temporary folder");
     return PyLong_FromLong(outcome);
 }
 
-PyObject *ids_of_rows(const Core *core, const u32 *rows) {
-    PyObject *ids = PyTuple_New(core->components);
-    for (u32 c = 0; ids && c < core->components; c++) {
-        const Component *component = &core->component[c];
-        u32 id = row_ids(&core->block[component->block], rows[component->block])[component->offset];
-        PyTuple_SetItem(ids, c, PyLong_FromUnsignedLong(id));
+PyObject *rows_to_value_ids(const Core *core, const u32 *rows) {
+    PyObject *ids = PyTuple_New(core->field_count);
+    for (u32 f = 0; ids && f < core->field_count; f++) {
+        const Field *field = &core->fields[f];
+        u32 id = row_ids(&core->blocks[field->block], rows[field->block])[field->offset];
+        PyTuple_SetItem(ids, f, PyLong_FromUnsignedLong(id));
     }
     return ids;
 }
 
-/* (tree, value ids): what to evaluate where. */
-PyObject *miss_object(const Core *core, u32 tree, const u32 *rows) {
-    PyObject *ids = ids_of_rows(core, rows);
+PyObject *build_miss_tuple(const Core *core, u32 tree, const u32 *rows) {
+    PyObject *ids = rows_to_value_ids(core, rows);
     return ids ? Py_BuildValue("IN", tree, ids) : NULL;
 }
 
-static u32 tree_of(const Core *core, const Miss *item) {
-    return item->kind == MISS_TRANSITION ? item->instance : core->transitions + item->instance;
+static u32 tree_of(const Core *core, const Miss *miss) {
+    return miss->kind == MISS_TRANSITION ? miss->instance : core->transition_count + miss->instance;
 }
 
-static PyObject *Core_next_miss(Object *self, PyObject *Py_UNUSED(unused)) {
-    const Miss *item = next_miss(&self->core);
-    if (!item) Py_RETURN_NONE;
-    return miss_object(&self->core, tree_of(&self->core, item), item->rows);
+static PyObject *Core_next_miss(CoreObject *self, PyObject *Py_UNUSED(unused)) {
+    const Miss *miss = next_miss(&self->core);
+    if (!miss) Py_RETURN_NONE;
+    return build_miss_tuple(&self->core, tree_of(&self->core, miss), miss->rows);
 }
 
-static PyObject *Core_set_active(Object *self, PyObject *args) {
+static PyObject *Core_set_active(CoreObject *self, PyObject *args) {
     unsigned predicate;
     int active;
-    if (!PyArg_ParseTuple(args, "Ip", &predicate, &active) || !in_range(predicate, self->core.predicates, "predicate"))
+    if (!PyArg_ParseTuple(args, "Ip", &predicate, &active) ||
+        !check_index(predicate, self->core.predicate_count, "predicate"))
         return NULL;
-    u64 bit = (u64)1 << predicate % 64, *word = &self->core.active[predicate / 64];
+    u64 bit = (u64)1 << predicate % 64, *word = &self->core.active_predicates[predicate / 64];
     *word = active ? *word | bit : *word & ~bit;
     Py_RETURN_NONE;
 }
 
-/* ---- asking ---- */
+/* ---- Results ---- */
 
-/* [(predicate or None, value ids)], for what decided a property since the last call. The least state by fingerprint
- * stands for all of the same level. None: the state has failed assertions, which the failed field names. */
-static PyObject *Core_take_hits(Object *self, PyObject *Py_UNUSED(unused)) {
+/* Returns and clears the hits, as [(predicate, value ids)]. Of all workers' hits for a predicate, the one with the
+ * least fingerprint is returned. The predicate is None for a state with failed assertions, which the state itself
+ * names. */
+static PyObject *Core_take_hits(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
     PyObject *list = PyList_New(0);
-    u32 most = 0;
-    for (u32 w = 0; w < core->workers; w++) most = core->worker[w].hit_room > most ? core->worker[w].hit_room : most;
-    for (u32 i = 0; list && i < most; i++) {
+    u32 capacity = 0;
+    for (u32 w = 0; w < core->worker_count; w++)
+        capacity = core->workers[w].hit_capacity > capacity ? core->workers[w].hit_capacity : capacity;
+    for (u32 i = 0; list && i < capacity; i++) {
         u32 best = NO_ID;
-        for (u32 w = 0; w < core->workers; w++) {
-            const Hit *hit = &core->worker[w].hits[i];
-            if (i < core->worker[w].hit_room && hit->set && (best == NO_ID || hash_less(hit->fingerprint, core->worker[best].hits[i].fingerprint)))
+        for (u32 w = 0; w < core->worker_count; w++) {
+            const PropertyHit *hit = &core->workers[w].hits[i];
+            if (i < core->workers[w].hit_capacity && hit->valid &&
+                (best == NO_ID || hash_less(hit->fingerprint, core->workers[best].hits[i].fingerprint)))
                 best = w;
         }
         if (best == NO_ID) continue;
-        PyObject *ids = ids_of_rows(core, core->worker[best].hit_rows + (size_t)i * core->blocks);
-        append(&list, i < core->predicates ? Py_BuildValue("IN", i, ids) : Py_BuildValue("ON", Py_None, ids));
-        for (u32 w = 0; w < core->workers; w++)
-            if (i < core->worker[w].hit_room) core->worker[w].hits[i].set = false;
+        PyObject *ids = rows_to_value_ids(core, core->workers[best].hit_rows + (size_t)i * core->block_count);
+        list_append_steal(&list,
+                          i < core->predicate_count ? Py_BuildValue("IN", i, ids) : Py_BuildValue("ON", Py_None, ids));
+        for (u32 w = 0; w < core->worker_count; w++)
+            if (i < core->workers[w].hit_capacity) core->workers[w].hits[i].valid = false;
     }
     return list;
 }
 
-PyObject *Core_fired(Object *self, PyObject *Py_UNUSED(unused)) {
+PyObject *Core_fire_counts(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
-    PyObject *list = PyList_New(core->transitions);
-    for (u32 t = 0; list && t < core->transitions; t++) {
+    PyObject *list = PyList_New(core->transition_count);
+    for (u32 t = 0; list && t < core->transition_count; t++) {
         u64 total = 0;
-        for (u32 w = 0; w < core->workers && core->worker[w].fired; w++) total += core->worker[w].fired[t];
+        for (u32 w = 0; w < core->worker_count && core->workers[w].fired; w++) total += core->workers[w].fired[t];
         PyList_SetItem(list, t, PyLong_FromUnsignedLongLong(total));
     }
     return list;
 }
 
-Counters counters(const Core *core) {
+Counters sum_counters(const Core *core) {
     Counters sum = {0};
-    for (u32 w = 0; core->worker && w < core->workers; w++) {
-        const Worker *worker = &core->worker[w];
+    for (u32 w = 0; core->workers && w < core->worker_count; w++) {
+        const Worker *worker = &core->workers[w];
         sum.generated += worker->generated;
         sum.terminal += worker->terminal;
         sum.deadlocks += worker->deadlocks;
@@ -432,56 +448,57 @@ Counters counters(const Core *core) {
     return sum;
 }
 
-static PyObject *Core_statistics(Object *self, PyObject *Py_UNUSED(unused)) {
+static PyObject *Core_statistics(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     const Core *core = &self->core;
-    Counters sum = counters(core);
+    Counters sum = sum_counters(core);
     u64 rows = 0;
-    for (u32 b = 0; b < core->blocks; b++) rows += core->block[b].count;
-    return Py_BuildValue("{s:K,s:K,s:K,s:K,s:K,s:K,s:I,s:K,s:K}", "states", (u64)core->seen.count, "generated",
+    for (u32 b = 0; b < core->block_count; b++) rows += core->blocks[b].row_count;
+    return Py_BuildValue("{s:K,s:K,s:K,s:K,s:K,s:K,s:I,s:K,s:K}", "states", (u64)core->visited.count, "generated",
                          sum.generated, "terminal", sum.terminal, "deadlocks", sum.deadlocks, "orbit_states",
-                         sum.orbit_states, "following", sum.new_states, "bits",
-                         64 * core->seen.words + core->seen.told, "allocated", core->allocated, "rows", rows);
+                         sum.orbit_states, "next_level_states", sum.new_states, "key_bits",
+                         64 * core->visited.bucket_words + core->visited.quotient_bits, "allocated", core->allocated,
+                         "rows", rows);
 }
 
-/* The path to a state of the search with parents: (which initial state, [(instance, branch)]). `level` counts from
- * 0, `position` within the level; `starts` are the positions of the levels' first states in the log. */
-static PyObject *Core_path(Object *self, PyObject *args) {
+/* Follows the parent log back from the state at `position` of the last level. `starts` holds the log position of
+ * each level's first state. Returns (index of the initial state, [(instance, branch)]). */
+static PyObject *Core_read_path(CoreObject *self, PyObject *args) {
     PyObject *sequence;
     unsigned long long position;
     Py_ssize_t count;
     if (!PyArg_ParseTuple(args, "OK", &sequence, &position)) return NULL;
-    int64_t *starts = numbers(sequence, &count);
+    int64_t *starts = parse_int64_array(sequence, &count);
     if (!starts) return NULL;
     PyObject *steps = PyList_New(0);
-    Origin origin = {0};
-    fflush(self->core.parents);
+    ParentLink link = {0};
+    fflush(self->core.parent_log);
     for (Py_ssize_t level = count - 1; steps && level >= 0; level--) {
-        if (fseeko(self->core.parents, (off_t)(((u64)starts[level] + position) * sizeof origin), SEEK_SET) ||
-            fread(&origin, sizeof origin, 1, self->core.parents) != 1) {
+        if (fseeko(self->core.parent_log, (off_t)(((u64)starts[level] + position) * sizeof link), SEEK_SET) ||
+            fread(&link, sizeof link, 1, self->core.parent_log) != 1) {
             Py_CLEAR(steps);
             PyErr_SetFromErrno(PyExc_OSError);
         } else if (level) {
-            append(&steps, Py_BuildValue("II", origin.instance, origin.branch));
-            position = origin.parent;
+            list_append_steal(&steps, Py_BuildValue("II", link.instance, link.branch));
+            position = link.parent;
         }
     }
     free(starts);
     if (!steps) return NULL;
     PyList_Reverse(steps);
-    return Py_BuildValue("KN", origin.parent, steps);
+    return Py_BuildValue("KN", link.parent, steps);
 }
 
-/* The position, in the level about to be expanded, of the state with these value ids; -1 when it is not there.
- * With symmetry, of a state in the same orbit. */
-static PyObject *Core_find(Object *self, PyObject *ids) {
+/* Returns the position in the current level of the state with these value ids, or -1. With symmetry, any state of
+ * the same orbit matches. */
+static PyObject *Core_find_state(CoreObject *self, PyObject *ids) {
     Core *core = &self->core;
-    u32 *rows = rows_of_ids(core, ids);
+    u32 *rows = intern_value_ids(core, ids);
     if (!rows) return NULL;
     Hash wanted = fingerprint_of(core, rows, NULL);
     long long position = 0, found = -1;
-    for (Chunk *chunk = core->current; chunk && found < 0; chunk = chunk->next)
+    for (FrontierChunk *chunk = core->current_chunks; chunk && found < 0; chunk = chunk->next)
         for (u32 i = 0; i < chunk->count; i++, position++) {
-            state_rows(core, chunk, i, rows);
+            chunk_read_state(core, chunk, i, rows);
             if (hash_equal(fingerprint_of(core, rows, NULL), wanted)) {
                 found = position;
                 break;
@@ -491,122 +508,131 @@ static PyObject *Core_find(Object *self, PyObject *ids) {
     return PyLong_FromLongLong(found);
 }
 
-/* The rows of at most so many states, from all over the level about to be expanded. */
-static PyObject *Core_sample(Object *self, PyObject *args) {
-    unsigned most;
-    if (!PyArg_ParseTuple(args, "I", &most)) return NULL;
+/* Returns the row ids of at most `limit` evenly spaced states of the current level, as bytes. */
+static PyObject *Core_sample_rows(CoreObject *self, PyObject *args) {
+    unsigned limit;
+    if (!PyArg_ParseTuple(args, "I", &limit)) return NULL;
     const Core *core = &self->core;
-    u64 every = core->current_count / (most + (u64)1) + 1, position = 0;
-    PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(core->current_count / every * core->blocks * sizeof(u32)));
-    for (const Chunk *chunk = core->current; bytes && chunk; chunk = chunk->next)
+    u64 interval = core->current_level_size / (limit + (u64)1) + 1, position = 0;
+    PyObject *bytes = PyBytes_FromStringAndSize(
+        NULL, (Py_ssize_t)(core->current_level_size / interval * core->block_count * sizeof(u32)));
+    for (const FrontierChunk *chunk = core->current_chunks; bytes && chunk; chunk = chunk->next)
         for (u32 i = 0; i < chunk->count; i++)
-            if (++position % every == 0)
-                state_rows(core, chunk, i, (u32 *)(void *)PyBytes_AsString(bytes) + (position / every - 1) * core->blocks);
+            if (++position % interval == 0)
+                chunk_read_state(core, chunk, i,
+                                 (u32 *)(void *)PyBytes_AsString(bytes) +
+                                     (position / interval - 1) * core->block_count);
     return bytes;
 }
 
-/* ---- simulation ---- */
+/* ---- Random simulation ---- */
 
-static PyObject *Core_walks(Object *self, PyObject *args) {
-    unsigned long long seed, walks;
+static PyObject *Core_start_simulation(CoreObject *self, PyObject *args) {
+    unsigned long long seed, walk_count;
     unsigned length;
-    if (!PyArg_ParseTuple(args, "KKI", &seed, &walks, &length)) return NULL;
+    if (!PyArg_ParseTuple(args, "KKI", &seed, &walk_count, &length)) return NULL;
     Core *core = &self->core;
-    if (!core->rooted) core_root(core);
-    open_workers(core);
-    rows_refresh(core);
+    if (!core->roots_assigned) assign_tree_roots(core);
+    reset_workers(core);
+    refresh_derived_tables(core);
     free(self->simulation.path), free(self->simulation.rows);
-    self->simulation = (Simulation){.seed = seed, .walks = walks, .length = length};
+    self->simulation = (Simulation){.seed = seed, .walk_count = walk_count, .max_depth = length};
     self->simulation.path = calloc((size_t)length * 2 + 2, sizeof(u32));
-    self->simulation.rows = calloc(core->blocks, sizeof(u32));
+    self->simulation.rows = calloc(core->block_count, sizeof(u32));
     if (!self->simulation.path || !self->simulation.rows) return PyErr_NoMemory();
     Py_RETURN_NONE;
 }
 
-static PyObject *Core_simulate(Object *self, PyObject *args) {
+static PyObject *Core_simulate(CoreObject *self, PyObject *args) {
     double seconds;
     if (!PyArg_ParseTuple(args, "d", &seconds)) return NULL;
-    Simulation *s = &self->simulation;
+    Simulation *simulation = &self->simulation;
     Core *core = &self->core;
     int outcome;
     Py_BEGIN_ALLOW_THREADS
-    rows_refresh(core);
-    outcome = simulate(core, s, self->initial, self->initials, seconds);
+    refresh_derived_tables(core);
+    outcome = simulate(core, simulation, self->initial_rows, self->initial_count, seconds);
     Py_END_ALLOW_THREADS
     return PyLong_FromLong(outcome);
 }
 
-/* The tree that the simulation does not know enough of, with a state, in the form of next_miss. */
-static PyObject *Core_walk_miss(Object *self, PyObject *Py_UNUSED(unused)) {
+/* Returns the miss that stopped the simulation, in the form of next_miss. */
+static PyObject *Core_simulation_miss(CoreObject *self, PyObject *Py_UNUSED(unused)) {
     Core *core = &self->core;
-    if (self->simulation.visiting && core->worker[0].misses.count) {
-        const Miss *item = (const Miss *)(void *)core->worker[0].misses.items;
-        return miss_object(core, tree_of(core, item), item->rows);
+    if (self->simulation.check_pending && core->workers[0].misses.count) {
+        const Miss *miss = (const Miss *)(void *)core->workers[0].misses.items;
+        return build_miss_tuple(core, tree_of(core, miss), miss->rows);
     }
-    return miss_object(core, self->simulation.instance, self->simulation.rows);
+    return build_miss_tuple(core, self->simulation.missed_tree, self->simulation.rows);
 }
 
-/* (walks begun, steps, which initial state, [(instance, branch)], value ids): the walk under way. */
-static PyObject *Core_walk(Object *self, PyObject *Py_UNUSED(unused)) {
-    Simulation *s = &self->simulation;
+/* Returns (walks started, total steps, index of the initial state, [(instance, branch)], value ids); the last three
+ * describe the current walk. */
+static PyObject *Core_current_walk(CoreObject *self, PyObject *Py_UNUSED(unused)) {
+    Simulation *simulation = &self->simulation;
     PyObject *steps = PyList_New(0);
-    for (u32 i = 0; steps && i + 1 < s->depth; i++)
-        append(&steps, Py_BuildValue("II", s->path[2 * i], s->path[2 * i + 1]));
-    return Py_BuildValue("KKINN", s->walk, s->steps, s->first, steps, ids_of_rows(&self->core, s->rows));
+    for (u32 i = 0; steps && i + 1 < simulation->depth; i++)
+        list_append_steal(&steps, Py_BuildValue("II", simulation->path[2 * i], simulation->path[2 * i + 1]));
+    return Py_BuildValue("KKINN", simulation->walks_started, simulation->steps, simulation->initial_index, steps,
+                         rows_to_value_ids(&self->core, simulation->rows));
 }
 
 static PyMethodDef methods[] = {
-    {"add_value", (PyCFunction)Core_add_value, METH_VARARGS, "add_value(component, hashes) -> id"},
-    {"add_projection", (PyCFunction)Core_add_projection, METH_VARARGS, "add_projection(component) -> (slot, map)"},
-    {"add_apply", (PyCFunction)Core_add_apply, METH_VARARGS, "add_apply(component) -> map"},
+    {"add_value", (PyCFunction)Core_add_value, METH_VARARGS, "add_value(field, hashes) -> id"},
+    {"add_projection", (PyCFunction)Core_add_projection, METH_VARARGS, "add_projection(field) -> (slot, map)"},
+    {"add_effect", (PyCFunction)Core_add_effect, METH_VARARGS, "add_effect(field) -> map"},
     {"set_map", (PyCFunction)Core_set_map, METH_VARARGS, "set_map(map, from_id, to_id)"},
-    {"add_op", (PyCFunction)Core_add_op, METH_VARARGS, "add_op(block, [component, kind, argument, ...]) -> op"},
+    {"add_op", (PyCFunction)Core_add_op, METH_VARARGS, "add_op(block, [field, kind, argument, ...]) -> op"},
     {"add_leaf", (PyCFunction)Core_add_leaf, METH_VARARGS, "add_leaf(ops) -> leaf"},
-    {"learn", (PyCFunction)Core_learn, METH_VARARGS, "learn(tree, [slot, id, ...], outcome) -> consistent?"},
+    {"add_path", (PyCFunction)Core_add_path, METH_VARARGS,
+     "add_path(tree, [slot, id, ...], outcome) -> whether consistent"},
     {"add_initial", (PyCFunction)Core_add_initial, METH_O, "add_initial(ids)"},
-    {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, parents)"},
-    {"next_level", (PyCFunction)Core_next_level, METH_NOARGS, "next_level() -> states in it"},
-    {"run", (PyCFunction)Core_run, METH_VARARGS, "run(seconds, state_limit, memory_limit) -> why it stopped"},
+    {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, log_parents)"},
+    {"next_level", (PyCFunction)Core_next_level, METH_NOARGS, "next_level() -> size of the level"},
+    {"run", (PyCFunction)Core_run, METH_VARARGS, "run(seconds, state_limit, memory_limit) -> stop reason"},
     {"has_initial_states", (PyCFunction)Core_has_initial_states, METH_NOARGS, "has_initial_states() -> bool"},
     {"next_miss", (PyCFunction)Core_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
     {"set_active", (PyCFunction)Core_set_active, METH_VARARGS, "set_active(predicate, on)"},
     {"take_hits", (PyCFunction)Core_take_hits, METH_NOARGS, "take_hits() -> [(predicate or None, ids)]"},
-    {"fired", (PyCFunction)Core_fired, METH_NOARGS, "fired() -> per transition instance"},
+    {"fire_counts", (PyCFunction)Core_fire_counts, METH_NOARGS, "fire_counts() -> per transition instance"},
     {"statistics", (PyCFunction)Core_statistics, METH_NOARGS, "statistics() -> dict"},
-    {"path", (PyCFunction)Core_path, METH_VARARGS, "path(starts, position) -> (initial, [(instance, branch)])"},
-    {"find", (PyCFunction)Core_find, METH_O, "find(ids) -> position in the level, or -1"},
-    {"dump", (PyCFunction)Core_dump, METH_NOARGS, "dump() -> what load takes"},
+    {"read_path", (PyCFunction)Core_read_path, METH_VARARGS,
+     "read_path(starts, position) -> (initial, [(instance, branch)])"},
+    {"find_state", (PyCFunction)Core_find_state, METH_O, "find_state(ids) -> position in the level, or -1"},
+    {"dump", (PyCFunction)Core_dump, METH_NOARGS, "dump() -> the first argument of load"},
     {"write_frontier", (PyCFunction)Core_write_frontier, METH_O, "write_frontier(write)"},
-    {"slots", (PyCFunction)Core_slots, METH_NOARGS, "slots() -> memoryview"},
+    {"visited_memory", (PyCFunction)Core_visited_memory, METH_NOARGS, "visited_memory() -> memoryview"},
     {"load", (PyCFunction)Core_load, METH_VARARGS, "load(dump, read, memory_limit)"},
-    {"sample", (PyCFunction)Core_sample, METH_VARARGS, "sample(most) -> rows of states, as bytes"},
-    {"new_rows", (PyCFunction)Core_new_rows, METH_NOARGS, "new_rows() -> bytes by block"},
+    {"sample_rows", (PyCFunction)Core_sample_rows, METH_VARARGS, "sample_rows(limit) -> rows of states, as bytes"},
+    {"take_new_rows", (PyCFunction)Core_take_new_rows, METH_NOARGS, "take_new_rows() -> bytes by block"},
     {"receive_rows", (PyCFunction)Core_receive_rows, METH_VARARGS, "receive_rows(sender, block, bytes)"},
     {"take_outboxes", (PyCFunction)Core_take_outboxes, METH_NOARGS, "take_outboxes() -> bytes by rank"},
-    {"receive_states", (PyCFunction)Core_receive_states, METH_VARARGS, "receive_states(sender, bytes) -> why to stop"},
-    {"trail_end", (PyCFunction)Core_trail_end, METH_NOARGS, "trail_end() -> steps so far"},
-    {"sources", (PyCFunction)Core_sources, METH_VARARGS, "sources(first, end, targets) -> fingerprints"},
-    {"walks", (PyCFunction)Core_walks, METH_VARARGS, "walks(seed, count, length)"},
-    {"simulate", (PyCFunction)Core_simulate, METH_VARARGS, "simulate(seconds) -> why it stopped"},
-    {"walk_miss", (PyCFunction)Core_walk_miss, METH_NOARGS, "walk_miss() -> (tree, ids)"},
-    {"walk", (PyCFunction)Core_walk, METH_NOARGS, "walk() -> (walks, steps, initial, path, ids)"},
+    {"receive_states", (PyCFunction)Core_receive_states, METH_VARARGS, "receive_states(sender, bytes) -> stop reason"},
+    {"edge_log_length", (PyCFunction)Core_edge_log_length, METH_NOARGS, "edge_log_length() -> edges logged"},
+    {"find_predecessors", (PyCFunction)Core_find_predecessors, METH_VARARGS,
+     "find_predecessors(first, end, targets) -> fingerprints"},
+    {"start_simulation", (PyCFunction)Core_start_simulation, METH_VARARGS, "start_simulation(seed, count, length)"},
+    {"simulate", (PyCFunction)Core_simulate, METH_VARARGS, "simulate(seconds) -> stop reason"},
+    {"simulation_miss", (PyCFunction)Core_simulation_miss, METH_NOARGS, "simulation_miss() -> (tree, ids)"},
+    {"current_walk", (PyCFunction)Core_current_walk, METH_NOARGS,
+     "current_walk() -> (walks, steps, initial, path, ids)"},
     {NULL, NULL, 0, NULL},
 };
 
 static PyObject *narrow(PyObject *Py_UNUSED(module), PyObject *bits) {
     unsigned long narrowed = PyLong_AsUnsignedLong(bits);
-    if (PyErr_Occurred() || !in_range((Py_ssize_t)narrowed, 32, "number of bits")) return NULL;
-    core_narrowed = (u32)narrowed;
+    if (PyErr_Occurred() || !check_index((Py_ssize_t)narrowed, 32, "number of bits")) return NULL;
+    core_narrowed_bits = (u32)narrowed;
     Py_RETURN_NONE;
 }
 
 static PyMethodDef functions[] = {
-    {"narrow", (PyCFunction)narrow, METH_O, "narrow(bits): number what is learned in so many bits less; for tests"},
+    {"narrow", (PyCFunction)narrow, METH_O, "narrow(bits): shrink the id limits by this many bits; for tests"},
     {NULL, NULL, 0, NULL},
 };
 
 static PyType_Slot slots[] = {
-    {Py_tp_doc, "An explorer of one problem: taught by Python, run in C."},
+    {Py_tp_doc, "The memoized tables of one query, and the search that runs on them."},
     {Py_tp_methods, methods},
     {Py_tp_init, Core_init},
     {Py_tp_new, PyType_GenericNew},
@@ -614,30 +640,32 @@ static PyType_Slot slots[] = {
     {0, NULL},
 };
 
-static PyType_Spec spec = {"zabcheck.checker._core.Core", sizeof(Object), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots};
+static PyType_Spec spec = {"zabcheck.checker._core.Core", sizeof(CoreObject), 0,
+                           Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots};
 
 PyTypeObject *CoreType;
 
-static struct PyModuleDef module = {PyModuleDef_HEAD_INIT, "_core", "The native core.", -1, functions, NULL, NULL, NULL, NULL};
+static struct PyModuleDef module_def = {
+    PyModuleDef_HEAD_INIT, "_core", "The native core.", -1, functions, NULL, NULL, NULL, NULL};
 
 PyMODINIT_FUNC PyInit__core(void) {
-    PyObject *made = PyModule_Create(&module);
+    PyObject *module = PyModule_Create(&module_def);
     CoreType = (PyTypeObject *)PyType_FromSpec(&spec);
     PyTypeObject *graph_type = (PyTypeObject *)PyType_FromSpec(&graph_spec);
-    if (!made || !CoreType || !graph_type || PyModule_AddType(made, CoreType) || PyModule_AddType(made, graph_type))
+    if (!module || !CoreType || !graph_type || PyModule_AddType(module, CoreType) ||
+        PyModule_AddType(module, graph_type))
         return NULL;
     static const struct {
         const char *name;
         long value;
     } constants[] = {
         {"STOP_NONE", STOP_NONE},     {"STOP_MISSES", STOP_MISSES}, {"STOP_TIME", STOP_TIME},
-        {"STOP_STATES", STOP_STATES}, {"STOP_MEMORY", STOP_MEMORY},
-        {"WRITE_SET", WRITE_SET},     {"WRITE_APPLY", WRITE_APPLY}, {"WALK_TIME", WALK_TIME},
-        {"WALK_MISS", WALK_MISS},     {"WALK_HIT", WALK_HIT},       {"WALK_DONE", WALK_DONE},
-        {"ROLE_FAULT", ROLE_FAULT},   {"ROLE_UNFAIR", ROLE_UNFAIR}, {"ROLE_FAIR", ROLE_FAIR},
-        {"ROLE_STRONGLY_FAIR", ROLE_STRONGLY_FAIR},
+        {"STOP_STATES", STOP_STATES}, {"STOP_MEMORY", STOP_MEMORY}, {"WRITE_SET", WRITE_SET},
+        {"WRITE_APPLY", WRITE_APPLY}, {"WALK_TIME", WALK_TIME},     {"WALK_MISS", WALK_MISS},
+        {"WALK_HIT", WALK_HIT},       {"WALK_DONE", WALK_DONE},     {"ROLE_FAULT", ROLE_FAULT},
+        {"ROLE_UNFAIR", ROLE_UNFAIR}, {"ROLE_FAIR", ROLE_FAIR},     {"ROLE_STRONGLY_FAIR", ROLE_STRONGLY_FAIR},
     };
     for (size_t i = 0; i < sizeof constants / sizeof *constants; i++)
-        PyModule_AddIntConstant(made, constants[i].name, constants[i].value);
-    return made;
+        PyModule_AddIntConstant(module, constants[i].name, constants[i].value);
+    return module;
 }

@@ -1,4 +1,4 @@
-/* Things that the Python types share. */
+/* Declarations shared by the Python types. */
 #ifndef ZABCHECK_MODULE_H
 #define ZABCHECK_MODULE_H
 
@@ -11,38 +11,43 @@ typedef struct {
     PyObject_HEAD
     Core core;
     Simulation simulation;
-    u32 *initial;
-    u32 initials;
-} Object;
+    u32 *initial_rows; /* the row ids of all initial states, consecutively */
+    u32 initial_count;
+} CoreObject;
 
 extern PyTypeObject *CoreType;
 extern PyType_Spec graph_spec;
 
-/* A sequence of whole numbers as a malloc'ed array; NULL with an exception set otherwise. */
-int64_t *numbers(PyObject *sequence, Py_ssize_t *count);
-u32 *small_numbers(PyObject *sequence, Py_ssize_t *count);
-bool in_range(Py_ssize_t value, size_t end, const char *what);
-/* Frees the memory of an object that holds nothing any more. */
+/* Convert a sequence of integers to a malloc'ed array. On failure they return NULL with an exception set. */
+int64_t *parse_int64_array(PyObject *sequence, Py_ssize_t *count);
+u32 *parse_u32_array(PyObject *sequence, Py_ssize_t *count);
+/* Returns false with a ValueError set unless 0 <= value < end. */
+bool check_index(Py_ssize_t value, size_t end, const char *description);
+/* Frees an instance of a heap type whose contents have been released. */
 void free_object(PyObject *self);
-/* Appends what was just made to a list, which becomes NULL if either was not made. */
-void append(PyObject **list, PyObject *item);
-PyObject *rows_from(const Block *block, u32 first);
-PyObject *ids_of_rows(const Core *core, const u32 *rows);
-PyObject *miss_object(const Core *core, u32 tree, const u32 *rows);
-void open_workers(Core *core);
+/* Appends `item` and steals the reference. If `item` is NULL or the append fails, sets *list to NULL. */
+void list_append_steal(PyObject **list, PyObject *item);
+PyObject *rows_to_bytes(const Block *block, u32 first);
+/* Returns a state as a tuple of value ids, one per field. */
+PyObject *rows_to_value_ids(const Core *core, const u32 *rows);
+/* Returns (tree, value ids): the instance that Python must evaluate, and the state. */
+PyObject *build_miss_tuple(const Core *core, u32 tree, const u32 *rows);
+/* Reallocates all workers, which clears their counters and caches. */
+void reset_workers(Core *core);
 
-/* The sum of what the workers have counted. */
+/* Counters summed over all workers. */
 typedef struct {
     u64 generated, terminal, deadlocks, orbit_states, new_states;
 } Counters;
 
-Counters counters(const Core *core);
+Counters sum_counters(const Core *core);
 
-typedef PyObject *Method(Object *self, PyObject *args);
-Method Core_fired;
+typedef PyObject *CoreMethod(CoreObject *self, PyObject *args);
+CoreMethod Core_fire_counts;
 /* checkpoint_module.c */
-Method Core_dump, Core_write_frontier, Core_slots, Core_load;
+CoreMethod Core_dump, Core_write_frontier, Core_visited_memory, Core_load;
 /* exchange_module.c */
-Method Core_new_rows, Core_receive_rows, Core_take_outboxes, Core_receive_states, Core_trail_end, Core_sources;
+CoreMethod Core_take_new_rows, Core_receive_rows, Core_take_outboxes, Core_receive_states, Core_edge_log_length,
+    Core_find_predecessors;
 
 #endif

@@ -1,83 +1,101 @@
-/* The graph of all states that a search found, and of the steps between them that are no faults; for liveness.
+/* The state graph on which liveness is decided: all reachable states, and the steps between them except faults.
  *
- * graph.c builds it, by a search of its own in one thread, from tables that the first search has learned; by then it is
- * known how many states there are. components.c asks questions of it. graph_module.c is the Python type.
+ * graph.c builds it on one thread after the safety search, reusing that search's tables and state count. scc.c
+ * answers queries on it. bindings/graph_module.c is the Python type.
  */
 #ifndef ZABCHECK_GRAPH_H
 #define ZABCHECK_GRAPH_H
 
 #include "core.h"
 
+/* How a transition instance takes part in liveness checking. */
 enum { ROLE_FAULT, ROLE_UNFAIR, ROLE_FAIR, ROLE_STRONGLY_FAIR };
 
-/* Of a state, for the question asked last. GOAL and WHEN: what its predicates say. FAIR: it is in a component in which
- * a fair run can stay. REACHES: from here such a component (or, for a recovery, a goal) can be reached. CUT: no strongly
- * fair run that avoids the goals comes here again and again. BOUND, for all questions: a bound disables a step. */
-enum { MARK_GOAL = 1, MARK_WHEN = 2, MARK_FAIR = 4, MARK_REACHES = 8, MARK_ROOT = 16, MARK_CUT = 32, MARK_BOUND = 64 };
+/* Flags of a state. All but MARK_BOUND are reset for each query. */
+enum {
+    MARK_GOAL = 1,    /* the goal predicate holds */
+    MARK_WHEN = 2,    /* the condition holds, or the query has none */
+    MARK_FAIR = 4,    /* a fair run can stay in this state's component forever */
+    MARK_REACHES = 8, /* such a component is reachable without passing a goal; for a recovery, a goal is reachable */
+    MARK_ROOT = 16,   /* Pearce's root flag: no edge to an earlier open state has been found */
+    MARK_PRUNED = 32, /* no strongly fair run that avoids the goals visits this state infinitely often */
+    MARK_BOUND = 64,  /* require_bound disables a step in this state */
+};
 
-/* A successor of the state being expanded, until all of them are known. */
+/* A successor that is buffered until all successors of its parent are known. */
 typedef struct {
     Hash hash;
     u32 instance;
     u32 rows[];
-} Made;
+} Successor;
 
 typedef struct {
-    u32 state, edge;
-} Frame;
+    u32 state;
+    u32 edge; /* the next edge to follow */
+} DfsFrame;
 
 typedef struct {
     Core *core;
-    u64 held; /* bytes of Core.allocated that are ours */
+    u64 allocated; /* the graph's share of Core.allocated, in bytes */
 
-    u8 *role; /* per instance */
-    u64 *fair, *strong; /* masks of instances: all that are fair, and those that are strongly fair */
-    u64 *taken, *ever, *always, *enabled; /* inside a component, in some or in each of its states, and in one state */
+    u8 *roles; /* by transition instance */
+    /* Masks of transition instances. `fair` includes the strongly fair ones and owns the memory of all six. */
+    u64 *fair, *strongly_fair;
+    u64 *taken;                            /* on an edge inside the component being classified */
+    u64 *enabled_in_some, *enabled_in_all; /* in the states of that component */
+    u64 *enabled;                          /* in one state */
 
-    u32 room, count, expanded; /* states: that there are, found, expanded */
-    bool wide;                 /* rows take 32 bits, not 16 */
-    u32 stride;                /* in bytes */
+    u32 state_capacity, state_count, expanded_count;
+    bool wide_rows; /* row ids take 32 bits rather than 16 */
+    u32 stride;     /* bytes per state */
     u8 *rows;
-    u32 *row_of; /* of one state, unpacked */
-    u64 *index;  /* open addressing: hash << 32 | state + 1 */
-    u64 capacity;
-    Buffer made;
+    u32 *scratch_rows; /* one unpacked state */
+    u64 *index;        /* open addressing: hash tag << 32 | (state + 1); freed once the graph is complete */
+    u64 index_capacity;
+    Buffer successors;
 
-    u32 *first; /* per state and for the end: where its edges begin */
-    u32 *target;
-    u32 *instance;
-    u32 edges, edge_room;
+    /* Edges in compressed sparse row form: state s has those from first_edge[s] up to first_edge[s + 1]. */
+    u32 *first_edge;
+    u32 *edge_target;
+    u32 *edge_instance;
+    u32 edge_count, edge_capacity;
 
-    bool recovery;
-    u8 barred, sought; /* marks: states that are not entered; those that are to be reached, 0 while components are judged */
-    bool cut, again;   /* some component was cut; what is left of one is still to be visited */
-    u32 predicate[2]; /* goal and condition; NO_ID for none */
-    u32 labels_done, labelled; /* predicates evaluated in all states, and states in which the next was */
+    /* The current query. */
+    bool is_recovery;
+    u8 excluded_marks; /* this pass ignores states with one of these marks */
+    u8 target_marks;   /* this pass computes what reaches these marks; 0 in the pass that checks fairness */
+    bool has_pruned;
+    bool needs_rescan;   /* the remainder of a pruned component has yet to be visited */
+    u32 predicates[2];   /* goal and condition; NO_ID for none */
+    u32 predicates_done; /* predicates evaluated in all states */
+    u32 labelled_count;  /* states in which the next predicate has been evaluated */
     u8 *marks;
-    u32 *number; /* 0: not visited; order of the visit while the component is open; then from above, its number */
-    u32 *judged; /* the numbers of components, while it is found out what reaches those that were left by a cut */
-    Frame *frames;
+    /* By state: 0 if unvisited, its lowlink while its component is open, then the component's number. Components
+     * are numbered downwards from state_count, so their numbers never fall below an open lowlink. */
+    u32 *rindex;
+    u32 *saved_rindex; /* holds the fairness pass's component numbers during the final reachability pass */
+    DfsFrame *frames;
     u32 frame_count;
-    u32 *closed; /* visited, all edges followed, component still open */
-    u32 closed_count;
-    u32 next, component, root; /* next: number of a visit, of a component, and state to begin a visit from */
+    u32 *stack; /* finished states whose component is still open */
+    u32 stack_count;
+    u32 next_index, next_component, next_root;
 
-    u32 missing; /* the tree and the state that Python is to be asked about */
-    u32 missing_state;
+    u32 missed_tree; /* valid after STOP_MISSES */
+    u32 missed_state;
 } Graph;
 
 /* graph.c */
 bool graph_open(Graph *graph, Core *core, const u32 *roles, u32 states);
 void graph_close(Graph *graph);
-int graph_grow(Graph *graph, const u32 *initial, u32 initials, double seconds);
-void graph_rows(const Graph *graph, u32 state, u32 *rows);
-void *graph_resize(Graph *graph, void *old, size_t before, size_t after);
+int graph_build(Graph *graph, const u32 *initial_rows, u32 initial_count, double seconds);
+void graph_read_state(const Graph *graph, u32 state, u32 *rows);
+void *graph_realloc(Graph *graph, void *old, size_t old_bytes, size_t new_bytes);
 bool graph_fits(const Graph *graph, size_t bytes);
 
-/* components.c */
-void graph_ask(Graph *graph, bool recovery, u32 goal, u32 when, bool exempt_bounds);
+/* scc.c */
+void graph_set_query(Graph *graph, bool is_recovery, u32 goal, u32 when, bool exempt_bounds);
 void graph_mark_bounds(Graph *graph, const u32 *trie, size_t words);
 int graph_decide(Graph *graph, double seconds);
-u32 graph_least(Graph *graph, u32 from, u32 to);
+u32 graph_find_violation(Graph *graph, u32 from, u32 to);
 
 #endif

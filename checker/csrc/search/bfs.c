@@ -1,177 +1,196 @@
-/* The breadth-first search: phases in which workers expand units, and between them what to do about things not known. */
+/* Level-synchronous parallel breadth-first search with work stealing.
+ *
+ * A level is expanded in one or more phases. Between phases a single thread grows the tables and resolves misses. A
+ * level is complete only when all of its work units are expanded and all misses are resolved.
+ */
 #include "search/worker.h"
 
-#define LEAST_ROOM 4096 /* new states for which a phase has room at least */
-#define UNTOLD ((size_t)3 * WIDE + 2 * BATCH) /* new states that a worker may find before it tells of them */
-#define LOOK 16384 /* successors between two looks at the clock */
+#define MIN_PHASE_HEADROOM 4096 /* new states that the visited set must be able to take in a phase */
+/* Upper bound on the new states that a worker can insert before it adds them to Core.reported_states. */
+#define MAX_UNREPORTED_STATES ((size_t)3 * BATCH_WORK_LIMIT + 2 * BATCH_SIZE)
+#define CLOCK_INTERVAL 16384 /* successors between deadline checks */
 
-static void stop_for(Core *core, int reason) {
+/* Asks all workers to end the phase. The first reason wins. */
+static void request_stop(Core *core, int reason) {
     int none = STOP_NONE;
-    atomic_compare_exchange_strong(&core->stop, &none, reason);
+    atomic_compare_exchange_strong(&core->stop_reason, &none, reason);
 }
 
-static void look_at_the_clock(Core *core) {
-    if (now() > core->deadline) stop_for(core, STOP_TIME);
+static void check_deadline(Core *core) {
+    if (monotonic_seconds() > core->deadline) request_stop(core, STOP_TIME);
 }
 
-static void work(void *argument, u32 thread) {
+/* Expands the worker's own units and then steals from the others, until none is left or the phase is stopped. */
+static void run_worker(void *argument, u32 thread) {
     Core *core = argument;
-    Worker *worker = &core->worker[thread];
-    u64 looked = worker->generated, told = worker->new_states;
-    for (u32 helped = 0; helped < core->workers && !atomic_load_explicit(&core->stop, memory_order_relaxed);) {
-        Worker *owner = &core->worker[(thread + helped) % core->workers];
+    Worker *worker = &core->workers[thread];
+    u64 generated_at_check = worker->generated, reported = worker->new_states;
+    for (u32 drained = 0;
+         drained < core->worker_count && !atomic_load_explicit(&core->stop_reason, memory_order_relaxed);) {
+        Worker *owner = &core->workers[(thread + drained) % core->worker_count];
         u32 index = atomic_fetch_add(&owner->unit_next, 1);
         if (index >= owner->unit_end) {
-            helped++;
+            drained++;
             continue;
         }
-        Unit *unit = &core->units[index];
-        u32 first = unit->from, from = first;
-        u32 total = unit->chunk->count; /* once consumed, the chunk may be another's */
-        while (from < unit->to && !atomic_load_explicit(&core->stop, memory_order_relaxed)) {
-            u32 most = core->one_by_one ? 1 : BATCH;
-            from += expand(worker, unit->chunk, from, unit->to - from < most ? unit->to - from : most);
-            if (core->one_by_one && worker->made->count >= BATCH / 2) worker_flush(worker); /* small levels end whole */
-            u64 found = worker->new_states - told;
-            if (found >= WIDE || worker->alone) {
-                told += found;
-                if (atomic_fetch_add(&core->filled, found) + found >= core->fill_limit) stop_for(core, STOP_FULL);
+        WorkUnit *unit = &core->units[index];
+        u32 first = unit->begin, position = first;
+        u32 chunk_states = unit->chunk->count; /* read now: a fully consumed chunk may be reused at once */
+        while (position < unit->end && !atomic_load_explicit(&core->stop_reason, memory_order_relaxed)) {
+            u32 batch_size = core->near_state_limit ? 1 : BATCH_SIZE;
+            position += expand_batch(worker, unit->chunk, position,
+                                     unit->end - position < batch_size ? unit->end - position : batch_size);
+            /* Flush at half a batch rather than after every state, so that a small level can still be completed. */
+            if (core->near_state_limit && worker->filling->count >= BATCH_SIZE / 2) worker_flush(worker);
+            u64 unreported = worker->new_states - reported;
+            if (unreported >= BATCH_WORK_LIMIT || worker->exclusive) {
+                reported += unreported;
+                if (atomic_fetch_add(&core->reported_states, unreported) + unreported >= core->fill_limit)
+                    request_stop(core, STOP_FULL);
             }
-            if (worker->generated - looked < LOOK) continue;
-            looked = worker->generated;
-            look_at_the_clock(core);
+            if (worker->generated - generated_at_check < CLOCK_INTERVAL) continue;
+            generated_at_check = worker->generated;
+            check_deadline(core);
         }
-        unit->from = from;
-        u32 states = from - first;
+        unit->begin = position;
+        u32 states = position - first;
         u32 consumed = atomic_fetch_add(&unit->chunk->consumed, states) + states;
-        if (consumed == total) {
+        if (consumed == chunk_states) {
             core_lock();
             unit->chunk->next = core->free_chunks;
             core->free_chunks = unit->chunk;
             core_unlock();
         }
-        if (worker == core->worker) look_at_the_clock(core);
+        if (worker == core->workers) check_deadline(core);
     }
     worker_flush(worker);
 }
 
+/* Replaces the queue of pending misses with the misses that the workers have recorded. */
 void gather_misses(Core *core) {
-    size_t item = miss_size(core);
-    core->pending.count = core->pending_at = 0;
-    for (u32 w = 0; w < core->workers; w++) {
-        Buffer *misses = &core->worker[w].misses;
+    size_t item_bytes = miss_size(core);
+    core->pending_misses.count = core->pending_index = 0;
+    for (u32 w = 0; w < core->worker_count; w++) {
+        Buffer *misses = &core->workers[w].misses;
         for (size_t i = 0; i < misses->count; i++)
-            memcpy(buffer_push(core, &core->pending, item), misses->items + i * item, item);
+            memcpy(buffer_push(core, &core->pending_misses, item_bytes), misses->items + i * item_bytes, item_bytes);
         misses->count = 0;
     }
 }
 
-u64 new_states(const Core *core) {
+/* Returns the number of states found so far for the next level. */
+u64 count_new_states(const Core *core) {
     u64 total = 0;
-    for (u32 w = 0; w < core->workers; w++) total += core->worker[w].new_states;
+    for (u32 w = 0; w < core->worker_count; w++) total += core->workers[w].new_states;
     return total;
 }
 
-/* Room for what workers find before they next tell of it: they do so between two batches. */
-static bool ensure_room(Core *core, u64 state_limit, u32 workers, int *why) {
-    size_t spare = workers * UNTOLD;
-    while (core->seen.count + LEAST_ROOM + spare > core->seen.limit)
-        if (!seen_grow(core)) {
-            *why = STOP_MEMORY;
+/* Grows the visited set and sets the fill limit for the next phase, leaving headroom for states that workers have
+ * not reported yet. Returns false, with a stop reason, if the state limit or the memory limit has been reached. */
+static bool prepare_phase(Core *core, u64 state_limit, u32 workers, int *reason) {
+    size_t headroom = workers * MAX_UNREPORTED_STATES;
+    while (core->visited.count + MIN_PHASE_HEADROOM + headroom > core->visited.limit)
+        if (!visited_grow(core)) {
+            *reason = STOP_MEMORY;
             return false;
         }
-    if (core->out_of_memory || !core_fits(core, core->allocated + core->workers * chunk_bytes(core))) {
-        *why = STOP_MEMORY;
+    if (core->out_of_memory || !core_fits(core, core->allocated + core->worker_count * chunk_bytes(core))) {
+        *reason = STOP_MEMORY;
         return false;
     }
-    u64 limit = core->seen.limit - spare;
-    if (core->seen.count >= state_limit) {
-        *why = STOP_STATES;
+    u64 limit = core->visited.limit - headroom;
+    if (core->visited.count >= state_limit) {
+        *reason = STOP_STATES;
         return false;
     }
-    if (!core->one_by_one) state_limit -= spare;
+    if (!core->near_state_limit) state_limit -= headroom;
     core->fill_limit = limit < state_limit ? limit : state_limit;
-    atomic_store(&core->filled, core->seen.count);
+    atomic_store(&core->reported_states, core->visited.count);
     return true;
 }
 
-/* Runs until the level is done (STOP_NONE), something is to be learned, time is up, or a limit is reached. */
-int explore(Core *core, double seconds) {
-    core->deadline = now() + seconds;
+/* Expands the current level until it is complete (STOP_NONE), there are misses to resolve, the time slice ends or a
+ * limit is reached. The caller passes the state limit in Core.fill_limit. */
+int expand_level(Core *core, double seconds) {
+    core->deadline = monotonic_seconds() + seconds;
     u64 state_limit = core->fill_limit;
     for (;;) {
-        rows_refresh(core);
-        keys_fit(core);
-        u32 workers = core->unit_count < 8 * core->workers || core->parents || core->trail ? 1 : core->workers;
-        core->one_by_one = core->seen.count + workers * UNTOLD >= state_limit;
-        if (core->one_by_one) workers = 1;
-        for (u32 w = 0; w < workers; w++) sights_fit(&core->worker[w]);
-        int why = STOP_NONE;
-        if (!ensure_room(core, state_limit, workers, &why)) return why;
-        for (u64 w = 0; w < core->workers; w++) {
-            atomic_store(&core->worker[w].unit_next, (u32)(core->unit_count * w / core->workers));
-            core->worker[w].unit_end = (u32)(core->unit_count * (w + 1) / core->workers);
+        refresh_derived_tables(core);
+        keys_widen_if_needed(core);
+        /* A small level does not repay the threads, and the logs need a deterministic order. */
+        u32 workers =
+            core->unit_count < 8 * core->worker_count || core->parent_log || core->edge_log ? 1 : core->worker_count;
+        core->near_state_limit = core->visited.count + workers * MAX_UNREPORTED_STATES >= state_limit;
+        if (core->near_state_limit) workers = 1;
+        for (u32 w = 0; w < workers; w++) eval_cache_resize(&core->workers[w]);
+        int reason = STOP_NONE;
+        if (!prepare_phase(core, state_limit, workers, &reason)) return reason;
+        for (u64 w = 0; w < core->worker_count; w++) {
+            atomic_store(&core->workers[w].unit_next, (u32)(core->unit_count * w / core->worker_count));
+            core->workers[w].unit_end = (u32)(core->unit_count * (w + 1) / core->worker_count);
         }
-        atomic_store(&core->stop, STOP_NONE);
-        core->worker[0].alone = workers == 1;
-        u64 before = new_states(core);
-        in_threads(workers, work, core);
-        if (workers > 1) core->seen.count += new_states(core) - before;
-        units_compact(core);
+        atomic_store(&core->stop_reason, STOP_NONE);
+        core->workers[0].exclusive = workers == 1;
+        u64 before = count_new_states(core);
+        run_in_threads(workers, run_worker, core);
+        if (workers > 1) core->visited.count += count_new_states(core) - before;
+        drop_finished_units(core);
         gather_misses(core);
-        if (core->pending.count) return STOP_MISSES;
+        if (core->pending_misses.count) return STOP_MISSES;
         if (core->out_of_memory) return STOP_MEMORY;
-        int stop = atomic_load(&core->stop);
+        int stop = atomic_load(&core->stop_reason);
         if (stop == STOP_TIME) return stop;
         if (!core->unit_count) return STOP_NONE;
     }
 }
 
-static bool resolve(Core *core, const Miss *item) {
-    Worker *worker = &core->worker[0];
-    worker_load(worker, item->rows);
-    if (item->kind == MISS_TRANSITION) {
-        worker->parent = item->parent;
-        return take(worker, item->instance, descend(worker, core->tree[item->instance].root));
+/* Repeats a missed evaluation with exclusive access. Returns false if Python must evaluate the instance first. */
+static bool retry_miss(Core *core, const Miss *miss) {
+    Worker *worker = &core->workers[0];
+    worker_load(worker, miss->rows);
+    if (miss->kind == MISS_TRANSITION) {
+        worker->parent = miss->parent;
+        return fire_instance(worker, miss->instance, descend(worker, core->trees[miss->instance].root));
     }
-    Ref value = predicate_value(worker, item->instance);
-    if (value != REF_UNKNOWN) judge(worker, item->instance, value, item->rows);
+    TreeRef value = evaluate_predicate(worker, miss->instance);
+    if (value != REF_UNKNOWN) record_predicate_result(worker, miss->instance, value, miss->rows);
     return value != REF_UNKNOWN;
 }
 
 static bool is_terminal(Core *core, const u32 *rows) {
-    Worker *worker = &core->worker[0];
+    Worker *worker = &core->workers[0];
     worker_load(worker, rows);
-    for (u32 t = 0; t < core->transitions; t++) {
-        walk_count(worker, core->tree[t].root);
-        if (worker->leaves) return false;
+    for (u32 t = 0; t < core->transition_count; t++) {
+        count_leaves(worker, core->trees[t].root);
+        if (worker->leaf_count) return false;
     }
     return true;
 }
 
-/* The next miss that only Python can settle, or NULL when all are settled. Whether a state is terminal depends on the
- * misses of its transitions, so those are settled first. */
+/* Retries the pending misses and returns the first one that needs Python, or NULL if none is left. The returned miss
+ * stays queued and is retried by the next call. Whether a state is terminal depends on the misses of its
+ * transitions, so a MISS_TERMINAL is first moved to the end of the queue. */
 const Miss *next_miss(Core *core) {
-    size_t item = miss_size(core);
-    Worker *worker = &core->worker[0];
-    worker->alone = true;
-    for (;; core->pending_at++) {
-        if (core->pending_at == core->pending.count) {
+    size_t item_bytes = miss_size(core);
+    Worker *worker = &core->workers[0];
+    worker->exclusive = true;
+    for (;; core->pending_index++) {
+        if (core->pending_index == core->pending_misses.count) {
             worker_flush(worker);
             if (!worker->misses.count) return NULL;
-            gather_misses(core); /* those found while flushing */
+            gather_misses(core); /* the flush recorded new misses */
         }
-        Miss *found = (Miss *)(void *)(core->pending.items + core->pending_at * item);
-        if (found->kind == MISS_TERMINAL && !found->instance) {
-            Miss *later = buffer_push(core, &core->pending, item);
-            found = (Miss *)(void *)(core->pending.items + core->pending_at * item);
-            memcpy(later, found, item);
-            later->instance = 1;
-        } else if (found->kind == MISS_TERMINAL) {
-            if (is_terminal(core, found->rows)) endings(worker, &worker->loaded, 1);
-        } else if (!resolve(core, found)) {
+        Miss *miss = (Miss *)(void *)(core->pending_misses.items + core->pending_index * item_bytes);
+        if (miss->kind == MISS_TERMINAL && !miss->instance) {
+            Miss *deferred = buffer_push(core, &core->pending_misses, item_bytes);
+            miss = (Miss *)(void *)(core->pending_misses.items + core->pending_index * item_bytes);
+            memcpy(deferred, miss, item_bytes);
+            deferred->instance = 1;
+        } else if (miss->kind == MISS_TERMINAL) {
+            if (is_terminal(core, miss->rows)) check_terminal_states(worker, &worker->current, 1);
+        } else if (!retry_miss(core, miss)) {
             worker_flush(worker);
-            return found;
+            return miss;
         }
     }
 }

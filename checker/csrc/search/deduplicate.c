@@ -1,58 +1,69 @@
-/* From successors to new states: a batch waits for its slots in the seen table while the next one is made. */
+/* Filters successors through the visited set.
+ *
+ * Nearly every access to a large visited set is a CPU cache miss. A two-stage software pipeline hides that latency:
+ * the buckets of one batch are prefetched while the next batch is built.
+ */
 #include "search/worker.h"
 
-/* Puts the keyed batch into the seen table, and what is new into the frontier. A worker that is alone makes room for
- * it; for the others there is some to spare. */
-static void insert(Worker *worker) {
+/* Inserts the prefetched batch into the visited set, then appends its new states to the frontier and checks their
+ * properties. An exclusive worker grows the set as needed; other workers rely on the headroom from prepare_phase. */
+static void insert_prefetched_batch(Worker *worker) {
     Core *core = worker->core;
-    const Batch *batch = worker->keyed;
-    if (worker->alone && !seen_has_room(core, batch->count)) core->out_of_memory = true;
+    const StateBatch *batch = worker->prefetched;
+    if (worker->exclusive && !visited_reserve(core, batch->count)) core->out_of_memory = true;
     if (core->out_of_memory) return;
-    bool is_new[BATCH];
-    seen_insert_all(core, worker->keys, batch->count, is_new);
-    u32 found = 0, number[BATCH], *fresh[BATCH];
-    for (u32 i = 0; i < batch->count; found += is_new[i++]) number[found] = i, fresh[found] = batch->rows[i];
-    if (!found) return;
-    for (u32 i = 0; core->symmetric && i < found; i++) worker->orbit_states += core->permutations / worker->fixed[number[i]];
-    for (u32 i = 0; core->parents && i < found; i++)
-        if (fwrite(&batch->origin[number[i]], sizeof(Origin), 1, core->parents) != 1) core->parents_failed = true;
-    worker->new_states += found;
-    if (worker->alone) core->seen.count += found;
-    frontier_append(worker, fresh, found);
-    visit(worker, fresh, found);
+    bool is_new[BATCH_SIZE];
+    visited_insert_batch(core, worker->keys, batch->count, is_new);
+    u32 new_count = 0, batch_index[BATCH_SIZE], *new_states[BATCH_SIZE];
+    for (u32 i = 0; i < batch->count; new_count += is_new[i++])
+        batch_index[new_count] = i, new_states[new_count] = batch->rows[i];
+    if (!new_count) return;
+    /* By the orbit-stabilizer theorem, an orbit has (group order / stabilizer size) states. */
+    for (u32 i = 0; core->symmetric && i < new_count; i++)
+        worker->orbit_states += core->permutation_count / worker->stabilizer_sizes[batch_index[i]];
+    for (u32 i = 0; core->parent_log && i < new_count; i++)
+        if (fwrite(&batch->parent_links[batch_index[i]], sizeof(ParentLink), 1, core->parent_log) != 1)
+            core->log_write_failed = true;
+    worker->new_states += new_count;
+    if (worker->exclusive) core->visited.count += new_count;
+    frontier_append(worker, new_states, new_count);
+    check_new_states(worker, new_states, new_count);
 }
 
-/* Moves both batches of successors on by one stage. */
-void settle(Worker *worker) {
+/* Inserts the previous batch. Then computes the keys of the batch just filled, routes other ranks' states to their
+ * outboxes and prefetches the buckets of the rest. */
+void advance_pipeline(Worker *worker) {
     Core *core = worker->core;
-    insert(worker);
-    Batch *batch = worker->made;
-    worker->made = worker->keyed;
-    worker->made->count = 0;
-    worker->keyed = batch;
-    if (worker->alone) keys_fit(core);
-    keys_make(core, batch, worker->keys, worker->fixed);
-    if (core->ranks > 1) send_away(worker);
-    seen_expect(core, worker->keys, batch->count);
+    insert_prefetched_batch(worker);
+    StateBatch *batch = worker->filling;
+    worker->filling = worker->prefetched;
+    worker->filling->count = 0;
+    worker->prefetched = batch;
+    if (worker->exclusive) keys_widen_if_needed(core);
+    keys_compute(core, batch, worker->keys, worker->stabilizer_sizes);
+    if (core->rank_count > 1) route_to_owners(worker);
+    visited_prefetch(core, worker->keys, batch->count);
 }
 
+/* Drains both stages of the pipeline. */
 void worker_flush(Worker *worker) {
-    while (worker->made->count || worker->keyed->count) settle(worker);
+    while (worker->filling->count || worker->prefetched->count) advance_pipeline(worker);
 }
 
-/* Makes an initial state the successor under way: all instances are to be looked at. */
-void start_from(Worker *worker, const u32 *rows) {
+/* Copies an initial state to successor_rows. It has no parent to inherit results from, so its mask holds all
+ * instances. */
+void load_initial_state(Worker *worker, const u32 *rows) {
     const Core *core = worker->core;
-    memcpy(under_way(worker), rows, core->blocks * sizeof(u32));
-    memcpy(mask_of(core, under_way(worker)), core->all, core->words * sizeof(u64));
+    memcpy(successor_rows(worker), rows, core->block_count * sizeof(u32));
+    memcpy(mask_of(core, successor_rows(worker)), core->all_instances, core->mask_words * sizeof(u64));
 }
 
-/* Adds an initial state, with its number in place of a parent. */
-void begin_with(Worker *worker, const u32 *rows, u64 number) {
+/* Feeds an initial state into the pipeline, if this rank owns it. Its index takes the place of the parent. */
+void add_initial_state(Worker *worker, const u32 *rows, u64 initial_index) {
     const Core *core = worker->core;
-    if (owner_of(core, fingerprint_of(core, rows, NULL)) != core->rank) return;
-    start_from(worker, rows);
-    worker->made->origin[worker->made->count] = (Origin){.parent = number};
+    if (owner_rank(core, fingerprint_of(core, rows, NULL)) != core->rank) return;
+    load_initial_state(worker, rows);
+    worker->filling->parent_links[worker->filling->count] = (ParentLink){.parent = initial_index};
     worker->generated++;
-    emit(worker, 1);
+    emit_successors(worker, 1);
 }

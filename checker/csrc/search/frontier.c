@@ -1,4 +1,4 @@
-/* The frontier: the states of this level and of the next, in chunks, and the units of work into which a level falls. */
+/* The frontier: the packed states of the current and the next level, stored in chunks and divided into work units. */
 #define _GNU_SOURCE
 #include "search/worker.h"
 
@@ -8,170 +8,183 @@
 #define MAP_POPULATE 0
 #endif
 
-#define UNIT 256  /* states, at least */
-#define SHARES 64 /* units of a large level for each worker, at least */
-#define SPARE 4 /* chunks of a worker that are kept from one level to the next */
+#define MIN_UNIT_STATES 256
+#define UNITS_PER_WORKER 64 /* target for large levels */
+#define SPARE_CHUNKS 4      /* free chunks per worker that are kept between levels */
 #define CHUNK_BYTES ((size_t)256 << 10)
 
-static u32 stride(const Core *core) { return core->row_bytes + core->transitions / 8 + 1; }
+/* Returns the size in bytes of a packed state in a new chunk. */
+static u32 state_stride(const Core *core) { return core->row_bytes + core->transition_count / 8 + 1; }
 
-/* A chunk without its states. They are read and written in whole words and pairs, which may reach beyond the last. */
-static size_t overhead(const Core *core) { return sizeof(Chunk) + core->blocks + sizeof(Pair); }
+/* Returns the bytes of a chunk that hold no states: the header, and padding for the word and vector accesses that
+ * reach past the last state. */
+static size_t chunk_overhead(const Core *core) { return sizeof(FrontierChunk) + core->block_count + sizeof(Vec128); }
 
 size_t chunk_bytes(const Core *core) {
-    size_t least = overhead(core) + core->pairs * sizeof(Pair);
-    return least > CHUNK_BYTES ? least : CHUNK_BYTES;
+    size_t minimum = chunk_overhead(core) + core->state_vectors * sizeof(Vec128);
+    return minimum > CHUNK_BYTES ? minimum : CHUNK_BYTES;
 }
 
-static void chunk_format(const Core *core, Chunk *chunk) {
-    for (u32 b = 0; b < core->blocks; b++) chunk->widths[b] = (u8)row_width(core->block[b].size);
-    chunk->stride = stride(core);
-    chunk->room = (u32)((chunk_bytes(core) - overhead(core)) / chunk->stride);
+/* Empties a chunk and sets its packing to the current row id widths. */
+static void chunk_reset(const Core *core, FrontierChunk *chunk) {
+    for (u32 b = 0; b < core->block_count; b++) chunk->widths[b] = (u8)row_width(core->blocks[b].row_capacity);
+    chunk->stride = state_stride(core);
+    chunk->capacity = (u32)((chunk_bytes(core) - chunk_overhead(core)) / chunk->stride);
     chunk->count = 0;
 }
 
-static u8 *state_at(const Core *core, const Chunk *chunk, size_t index) {
-    return (u8 *)chunk->widths + core->blocks + index * chunk->stride;
+static u8 *state_at(const Core *core, const FrontierChunk *chunk, size_t index) {
+    return (u8 *)chunk->widths + core->block_count + index * chunk->stride;
 }
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "numbers and masks are cut off after their low bytes");
+_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packing keeps only the low bytes of row ids and masks");
 
-/* Reads the rows of so many states; returns the place of the mask of the first. */
-static const u8 *read_rows(const Core *core, const Chunk *chunk, u32 from, u32 *const *states, size_t count) {
-    const u8 *at = state_at(core, chunk, from);
-    for (size_t b = 0, step = chunk->stride; b < core->blocks; at += chunk->widths[b++]) {
-        u32 bits = (u32)(((u64)1 << 8 * chunk->widths[b]) - 1), word;
+/* Unpacks the row ids of `count` states, starting at index `from`. Returns the address of the first state's mask. */
+static const u8 *read_rows(const Core *core, const FrontierChunk *chunk, u32 from, u32 *const *states, size_t count) {
+    const u8 *bytes = state_at(core, chunk, from);
+    for (size_t b = 0, stride = chunk->stride; b < core->block_count; bytes += chunk->widths[b++]) {
+        u32 row_mask = (u32)(((u64)1 << 8 * chunk->widths[b]) - 1), word;
 #pragma GCC unroll 4
         for (size_t i = 0; i < count; i++) {
-            memcpy(&word, at + i * step, sizeof word);
-            states[i][b] = word & bits;
+            memcpy(&word, bytes + i * stride, sizeof word);
+            states[i][b] = word & row_mask;
         }
     }
-    return at;
+    return bytes;
 }
 
-void state_rows(const Core *core, const Chunk *chunk, u32 index, u32 *rows) { read_rows(core, chunk, index, &rows, 1); }
+void chunk_read_state(const Core *core, const FrontierChunk *chunk, u32 index, u32 *rows) {
+    read_rows(core, chunk, index, &rows, 1);
+}
 
-/* Fills a batch with its count of states of a chunk. The predicates in their masks are left as they are: none. */
-void frontier_load(const Core *core, const Chunk *chunk, u32 from, Batch *batch) {
-    size_t count = batch->count, step = chunk->stride, pairs = core->words / 2;
-    const u8 *at = read_rows(core, chunk, from, batch->rows, count);
-    for (size_t k = 0; k < core->transition_words / 2; k++, at += sizeof(Pair)) {
-        Pair all = ((const Pair *)core->all)[k], pair;
+/* Unpacks batch->count states of a chunk into a batch. The predicate part of their masks is not written; it must
+ * already be zero. */
+void frontier_load(const Core *core, const FrontierChunk *chunk, u32 from, StateBatch *batch) {
+    size_t count = batch->count, stride = chunk->stride, vectors = core->mask_words / 2;
+    const u8 *bytes = read_rows(core, chunk, from, batch->rows, count);
+    for (size_t k = 0; k < core->transition_words / 2; k++, bytes += sizeof(Vec128)) {
+        Vec128 all = ((const Vec128 *)core->all_instances)[k], stored;
         for (size_t i = 0; i < count; i++) {
-            memcpy(&pair, at + i * step, sizeof pair);
-            *((Pair *)batch->rows[i] - (pairs - k)) = pair & all;
+            memcpy(&stored, bytes + i * stride, sizeof stored);
+            *((Vec128 *)batch->rows[i] - (vectors - k)) = stored & all;
         }
     }
 }
 
-/* An empty chunk of the next level, behind the one that the worker has filled: its states stay together. */
-static Chunk *chunk_take(Core *core, Chunk *filled) {
+/* Takes an empty chunk for the next level. It is linked after `filled`, if given, to keep a worker's states
+ * adjacent. */
+static FrontierChunk *chunk_acquire(Core *core, FrontierChunk *filled) {
     core_lock();
-    Chunk *chunk = core->free_chunks;
+    FrontierChunk *chunk = core->free_chunks;
     if (chunk)
         core->free_chunks = chunk->next;
     else {
-        chunk = mmap(NULL, chunk_bytes(core), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
-        if (chunk == MAP_FAILED) core_exhausted(chunk_bytes(core));
+        chunk =
+            mmap(NULL, chunk_bytes(core), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+        if (chunk == MAP_FAILED) exit_out_of_memory(chunk_bytes(core));
         core->allocated += chunk_bytes(core);
-        chunk->made = core->made_chunks;
-        core->made_chunks = chunk;
+        chunk->next_allocated = core->allocated_chunks;
+        core->allocated_chunks = chunk;
     }
-    chunk_format(core, chunk);
+    chunk_reset(core, chunk);
     atomic_store_explicit(&chunk->consumed, 0, memory_order_relaxed);
-    Chunk **link = filled ? &filled->next : &core->following;
+    FrontierChunk **link = filled ? &filled->next : &core->next_chunks;
     chunk->next = *link;
     *link = chunk;
     core_unlock();
     return chunk;
 }
 
-/* Adds states with their masks to the next level. */
+/* Packs states and their transition masks into the next level. */
 void frontier_append(Worker *worker, u32 *const *states, u32 count) {
     Core *core = worker->core;
-    size_t blocks = core->blocks, pairs = core->words / 2, of_transitions = core->transition_words / 2;
-    Chunk *chunk = worker->output;
-    if (!chunk || chunk->stride != stride(core)) chunk = chunk_take(core, chunk);
+    size_t blocks = core->block_count, vectors = core->mask_words / 2, transition_vectors = core->transition_words / 2;
+    FrontierChunk *chunk = worker->output_chunk;
+    if (!chunk || chunk->stride != state_stride(core)) chunk = chunk_acquire(core, chunk);
     for (u32 i = 0; i < count; i++) {
-        if (chunk->count == chunk->room) chunk = chunk_take(core, chunk);
-        u8 *at = state_at(core, chunk, chunk->count++);
+        if (chunk->count == chunk->capacity) chunk = chunk_acquire(core, chunk);
+        u8 *bytes = state_at(core, chunk, chunk->count++);
         const u32 *rows = states[i];
 #pragma GCC unroll 2
-        for (size_t b = 0; b < blocks; at += chunk->widths[b++]) memcpy(at, &rows[b], sizeof(u32));
-        for (size_t k = 0; k < of_transitions; k++) memcpy(at + k * sizeof(Pair), (const Pair *)rows - pairs + k, sizeof(Pair));
+        for (size_t b = 0; b < blocks; bytes += chunk->widths[b++]) memcpy(bytes, &rows[b], sizeof(u32));
+        for (size_t k = 0; k < transition_vectors; k++)
+            memcpy(bytes + k * sizeof(Vec128), (const Vec128 *)rows - vectors + k, sizeof(Vec128));
     }
-    worker->output = chunk;
+    worker->output_chunk = chunk;
 }
 
-/* Gives the memory of a chunk back to the system, and takes it off the list of those made. */
-static void chunk_free(Core *core, Chunk **link) {
-    Chunk *chunk = *link;
-    *link = chunk->made;
+/* Unlinks a chunk from the list of all chunks and unmaps it. */
+static void chunk_free(Core *core, FrontierChunk **link) {
+    FrontierChunk *chunk = *link;
+    *link = chunk->next_allocated;
     munmap(chunk, chunk_bytes(core));
     core->allocated -= chunk_bytes(core);
 }
 
-/* Levels shrink while the seen table still grows: it gets what they no longer need. */
+/* Unmaps surplus free chunks. Late in a search the levels shrink while the visited set still needs more memory. */
 static void frontier_trim(Core *core) {
     u32 kept = 0;
     core->free_chunks = NULL;
-    for (Chunk **link = &core->made_chunks, *chunk; (chunk = *link);) {
+    for (FrontierChunk **link = &core->allocated_chunks, *chunk; (chunk = *link);) {
         bool is_free = atomic_load(&chunk->consumed) == chunk->count;
-        if (is_free && kept++ >= SPARE * core->workers) {
+        if (is_free && kept++ >= SPARE_CHUNKS * core->worker_count) {
             chunk_free(core, link);
             continue;
         }
         if (is_free) chunk->next = core->free_chunks, core->free_chunks = chunk;
-        link = &chunk->made;
+        link = &chunk->next_allocated;
     }
 }
 
 void frontier_clear(Core *core) {
-    while (core->made_chunks) chunk_free(core, &core->made_chunks);
-    core->current = core->following = core->free_chunks = NULL;
-    core->current_count = core->previous_count = 0;
+    while (core->allocated_chunks) chunk_free(core, &core->allocated_chunks);
+    core->current_chunks = core->next_chunks = core->free_chunks = NULL;
+    core->current_level_size = core->previous_level_size = 0;
     core->unit_count = 0;
-    for (u32 w = 0; w < core->workers; w++) core->worker[w].output = NULL;
+    for (u32 w = 0; w < core->worker_count; w++) core->workers[w].output_chunk = NULL;
 }
 
-static void unit_add(Core *core, Unit unit) {
-    if (core->unit_count == core->unit_size) {
-        u32 size = core->unit_size ? core->unit_size * 2 : 256;
-        core->units = core_resize(core, core->units, core->unit_size * sizeof(Unit), size * sizeof(Unit));
-        core->unit_size = size;
+static void unit_add(Core *core, WorkUnit unit) {
+    if (core->unit_count == core->unit_capacity) {
+        u32 size = core->unit_capacity ? core->unit_capacity * 2 : 256;
+        core->units =
+            core_realloc_zeroed(core, core->units, core->unit_capacity * sizeof(WorkUnit), size * sizeof(WorkUnit));
+        core->unit_capacity = size;
     }
     core->units[core->unit_count++] = unit;
 }
 
-/* Neighbours in a level read the same rows and have the same successors: large units keep them in one cache. */
-void units_for_level(Core *core) {
-    u64 size = (core->current_count / (SHARES * core->workers * UNIT) + 1) * UNIT;
+/* Divides the current level into work units. Adjacent states share rows and successors, so large units keep that
+ * data in one CPU's cache. */
+void split_level_into_units(Core *core) {
+    u64 size =
+        (core->current_level_size / (UNITS_PER_WORKER * core->worker_count * MIN_UNIT_STATES) + 1) * MIN_UNIT_STATES;
     core->unit_count = 0;
-    for (Chunk *chunk = core->current; chunk; chunk = chunk->next)
+    for (FrontierChunk *chunk = core->current_chunks; chunk; chunk = chunk->next)
         for (u64 from = 0; from < chunk->count; from += size)
-            unit_add(core, (Unit){chunk, (u32)from, from + size < chunk->count ? (u32)(from + size) : chunk->count});
+            unit_add(core,
+                     (WorkUnit){chunk, (u32)from, from + size < chunk->count ? (u32)(from + size) : chunk->count});
 }
 
-void next_level(Core *core) {
+/* Makes the next level the current one. */
+void advance_level(Core *core) {
     frontier_trim(core);
-    core->previous_count = core->current_count;
-    core->current = core->following; /* the chunks of the old level are on the free list */
-    core->following = NULL;
-    core->current_count = 0;
-    for (u32 w = 0; w < core->workers; w++) {
-        core->current_count += core->worker[w].new_states;
-        core->worker[w].new_states = 0;
-        core->worker[w].output = NULL;
+    core->previous_level_size = core->current_level_size;
+    core->current_chunks = core->next_chunks; /* the old level's chunks are already on the free list */
+    core->next_chunks = NULL;
+    core->current_level_size = 0;
+    for (u32 w = 0; w < core->worker_count; w++) {
+        core->current_level_size += core->workers[w].new_states;
+        core->workers[w].new_states = 0;
+        core->workers[w].output_chunk = NULL;
     }
-    units_for_level(core);
+    split_level_into_units(core);
     core->parent_position = 0;
 }
 
-/* Keeps the units that were not begun or not finished. */
-void units_compact(Core *core) {
+void drop_finished_units(Core *core) {
     u32 kept = 0;
     for (u32 i = 0; i < core->unit_count; i++)
-        if (core->units[i].from < core->units[i].to) core->units[kept++] = core->units[i];
+        if (core->units[i].begin < core->units[i].end) core->units[kept++] = core->units[i];
     core->unit_count = kept;
 }

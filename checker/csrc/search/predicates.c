@@ -1,70 +1,78 @@
-/* Predicates on new states, and the states that decide them. */
+/* Evaluates state predicates and records the states that decide properties. */
 #include "search/worker.h"
 
-Ref predicate_value(Worker *worker, u32 predicate) {
+/* Evaluates a predicate in the worker's current state. Returns REF_TRUE, REF_FALSE or REF_UNKNOWN. */
+TreeRef evaluate_predicate(Worker *worker, u32 predicate) {
     const Core *core = worker->core;
-    return descend(worker, core->tree[core->transitions + predicate].root);
+    return descend(worker, core->trees[core->transition_count + predicate].root);
 }
 
-static void hit(Worker *worker, u32 index, const u32 *rows) {
+/* Records a state that decides the property at `index` of Worker.hits. Only the state with the least fingerprint is
+ * kept, which makes the result independent of thread scheduling. */
+static void record_hit(Worker *worker, u32 index, const u32 *rows) {
     Core *core = worker->core;
-    if (index >= worker->hit_room) {
-        size_t old = worker->hit_room, room = index + (size_t)64, row = core->blocks * sizeof(u32);
+    if (index >= worker->hit_capacity) {
+        size_t old_capacity = worker->hit_capacity, needed = index + (size_t)64,
+               state_bytes = core->block_count * sizeof(u32);
         core_lock();
-        worker->hits = core_resize(core, worker->hits, old * sizeof(Hit), 2 * room * sizeof(Hit));
-        worker->hit_rows = core_resize(core, worker->hit_rows, old * row, 2 * room * row);
+        worker->hits = core_realloc_zeroed(core, worker->hits, old_capacity * sizeof(PropertyHit),
+                                           2 * needed * sizeof(PropertyHit));
+        worker->hit_rows =
+            core_realloc_zeroed(core, worker->hit_rows, old_capacity * state_bytes, 2 * needed * state_bytes);
         core_unlock();
-        worker->hit_room = (u32)(2 * room);
+        worker->hit_capacity = (u32)(2 * needed);
     }
     Hash fingerprint = fingerprint_of(core, rows, NULL);
-    Hit *known = &worker->hits[index];
-    if (known->set && !hash_less(fingerprint, known->fingerprint)) return;
-    worker->hit = true;
-    *known = (Hit){true, fingerprint};
-    memcpy(worker->hit_rows + (size_t)index * core->blocks, rows, core->blocks * sizeof(u32));
+    PropertyHit *best = &worker->hits[index];
+    if (best->valid && !hash_less(fingerprint, best->fingerprint)) return;
+    worker->has_new_hit = true;
+    *best = (PropertyHit){true, fingerprint};
+    memcpy(worker->hit_rows + (size_t)index * core->block_count, rows, core->block_count * sizeof(u32));
 }
 
-void judge(Worker *worker, u32 predicate, Ref value, const u32 *rows) {
+/* Records a hit unless `value` is the predicate's idle outcome. A false final predicate also counts as a deadlock. */
+void record_predicate_result(Worker *worker, u32 predicate, TreeRef value, const u32 *rows) {
     Core *core = worker->core;
-    if (value == core->tree[core->transitions + predicate].idle) return;
-    worker->deadlocks += has_bit(core->final, predicate);
-    hit(worker, predicate, rows);
+    if (value == core->trees[core->transition_count + predicate].idle_outcome) return;
+    worker->deadlocks += has_bit(core->final_predicates, predicate);
+    record_hit(worker, predicate, rows);
 }
 
-/* Evaluates on each state the predicates in its mask. */
-static void evaluate(Worker *worker, u32 *const *states, u32 count) {
-    const Tree *trees = worker->core->tree + worker->core->transitions;
-    Walks *walks = &worker->predicates;
+/* Evaluates the predicates in each state's mask, and records hits and misses. */
+static void check_predicates(Worker *worker, u32 *const *states, u32 count) {
+    const Tree *trees = worker->core->trees + worker->core->transition_count;
+    CursorBatch *cursors = &worker->predicate_cursors;
     for (u32 done = 0; done < count;) {
-        done += walks_take(worker, states + done, count - done, true);
-        for (const Walk *walk = walks->first; walk < walks->end; walk++) {
-            if (!RARELY(walk->at != trees[walk->instance].idle)) continue;
-            if (walk->at == REF_UNKNOWN)
-                miss(worker, MISS_PREDICATE, walk->instance, walk->rows);
+        done += evaluate_trees(worker, states + done, count - done, true);
+        for (const TreeCursor *cursor = cursors->first; cursor < cursors->end; cursor++) {
+            if (!UNLIKELY(cursor->ref != trees[cursor->instance].idle_outcome)) continue;
+            if (cursor->ref == REF_UNKNOWN)
+                record_miss(worker, MISS_PREDICATE, cursor->instance, cursor->rows);
             else
-                judge(worker, walk->instance, walk->at, walk->rows);
+                record_predicate_result(worker, cursor->instance, cursor->ref, cursor->rows);
         }
     }
 }
 
-/* States that were expanded have no successor: are they such as may have none? */
-void endings(Worker *worker, u32 *const *states, u32 count) {
+/* Counts states that have no successor and evaluates the final predicates in them. Leaves their predicate masks
+ * zero, as frontier_load requires. */
+void check_terminal_states(Worker *worker, u32 *const *states, u32 count) {
     const Core *core = worker->core;
     size_t bytes = core->predicate_words * sizeof(u64);
     worker->terminal += count;
-    for (u32 i = 0; i < count; i++) memcpy((u8 *)states[i] - bytes, core->final, bytes);
-    evaluate(worker, states, count);
+    for (u32 i = 0; i < count; i++) memcpy((u8 *)states[i] - bytes, core->final_predicates, bytes);
+    check_predicates(worker, states, count);
     for (u32 i = 0; i < count; i++) memset((u8 *)states[i] - bytes, 0, bytes);
 }
 
-/* Judges new states: by their failed assertions, and by the active predicates in their masks. */
-void visit(Worker *worker, u32 *const *states, u32 count) {
+/* Checks newly visited states for failed assertions and evaluates the active predicates in their masks. */
+void check_new_states(Worker *worker, u32 *const *states, u32 count) {
     const Core *core = worker->core;
-    const Pair *active = (const Pair *)core->active;
+    const Vec128 *active = (const Vec128 *)core->active_predicates;
     for (size_t i = 0, failed = core->failed_block; i < count; i++)
-        if (RARELY(states[i][failed])) hit(worker, core->predicates + states[i][failed], states[i]);
-    for (size_t k = 0, pairs = core->predicate_words / 2; k < pairs; k++)
-        for (size_t i = 0; i < count; i++) ((Pair *)states[i] - pairs)[k] &= active[k];
-    rows_filter(core, states, count, core->transition_words, core->predicate_words);
-    evaluate(worker, states, count);
+        if (UNLIKELY(states[i][failed])) record_hit(worker, core->predicate_count + states[i][failed], states[i]);
+    for (size_t k = 0, vectors = core->predicate_words / 2; k < vectors; k++)
+        for (size_t i = 0; i < count; i++) ((Vec128 *)states[i] - vectors)[k] &= active[k];
+    filter_candidates(core, states, count, core->transition_words, core->predicate_words);
+    check_predicates(worker, states, count);
 }

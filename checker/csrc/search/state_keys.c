@@ -1,188 +1,206 @@
-/* From a state to its key in the seen table.
+/* Computes the key of a state in the visited set.
  *
- * fingerprint: 128 bits of content hash. exact: the row numbers of all blocks side by side, then mixed by a function
- * that has an inverse, so that equal keys mean equal states and the first word is still spread evenly.
+ * Fingerprint store: the XOR of the 128-bit content hashes of all fields (Zobrist hashing). Distinct states can
+ * collide; the result of a search reports a bound on that probability.
+ *
+ * Exact store: the bit-packed row ids, mixed by a bijection. Equal keys imply equal states, and the first word is
+ * still uniformly distributed.
  */
 #include "core.h"
 
 #include <stdlib.h>
 
-#define BITS 63 /* of each word; the lowest bit of a stored word is 1 so that it is never 0 */
-#define WORD_MASK (((u64)1 << BITS) - 1)
+#define KEY_WORD_BITS 63 /* payload per word; the lowest stored bit is always 1, because 0 marks an empty bucket */
+#define KEY_WORD_MASK (((u64)1 << KEY_WORD_BITS) - 1)
 
-/* The hashes of a state under so many permutations from `first` on: few enough for registers. */
+/* Computes the hashes of a state under `count` permutations, starting at `first`. At most six fit in registers. */
 static inline void sum_hashes(const Core *core, const u32 *rows, size_t first, size_t count, Hash *hashes) {
-    Pair sums[6] = {0};
-    for (size_t b = 0, n = core->permutations; b < core->blocks; b++) {
-        const Pair *own = core->block[b].hash + rows[b] * n + first;
-        for (size_t p = 0; p < count; p++) sums[p] ^= own[p];
+    Vec128 sums[6] = {0};
+    for (size_t b = 0, permutations = core->permutation_count; b < core->block_count; b++) {
+        const Vec128 *row_hashes = core->blocks[b].hashes + rows[b] * permutations + first;
+        for (size_t p = 0; p < count; p++) sums[p] ^= row_hashes[p];
     }
     for (size_t p = 0; p < count; p++) memcpy(hashes + first + p, &sums[p], sizeof(Hash));
 }
 
-/* The least hash of a state under all permutations; `fixed`, if given, counts those that leave the state as it is. */
-Hash fingerprint_of(const Core *core, const u32 *rows, u32 *fixed) {
-    u32 n = core->permutations, p = 0, least = 0, same = 1;
-    Hash hash[n];
-    for (; p + 6 <= n; p += 6) sum_hashes(core, rows, p, 6, hash);
-    for (; p < n; p++) sum_hashes(core, rows, p, 1, hash);
-    for (p = 1; p < n; p++) {
+/* Returns the fingerprint of a state: its least hash under all permutations of the symmetric ids.
+ *
+ * This is the symmetry reduction. All states of an orbit get the same fingerprint, so only the first one found is
+ * expanded. That is sound if every transition and property commutes with the permutations, which the table builder
+ * checks. If `stabilizer_size` is not NULL, it receives the number of permutations that map the state to itself.
+ */
+Hash fingerprint_of(const Core *core, const u32 *rows, u32 *stabilizer_size) {
+    u32 permutations = core->permutation_count, p = 0, least = 0, stabilizers = 1;
+    Hash hash[permutations];
+    for (; p + 6 <= permutations; p += 6) sum_hashes(core, rows, p, 6, hash);
+    for (; p < permutations; p++) sum_hashes(core, rows, p, 1, hash);
+    for (p = 1; p < permutations; p++) {
         least = hash_less(hash[p], hash[least]) ? p : least;
-        same += hash_equal(hash[p], hash[0]);
+        stabilizers += hash_equal(hash[p], hash[0]);
     }
-    if (fixed) *fixed = same;
+    if (stabilizer_size) *stabilizer_size = stabilizers;
     return hash[least];
 }
 
+/* The round function of mix_key. */
 static u64 scramble(u64 x, u64 salt) {
-    x = (x + salt) * GOLDEN;
+    x = (x + salt) * GOLDEN_RATIO;
     x ^= x >> 32;
     x *= 0xd6e8feb86659fd93u;
     x ^= x >> 32;
-    return x & WORD_MASK;
+    return x & KEY_WORD_MASK;
 }
 
-/* A cycle of Feistel rounds: each word is changed by its neighbour, the first one last. */
-static void mix(u64 *key, u32 words) {
+/* Mixes a key with two rounds of a generalized Feistel network, in which each word is XORed with a hash of the next
+ * and the first word is updated last. Then sets the low bit of every word. */
+static void mix_key(u64 *key, u32 words) {
     for (u32 round = 0; round < 2; round++)
         for (u32 i = words; i-- > 0;) key[i] ^= scramble(key[(i + 1) % words], round * 64 + i + 1);
     for (u32 i = 0; i < words; i++) key[i] = key[i] << 1 | 1;
 }
 
-static void unmix(u64 *key, u32 words) {
+/* The inverse of mix_key. */
+static void unmix_key(u64 *key, u32 words) {
     for (u32 i = 0; i < words; i++) key[i] >>= 1;
     for (u32 round = 2; round-- > 0;)
         for (u32 i = 0; i < words; i++) key[i] ^= scramble(key[(i + 1) % words], round * 64 + i + 1);
 }
 
+/* Computes the exact key of a state. */
 static void key_pack(const Core *core, const u32 *rows, u64 *key) {
     for (u32 i = 0; i < core->key_words; i++) key[i] = 0;
-    for (u32 b = 0; b < core->blocks; b++) {
-        u32 word = core->word[b], shift = core->shift[b];
-        key[word] |= (u64)rows[b] << shift & WORD_MASK;
-        if (shift + core->width[b] > BITS) key[word + 1] |= (u64)rows[b] >> (BITS - shift);
+    for (u32 b = 0; b < core->block_count; b++) {
+        u32 word = core->key_word[b], shift = core->key_shift[b];
+        key[word] |= (u64)rows[b] << shift & KEY_WORD_MASK;
+        if (shift + core->key_width[b] > KEY_WORD_BITS) key[word + 1] |= (u64)rows[b] >> (KEY_WORD_BITS - shift);
     }
-    mix(key, core->key_words);
+    mix_key(key, core->key_words);
 }
 
-/* Without symmetry, the fingerprints of four states: where a block has its hashes is looked up once for all. */
-static inline void hash_four(const Core *core, u32 *const *states, Pair *hashes) {
-    Pair sums[4] = {0};
-    for (size_t b = 0; b < core->blocks; b++)
-        for (size_t i = 0; i < 4; i++) sums[i] ^= core->block[b].hash[states[i][b]];
+/* Computes the fingerprints of four states without symmetry, loading each block's hash array only once. */
+static inline void hash_four_states(const Core *core, u32 *const *states, Vec128 *hashes) {
+    Vec128 sums[4] = {0};
+    for (size_t b = 0; b < core->block_count; b++)
+        for (size_t i = 0; i < 4; i++) sums[i] ^= core->blocks[b].hashes[states[i][b]];
     for (size_t i = 0; i < 4; i++) hashes[i] = sums[i];
 }
 
-/* The keys of a batch, one after another; no word of them is 0. With symmetry, `fixed` as of fingerprint_of. */
-void keys_make(const Core *core, const Batch *batch, u64 *keys, u32 *fixed) {
+/* Writes the keys of a batch consecutively to `keys`; no word of a key is 0. With symmetry, also stores each state's
+ * stabilizer size. */
+void keys_compute(const Core *core, const StateBatch *batch, u64 *keys, u32 *stabilizer_sizes) {
     size_t count = batch->count, i = 0;
     if (core->store == STORE_EXACT) {
         for (; i < count; i++) key_pack(core, batch->rows[i], keys + i * core->key_words);
         return;
     }
-    for (; !core->symmetric && i + 4 <= count; i += 4) hash_four(core, batch->rows + i, (Pair *)keys + i);
+    for (; !core->symmetric && i + 4 <= count; i += 4) hash_four_states(core, batch->rows + i, (Vec128 *)keys + i);
     for (; i < count; i++) {
-        Hash hash = fingerprint_of(core, batch->rows[i], &fixed[i]);
+        Hash hash = fingerprint_of(core, batch->rows[i], &stabilizer_sizes[i]);
         keys[2 * i] = hash.lo, keys[2 * i + 1] = hash.hi;
     }
     for (i = 0; i < 2 * count; i++) keys[i] += !keys[i];
 }
 
-static void unpack(const Core *core, u64 *key, u32 words, const u32 *width, const u32 *word, const u32 *shift,
-                   u32 *rows) {
-    unmix(key, words);
-    for (u32 b = 0; b < core->blocks; b++) {
+/* Recovers the row ids from an exact key that has the given layout. Overwrites the key. */
+static void key_unpack(const Core *core, u64 *key, u32 words, const u32 *width, const u32 *word, const u32 *shift,
+                       u32 *rows) {
+    unmix_key(key, words);
+    for (u32 b = 0; b < core->block_count; b++) {
         u64 bits = key[word[b]] >> shift[b];
-        if (shift[b] + width[b] > BITS) bits |= key[word[b] + 1] << (BITS - shift[b]);
+        if (shift[b] + width[b] > KEY_WORD_BITS) bits |= key[word[b] + 1] << (KEY_WORD_BITS - shift[b]);
         rows[b] = (u32)(bits & (((u64)1 << width[b]) - 1));
     }
 }
 
-static u32 bits_for(u32 rows) {
+static u32 bits_for(u32 row_count) {
     u32 bits = 1;
-    while (((u64)1 << bits) <= rows) bits++;
+    while (((u64)1 << bits) <= row_count) bits++;
     return bits;
 }
 
-/* Puts the blocks one after another, across the borders of words too; false when they do not fit. */
+/* Assigns consecutive bit ranges to the blocks; a range may span two words. Returns whether all fit in `words`. */
 static bool place_blocks(Core *core, u32 words) {
-    u64 at = 0;
-    for (u32 b = 0; b < core->blocks; b++) {
-        core->word[b] = (u32)(at / BITS);
-        core->shift[b] = (u32)(at % BITS);
-        at += core->width[b];
+    u64 bit = 0;
+    for (u32 b = 0; b < core->block_count; b++) {
+        core->key_word[b] = (u32)(bit / KEY_WORD_BITS);
+        core->key_shift[b] = (u32)(bit % KEY_WORD_BITS);
+        bit += core->key_width[b];
     }
-    return at <= (u64)words * BITS;
+    return bit <= (u64)words * KEY_WORD_BITS;
 }
 
-void keys_layout(Core *core) {
+/* Chooses the number of words in a key and, for the exact store, the bits of each block. */
+void keys_choose_layout(Core *core) {
     core->key_words = 2;
     if (core->store != STORE_EXACT) return;
-    for (u32 b = 0; b < core->blocks; b++) core->width[b] = bits_for(core->block[b].count);
+    for (u32 b = 0; b < core->block_count; b++) core->key_width[b] = bits_for(core->blocks[b].row_count);
     u32 words = 2;
-    u32 spare = core->blocks / 16 + 1; /* or a block would outgrow its bits again at once */
-    core->width[0] += spare;
+    u32 spare = core->block_count / 16 + 1; /* without slack, the next repack would follow at once */
+    core->key_width[0] += spare;
     while (!place_blocks(core, words)) words++;
-    core->width[0] -= spare;
-    /* hand out what is left, largest blocks first: they are the ones that grow */
-    for (bool more = true; more;) {
-        more = false;
+    core->key_width[0] -= spare;
+    /* Distribute the unused bits: first to the block with the least slack, then to the largest, which grows fastest. */
+    for (bool widened = true; widened;) {
+        widened = false;
         u32 best = NO_ID;
-        for (u32 b = 0; b < core->blocks; b++) {
-            u32 slack_b = core->width[b] - bits_for(core->block[b].count);
-            u32 slack_best = best == NO_ID ? 0 : core->width[best] - bits_for(core->block[best].count);
-            if (core->width[b] < 31 && (best == NO_ID || slack_b < slack_best ||
-                                        (slack_b == slack_best && core->block[b].count > core->block[best].count)))
+        for (u32 b = 0; b < core->block_count; b++) {
+            u32 slack_b = core->key_width[b] - bits_for(core->blocks[b].row_count);
+            u32 slack_best = best == NO_ID ? 0 : core->key_width[best] - bits_for(core->blocks[best].row_count);
+            if (core->key_width[b] < 31 &&
+                (best == NO_ID || slack_b < slack_best ||
+                 (slack_b == slack_best && core->blocks[b].row_count > core->blocks[best].row_count)))
                 best = b;
         }
         if (best != NO_ID) {
-            core->width[best]++;
+            core->key_width[best]++;
             if (place_blocks(core, words))
-                more = true;
+                widened = true;
             else
-                core->width[best]--;
+                core->key_width[best]--;
         }
     }
     place_blocks(core, words);
     core->key_words = words;
 }
 
-/* A block has outgrown its bits: lay the keys out anew and store every state again. */
+/* Chooses a new key layout and reinserts all visited states into a new table. If that table does not fit in memory,
+ * keeps the old layout and returns false. */
 static bool keys_repack(Core *core) {
-    Seen old = core->seen;
-    size_t blocks = core->blocks * sizeof(u32);
-    u32 *width = malloc(blocks), *word = malloc(blocks), *shift = malloc(blocks), *rows = malloc(blocks);
-    memcpy(width, core->width, blocks);
-    memcpy(word, core->word, blocks);
-    memcpy(shift, core->shift, blocks);
-    keys_layout(core);
+    VisitedSet old = core->visited;
+    size_t bytes = core->block_count * sizeof(u32);
+    u32 *width = malloc(bytes), *word = malloc(bytes), *shift = malloc(bytes), *rows = malloc(bytes);
+    memcpy(width, core->key_width, bytes);
+    memcpy(word, core->key_word, bytes);
+    memcpy(shift, core->key_shift, bytes);
+    keys_choose_layout(core);
     u32 words = core->key_words;
-    u64 *key = malloc((words + old.words) * sizeof(u64));
-    size_t end = seen_end(&old);
-    bool opened = seen_open(core, old.capacity);
+    u64 *key = malloc((words + old.bucket_words) * sizeof(u64));
+    size_t end = visited_bucket_count(&old);
+    bool opened = visited_open(core, old.capacity);
     if (opened) {
-        for (size_t at = 0; at < end; at++) {
-            u64 *slot = old.slots + at * old.words;
-            if (!slot[0]) continue;
-            memcpy(key + words, slot, old.words * sizeof(u64));
-            unpack(core, key + words, old.words, width, word, shift, rows);
+        for (size_t index = 0; index < end; index++) {
+            u64 *bucket = old.buckets + index * old.bucket_words;
+            if (!bucket[0]) continue;
+            memcpy(key + words, bucket, old.bucket_words * sizeof(u64));
+            key_unpack(core, key + words, old.bucket_words, width, word, shift, rows);
             key_pack(core, rows, key);
-            seen_insert(&core->seen, key);
+            visited_insert(&core->visited, key);
         }
-        core->seen.count = old.count;
-        seen_close(core, &old);
+        core->visited.count = old.count;
+        visited_close(core, &old);
     } else {
-        core->key_words = old.words;
-        memcpy(core->width, width, blocks);
-        memcpy(core->word, word, blocks);
-        memcpy(core->shift, shift, blocks);
+        core->key_words = old.bucket_words;
+        memcpy(core->key_width, width, bytes);
+        memcpy(core->key_word, word, bytes);
+        memcpy(core->key_shift, shift, bytes);
     }
     free(width), free(word), free(shift), free(rows), free(key);
     return opened;
 }
 
-/* Sees to it that exact keys have bits for all rows that there is room for; no key may be under way. */
-void keys_fit(Core *core) {
-    for (u32 b = 0; core->store == STORE_EXACT && !core->out_of_memory && b < core->blocks; b++)
-        if ((core->block[b].size - 1) >> core->width[b] && !keys_repack(core)) core->out_of_memory = true;
+/* Repacks the exact keys if a block's row capacity has outgrown its bits. Keys computed earlier become invalid, so
+ * the pipeline must not hold any. */
+void keys_widen_if_needed(Core *core) {
+    for (u32 b = 0; core->store == STORE_EXACT && !core->out_of_memory && b < core->block_count; b++)
+        if ((core->blocks[b].row_capacity - 1) >> core->key_width[b] && !keys_repack(core)) core->out_of_memory = true;
 }

@@ -1,214 +1,233 @@
-/* From states to their successors: which instances are enabled, and what they make of a state. */
+/* Successor generation: finds the enabled transitions of a batch of states and applies their leaves.
+ *
+ * Evaluation is incremental. A successor inherits its parent's mask, from which the disabled transitions have been
+ * removed, and adds the instances that its ops affect (tables/write_cache.c). No other instance is evaluated again.
+ */
 #include "search/worker.h"
 
+/* Copies the mask and row ids of an unpacked state. */
 static inline void copy_state(const Core *core, u32 *to, u32 *from) {
-    Pair *after = (Pair *)mask_of(core, to), *before = (Pair *)mask_of(core, from);
-    size_t pairs = core->pairs;
-    after[0] = before[0], after[1] = before[1], after[2] = before[2];
-    for (size_t k = 3; k < pairs; k++) after[k] = before[k];
+    Vec128 *target = (Vec128 *)mask_of(core, to), *source = (Vec128 *)mask_of(core, from);
+    size_t vectors = core->state_vectors;
+    target[0] = source[0], target[1] = source[1], target[2] = source[2];
+    for (size_t k = 3; k < vectors; k++) target[k] = source[k];
 }
 
-/* Applies an operation to a state whose mask has so many pairs; false when its effect is not known. A transition that
- * was disabled stays so, and a predicate keeps its value, unless it read something that has changed. */
-static inline bool apply(Core *core, Change change, size_t pairs, bool alone) {
-    u32 *row = &change.rows[change.op.block];
-    u64 key = memo_key(*row, change.op.op);
-    const Memo *memo = &core->memo[memo_home(core->memo_bits, key)];
-    memo += memo_holds(memo) != key; /* a second look that costs no branch */
-    if (RARELY(memo_holds(memo) != key) && !(memo = memo_for(core, key, alone))) return false;
-    const Pair *affected = (const Pair *)core->masks + memo->mask;
-    Pair *mask = (Pair *)change.rows - pairs;
-    *row = memo->row;
+/* Applies an op to a state and adds the affected instances to its mask, which has `vectors` vectors. Returns false
+ * on a miss. */
+static inline bool apply_op(Core *core, PendingOp pending, size_t vectors, bool exclusive) {
+    u32 *row = &pending.rows[pending.op.block];
+    u64 key = write_cache_key(*row, pending.op.op);
+    const WriteCacheEntry *entry = &core->write_cache[write_cache_home(core->write_cache_bits, key)];
+    entry += write_cache_load_key(entry) != key; /* branchless second probe */
+    if (UNLIKELY(write_cache_load_key(entry) != key) && !(entry = write_cache_get(core, key, exclusive))) return false;
+    const Vec128 *affected = (const Vec128 *)core->masks + entry->mask_offset;
+    Vec128 *mask = (Vec128 *)pending.rows - vectors;
+    *row = entry->row;
     mask[0] |= affected[0], mask[1] |= affected[1];
-    for (size_t k = 2; k < pairs; k++) mask[k] |= affected[k];
+    for (size_t k = 2; k < vectors; k++) mask[k] |= affected[k];
     return true;
 }
 
-/* Makes the successor under way, by a leaf from the state at hand; false when that is not known. */
-bool successor(Worker *worker, const Leaf *leaf) {
+/* Applies a leaf to the current state and leaves the result in successor_rows. Returns false on a miss. */
+bool build_successor(Worker *worker, const Leaf *leaf) {
     Core *core = worker->core;
-    u32 *rows = under_way(worker);
-    copy_state(core, rows, worker->loaded);
+    u32 *rows = successor_rows(worker);
+    copy_state(core, rows, worker->current);
     for (u32 k = 0; k < leaf->count; k++)
-        if (!apply(core, (Change){rows, leaf->ops[k]}, core->words / 2, worker->alone)) return false;
+        if (!apply_op(core, (PendingOp){rows, leaf->ops[k]}, core->mask_words / 2, worker->exclusive)) return false;
     return true;
 }
 
-/* Calls `fire` for every leaf that the loaded state leads to from `at`; sets `knows` to false at what is unknown. */
-void walk(Worker *worker, Ref at, Fire fire) {
-    at = descend(worker, at);
-    if (at & REF_CHOICE) {
-        const Node *node = &worker->core->node[at & REF_INDEX];
-        for (u32 i = 0; i < node->slot; i++) walk(worker, node_follow(node, i), fire);
-    } else if (at & REF_LEAF) {
-        fire(worker, &worker->core->leaf[at & REF_INDEX]);
-    } else if (at == REF_UNKNOWN) {
-        worker->knows = false;
+/* Calls `on_leaf` for each leaf that the current state reaches from `ref`, following every option of a choice.
+ * Clears Worker.all_known at an unknown edge. */
+void for_each_leaf(Worker *worker, TreeRef ref, LeafCallback on_leaf) {
+    ref = descend(worker, ref);
+    if (ref & REF_CHOICE) {
+        const Node *node = &worker->core->nodes[ref & REF_INDEX];
+        for (u32 i = 0; i < node->slot; i++) for_each_leaf(worker, node_follow(node, i), on_leaf);
+    } else if (ref & REF_LEAF) {
+        on_leaf(worker, &worker->core->leaves[ref & REF_INDEX]);
+    } else if (ref == REF_UNKNOWN) {
+        worker->all_known = false;
     }
 }
 
-static void count(Worker *worker, const Leaf *leaf) {
+static void count_leaf(Worker *worker, const Leaf *leaf) {
     (void)leaf;
-    worker->leaves++;
+    worker->leaf_count++;
 }
 
-static void prove(Worker *worker, const Leaf *leaf) {
-    worker->leaves++;
-    if (!successor(worker, leaf)) worker->knows = false;
+/* Leaf callback: tests that the successor can be built, without emitting it. */
+static void probe_leaf(Worker *worker, const Leaf *leaf) {
+    worker->leaf_count++;
+    if (!build_successor(worker, leaf)) worker->all_known = false;
 }
 
-/* Counts the leaves that the loaded state leads to. */
-void walk_count(Worker *worker, Ref at) {
-    worker->leaves = 0;
-    worker->knows = true;
-    walk(worker, at, count);
+/* Counts the leaves that the current state reaches from `ref`; sets Worker.leaf_count and Worker.all_known. */
+void count_leaves(Worker *worker, TreeRef ref) {
+    worker->leaf_count = 0;
+    worker->all_known = true;
+    for_each_leaf(worker, ref, count_leaf);
 }
 
-static void fire(Worker *worker, const Leaf *leaf) {
-    if (!successor(worker, leaf)) {
-        worker->knows = false;
+/* Leaf callback: builds, counts and emits the successor. */
+static void fire_leaf(Worker *worker, const Leaf *leaf) {
+    if (!build_successor(worker, leaf)) {
+        worker->all_known = false;
         return;
     }
     worker->fired[worker->instance]++;
     worker->generated++;
-    worker->made->origin[worker->made->count] = (Origin){worker->parent, worker->instance, worker->branch++};
-    if (worker->core->trail) leave_trail(worker);
-    emit(worker, 1);
+    worker->filling->parent_links[worker->filling->count] =
+        (ParentLink){worker->parent, worker->instance, worker->branch++};
+    if (worker->core->edge_log) log_edge(worker);
+    emit_successors(worker, 1);
 }
 
-/* Fires one instance of the loaded state; false when something about it is not known, and then nothing fired. */
-bool take(Worker *worker, u32 instance, Ref at) {
+/* Emits all successors of the current state under one instance. On a miss, emits none and returns false, so that the
+ * retry does not count a step twice. */
+bool fire_instance(Worker *worker, u32 instance, TreeRef ref) {
     worker->instance = instance;
     worker->branch = 0;
-    worker->knows = true;
-    if (at & REF_CHOICE) { /* several branches: all or none */
-        worker->leaves = 0;
-        walk(worker, at, prove);
-        if (!worker->knows) return false;
+    worker->all_known = true;
+    if (ref & REF_CHOICE) { /* test every branch before emitting the first */
+        worker->leaf_count = 0;
+        for_each_leaf(worker, ref, probe_leaf);
+        if (!worker->all_known) return false;
     }
-    walk(worker, at, fire);
-    return worker->knows;
+    for_each_leaf(worker, ref, fire_leaf);
+    return worker->all_known;
 }
 
-/* Makes a state of the batch the one at hand; returns its number there. */
-static u32 at_hand(Worker *worker, u32 *rows) {
-    u32 index = (u32)((Pair *)rows - (Pair *)worker->expanded->rows[0]) / worker->core->pairs;
-    worker->loaded = rows;
+/* Makes a state of the expanding batch the current state and returns its index in the batch. */
+static u32 select_state(Worker *worker, u32 *rows) {
+    u32 index = (u32)((Vec128 *)rows - (Vec128 *)worker->expanding->rows[0]) / worker->core->state_vectors;
+    worker->current = rows;
     worker->parent = worker->core->parent_position + index;
     return index;
 }
 
-/* Looks into the choices of the state at hand, from one of its walks on, and notes what is not known. Adds to the
- * number of successors; returns the first walk of the next state. */
-static Walk *examine(Worker *worker, Walk *walk, u64 *successors) {
-    const Walks *walks = &worker->transitions;
-    const u32 *rows = worker->loaded;
+/* Handles the choices and unknown results among all cursors of the current state; `cursor` is any one of them.
+ * Records misses, adds the number of branches to `successors` and returns the first cursor of the next state. */
+static TreeCursor *examine_state(Worker *worker, TreeCursor *cursor, u64 *successors) {
+    const CursorBatch *cursors = &worker->transition_cursors;
+    const u32 *rows = worker->current;
     bool enabled = false, unknown = false;
-    while (walk > walks->first && walk[-1].rows == rows) walk--;
-    for (; walk < walks->end && walk->rows == rows; walk++) {
-        if (walk->at & REF_CHOICE) {
-            walk_count(worker, walk->at);
-            *successors += worker->leaves;
-            if (!worker->leaves) walk->at = worker->knows ? REF_FALSE : REF_UNKNOWN;
+    while (cursor > cursors->first && cursor[-1].rows == rows) cursor--;
+    for (; cursor < cursors->end && cursor->rows == rows; cursor++) {
+        if (cursor->ref & REF_CHOICE) {
+            count_leaves(worker, cursor->ref);
+            *successors += worker->leaf_count;
+            if (!worker->leaf_count) cursor->ref = worker->all_known ? REF_FALSE : REF_UNKNOWN;
         }
-        if (walk->at == REF_UNKNOWN) miss(worker, MISS_TRANSITION, walk->instance, rows);
-        unknown |= walk->at == REF_UNKNOWN;
-        enabled |= walk->at > REF_FALSE;
+        if (cursor->ref == REF_UNKNOWN) record_miss(worker, MISS_TRANSITION, cursor->instance, rows);
+        unknown |= cursor->ref == REF_UNKNOWN;
+        enabled |= cursor->ref > REF_FALSE;
     }
-    if (unknown && !enabled) miss(worker, MISS_TERMINAL, 0, rows);
-    return walk;
+    if (unknown && !enabled) record_miss(worker, MISS_TERMINAL, 0, rows);
+    return cursor;
 }
 
-/* Selects the walks of enabled instances, and takes the disabled ones out of the masks. Returns the end of the
- * selection; the batch ends early where choices lead to WIDE successors. */
-static Walk **select_enabled(Worker *worker, u64 *successors) {
-    const Walks *walks = &worker->transitions;
+/* Collects the cursors of enabled instances in CursorBatch.selected and returns the end of that list. Clears the
+ * mask bits of disabled instances. Truncates the batch once choices yield BATCH_WORK_LIMIT successors. */
+static TreeCursor **select_enabled(Worker *worker, u64 *successors) {
+    const CursorBatch *cursors = &worker->transition_cursors;
     const Core *core = worker->core;
-    Walk **enabled = walks->some;
-    for (Walk *walk = walks->first, *examined = walk, *end = walks->end; walk < end; walk++) {
-        if (RARELY(walk->at == REF_UNKNOWN || walk->at & REF_CHOICE) && walk >= examined) {
-            u32 index = at_hand(worker, walk->rows);
-            examined = examine(worker, walk, successors);
-            if (*successors >= WIDE) end = examined, worker->expanded->count = index + 1;
+    TreeCursor **enabled = cursors->selected;
+    for (TreeCursor *cursor = cursors->first, *examined = cursor, *end = cursors->end; cursor < end; cursor++) {
+        if (UNLIKELY(cursor->ref == REF_UNKNOWN || cursor->ref & REF_CHOICE) && cursor >= examined) {
+            u32 index = select_state(worker, cursor->rows);
+            examined = examine_state(worker, cursor, successors);
+            if (*successors >= BATCH_WORK_LIMIT) end = examined, worker->expanding->count = index + 1;
         }
-        Ref at = walk->at;
-        mask_of(core, walk->rows)[walk->instance / 64] ^= (u64)(at == REF_FALSE) << walk->instance % 64;
-        *enabled = walk;
-        enabled += at > REF_FALSE;
+        TreeRef ref = cursor->ref;
+        mask_of(core, cursor->rows)[cursor->instance / 64] ^= (u64)(ref == REF_FALSE) << cursor->instance % 64;
+        *enabled = cursor;
+        enabled += ref > REF_FALSE;
     }
-    *successors += (u64)(enabled - walks->some);
+    *successors += (u64)(enabled - cursors->selected);
     return enabled;
 }
 
-/* Fires walks that have led to leaves, and for whose successors there is room in the batch: all, or none. */
-static bool fire_leaves(Worker *worker, Walk *const *walks, u32 count) {
+/* The fast path: emits the successors of `count` cursors that are at leaves, prefetching all write-cache entries
+ * first. The filling batch must have room for them. On a miss, emits none and returns false. */
+static bool fire_leaves(Worker *worker, TreeCursor *const *cursors, u32 count) {
     Core *core = worker->core;
-    u32 *const *made = worker->made->rows + worker->made->count;
-    Change *changes = worker->changes, *end = changes;
+    u32 *const *successors = worker->filling->rows + worker->filling->count;
+    PendingOp *pending_ops = worker->pending_ops, *end = pending_ops;
     for (size_t i = 0; i < count; i++) {
-        Leaf leaf = core->leaf[walks[i]->at & REF_INDEX];
-        u32 *rows = made[i];
-        copy_state(core, rows, walks[i]->rows);
-        for (size_t k = 0; k < AT_ONCE; k++) end[k] = (Change){rows, leaf.ops[k]};
-        for (size_t k = AT_ONCE; RARELY(k < leaf.count); k++) end[k] = (Change){rows, leaf.ops[k]};
+        Leaf leaf = core->leaves[cursors[i]->ref & REF_INDEX];
+        u32 *rows = successors[i];
+        copy_state(core, rows, cursors[i]->rows);
+        for (size_t k = 0; k < OP_UNROLL; k++) end[k] = (PendingOp){rows, leaf.ops[k]};
+        for (size_t k = OP_UNROLL; UNLIKELY(k < leaf.count); k++) end[k] = (PendingOp){rows, leaf.ops[k]};
         end += leaf.count;
     }
-    for (const Change *c = changes; c < end; c++)
-        __builtin_prefetch(&core->memo[memo_home(core->memo_bits, memo_key(c->rows[c->op.block], c->op.op))]);
-    size_t pairs = core->words / 2;
-    for (const Change *c = changes; c < end; c++)
-        if (!apply(core, *c, pairs, worker->alone)) return false;
-    for (size_t i = 0; i < count; i++) worker->fired[walks[i]->instance]++;
+    for (const PendingOp *pending = pending_ops; pending < end; pending++)
+        __builtin_prefetch(&core->write_cache[write_cache_home(
+            core->write_cache_bits, write_cache_key(pending->rows[pending->op.block], pending->op.op))]);
+    size_t vectors = core->mask_words / 2;
+    for (const PendingOp *pending = pending_ops; pending < end; pending++)
+        if (!apply_op(core, *pending, vectors, worker->exclusive)) return false;
+    for (size_t i = 0; i < count; i++) worker->fired[cursors[i]->instance]++;
     worker->generated += count;
-    emit(worker, count);
+    emit_successors(worker, count);
     return true;
 }
 
-/* Fires enabled walks in their order: leaves many at a time, unless their origins are to be noted. */
-static void fire_all(Worker *worker, Walk **next, Walk **end) {
-    Ref plain = worker->core->parents || worker->core->trail ? 0 : REF_LEAF;
+/* Fires enabled cursors in order. Runs of leaves use fire_leaves. Choices, runs with a miss, and all steps of a
+ * logged search are fired one by one. */
+static void fire_enabled(Worker *worker, TreeCursor **next, TreeCursor **end) {
+    TreeRef batchable = worker->core->parent_log || worker->core->edge_log ? 0 : REF_LEAF;
     while (next < end) {
-        Walk **run = next, **full = end - next < BATCH - worker->made->count ? end : next + BATCH - worker->made->count;
-        while (next < full && (*next)->at & plain) next++;
-        if (next > run && fire_leaves(worker, run, (u32)(next - run))) continue;
-        if (next == run) next++;
-        for (; run < next; run++) {
-            at_hand(worker, (*run)->rows);
-            if (!take(worker, (*run)->instance, (*run)->at)) miss(worker, MISS_TRANSITION, (*run)->instance, (*run)->rows);
+        TreeCursor **run_start = next, **batch_end = end - next < BATCH_SIZE - worker->filling->count
+                                                         ? end
+                                                         : next + BATCH_SIZE - worker->filling->count;
+        while (next < batch_end && (*next)->ref & batchable) next++;
+        if (next > run_start && fire_leaves(worker, run_start, (u32)(next - run_start))) continue;
+        if (next == run_start) next++;
+        for (; run_start < next; run_start++) {
+            select_state(worker, (*run_start)->rows);
+            if (!fire_instance(worker, (*run_start)->instance, (*run_start)->ref))
+                record_miss(worker, MISS_TRANSITION, (*run_start)->instance, (*run_start)->rows);
         }
     }
 }
 
-/* Selects the states that have no transition left in their masks; returns their number. */
-static u32 select_terminal(const Core *core, const Batch *batch, u32 **terminal) {
+/* Collects the states whose masks contain no transition, and returns their number. */
+static u32 select_terminal(const Core *core, const StateBatch *batch, u32 **terminal) {
     u32 count = 0;
     for (u32 i = 0; i < batch->count; i++) {
-        const Pair *mask = (const Pair *)mask_of(core, terminal[count] = batch->rows[i]);
-        Pair enabled = mask[0];
+        const Vec128 *mask = (const Vec128 *)mask_of(core, terminal[count] = batch->rows[i]);
+        Vec128 enabled = mask[0];
         for (u32 k = 1; k < core->transition_words / 2; k++) enabled |= mask[k];
-        count += !pair_any(enabled);
+        count += !vec_any(enabled);
     }
     return count;
 }
 
-/* Makes the successors of states of a chunk: of `count`, or of fewer where they have many. Returns of how many. */
-u32 expand(Worker *worker, const Chunk *chunk, u32 from, u32 count) {
+/* Expands up to `count` states of a chunk, starting at index `from`. Returns the number expanded, which is smaller
+ * if the states need many evaluations or have many successors. */
+u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count) {
     Core *core = worker->core;
-    Batch *batch = worker->expanded;
+    StateBatch *batch = worker->expanding;
     batch->count = count;
     frontier_load(core, chunk, from, batch);
-    rows_filter(core, batch->rows, count, 0, core->transition_words);
-    batch->count = walks_take(worker, batch->rows, count, false);
+    filter_candidates(core, batch->rows, count, 0, core->transition_words);
+    batch->count = evaluate_trees(worker, batch->rows, count, false);
     u64 successors = 0;
-    Walk **end = select_enabled(worker, &successors);
-    if (successors <= 2 * WIDE || worker->alone) {
-        fire_all(worker, worker->transitions.some, end);
+    TreeCursor **end = select_enabled(worker, &successors);
+    if (successors <= 2 * BATCH_WORK_LIMIT || worker->exclusive) {
+        fire_enabled(worker, worker->transition_cursors.selected, end);
     } else {
-        for (Walk **w = worker->transitions.some; w < end; w++) miss(worker, MISS_TRANSITION, (*w)->instance, (*w)->rows);
-        atomic_store_explicit(&core->stop, STOP_MISSES, memory_order_relaxed);
+        /* So many successors could exceed the headroom of the visited set. Leave them to the exclusive worker. */
+        for (TreeCursor **cursor = worker->transition_cursors.selected; cursor < end; cursor++)
+            record_miss(worker, MISS_TRANSITION, (*cursor)->instance, (*cursor)->rows);
+        atomic_store_explicit(&core->stop_reason, STOP_MISSES, memory_order_relaxed);
     }
-    u32 *terminal[BATCH];
-    endings(worker, terminal, select_terminal(core, batch, terminal));
-    if (core->parents) core->parent_position += batch->count;
+    u32 *terminal[BATCH_SIZE];
+    check_terminal_states(worker, terminal, select_terminal(core, batch, terminal));
+    if (core->parent_log) core->parent_position += batch->count;
     return batch->count;
 }

@@ -1,114 +1,130 @@
-/* Walks down the trees of many states at once. Most are not taken at all: the worker remembers where they lead. */
+/* Evaluates the decision trees of many states at once.
+ *
+ * Most evaluations are answered by the worker's direct-mapped cache, whose key is the tree's version and the classes
+ * of the state's rows (tables/row_classes.c). The full key is compared, so a cache hit is exact. The remaining
+ * cursors advance in lockstep, which lets their memory accesses overlap.
+ */
 #include "search/worker.h"
 
-#define SURELY 3 /* bits of a word that are taken without asking whether they are there */
-#define APART 0x61c88647 /* keeps the same classes of two trees from the same place */
+#define BIT_UNROLL 3            /* mask bits handled per loop iteration, without testing whether they exist */
+#define VERSION_SALT 0x61c88647 /* maps equal classes of different trees to different cache positions */
 
-/* Gives a worker some sights for each node of the trees, up to 16 MiB; between phases only. */
-void sights_fit(Worker *worker) {
+/* Sizes a worker's cache to at least three entries per tree node, within 64 KiB and 16 MiB. Call only between
+ * phases. */
+void eval_cache_resize(Worker *worker) {
     u32 bits = 12;
-    while (bits < 20 && 1u << bits < 3 * worker->core->nodes) bits++;
-    if (bits == worker->sight_bits) return;
-    size_t before = worker->sights ? sizeof(Sight) << worker->sight_bits : 0, after = sizeof(Sight) << bits;
-    worker->sights = core_reserve(worker->core, worker->sights, before, after);
-    memset(worker->sights, 0xff, after); /* no tree has such a stamp */
-    worker->sight_bits = bits;
+    while (bits < 20 && 1u << bits < 3 * worker->core->node_count) bits++;
+    if (bits == worker->eval_cache_bits) return;
+    size_t old_bytes = worker->eval_cache ? sizeof(EvalCacheEntry) << worker->eval_cache_bits : 0,
+           new_bytes = sizeof(EvalCacheEntry) << bits;
+    worker->eval_cache = core_realloc(worker->core, worker->eval_cache, old_bytes, new_bytes);
+    memset(worker->eval_cache, 0xff, new_bytes); /* no tree has this version */
+    worker->eval_cache_bits = bits;
 }
 
-/* Adds a walk for each bit of a word, whose lowest stands for the instance `first`. */
-static inline Walk *walks_add(Walk *walk, u32 *rows, u32 first, u64 bits) {
+/* Appends a cursor for each set bit; bit 0 stands for instance `first`. May write one cursor past the returned end. */
+static inline TreeCursor *append_cursors(TreeCursor *cursor, u32 *rows, u32 first, u64 bits) {
     do
-        for (u32 k = 0; k < SURELY; k++, bits &= bits - 1) {
-            walk->rows = rows;
-            walk->instance = first + (u32)__builtin_ctzll(bits | (u64)1 << 63);
-            walk += bits != 0;
+        for (u32 k = 0; k < BIT_UNROLL; k++, bits &= bits - 1) {
+            cursor->rows = rows;
+            cursor->instance = first + (u32)__builtin_ctzll(bits | (u64)1 << 63);
+            cursor += bits != 0;
         }
     while (bits);
-    return walk;
+    return cursor;
 }
 
-/* A state through the lenses of a tree; at: the place of that among the sights of a worker. */
-static inline Sight sight_of(const Tree *tree, const u32 *rows, u32 bits) {
+/* Returns the cache key of a state for a tree, and its index in a cache of 2^bits entries. */
+static inline EvalCacheEntry eval_cache_key(const Tree *tree, const u32 *rows, u32 bits) {
     u64 classes = 0;
 #pragma GCC unroll 4
-    for (u32 k = 0; k < LENSES; k++) classes = classes << 16 | class_of(tree->lens[k], rows[tree->lens[k]->block]);
-    return (Sight){classes, tree->stamp, (Ref)((classes + (u64)tree->stamp * APART) * GOLDEN >> (64 - bits))};
+    for (u32 k = 0; k < MAX_CLASSIFIERS; k++)
+        classes = classes << 16 | row_class(tree->classifiers[k], rows[tree->classifiers[k]->block]);
+    u32 index = (u32)((classes + (u64)tree->version * VERSION_SALT) * GOLDEN_RATIO >> (64 - bits));
+    return (EvalCacheEntry){classes, tree->version, .index = index};
 }
 
-/* Brings walks as far as the worker remembers. Selects those that it does not, which are at REF_UNKNOWN then, and
- * those that have further to go; returns their number. No sight has the class 0 of a row that was never asked about. */
-static size_t recall(const Worker *worker, const Walks *walks, const Tree *trees) {
-    const Sight *sights = worker->sights;
-    u32 bits = worker->sight_bits;
-    Walk *first = walks->first, *end = walks->end, **others = walks->some;
-    Sight *sought = walks->sought;
-    for (const Walk *walk = first; walk < end; walk++, sought++) {
-        *sought = sight_of(&trees[walk->instance], walk->rows, bits);
-        __builtin_prefetch(&sights[sought->at]);
+/* Sets each cursor to its cached result, or to REF_UNKNOWN if there is none. Collects the cursors that are not final
+ * in CursorBatch.selected and returns their number. An unclassified row has class 0, which no entry contains. */
+static size_t eval_cache_lookup(const Worker *worker, const CursorBatch *cursors, const Tree *trees) {
+    const EvalCacheEntry *cache = worker->eval_cache;
+    u32 bits = worker->eval_cache_bits;
+    TreeCursor *first = cursors->first, *end = cursors->end, **unresolved = cursors->selected;
+    EvalCacheEntry *lookup = cursors->lookups;
+    for (const TreeCursor *cursor = first; cursor < end; cursor++, lookup++) {
+        *lookup = eval_cache_key(&trees[cursor->instance], cursor->rows, bits);
+        __builtin_prefetch(&cache[lookup->index]);
     }
-    size_t left = 0;
-    sought = walks->sought;
-    for (Walk *walk = first; walk < end; walk++, sought++) {
-        const Sight *known = &sights[sought->at];
-        bool is_other = RARELY(known->classes != sought->classes || known->stamp != sought->stamp);
-        others[left] = walk;
-        walk->at = is_other ? REF_UNKNOWN : known->at;
-        left += is_other ? 1 : (walk->at & REF_NODE) != 0;
+    size_t unresolved_count = 0;
+    lookup = cursors->lookups;
+    for (TreeCursor *cursor = first; cursor < end; cursor++, lookup++) {
+        const EvalCacheEntry *entry = &cache[lookup->index];
+        bool is_miss =
+            UNLIKELY(entry->row_classes != lookup->row_classes || entry->tree_version != lookup->tree_version);
+        unresolved[unresolved_count] = cursor;
+        cursor->ref = is_miss ? REF_UNKNOWN : entry->result;
+        unresolved_count += is_miss ? 1 : (cursor->ref & REF_READ) != 0;
     }
-    return left;
+    return unresolved_count;
 }
 
-/* Follows the selected walks, a step of each in turn, while they are at nodes that are not of the kind `stop`. */
-static void follow(const Core *core, const Walks *walks, size_t count, Ref stop) {
-    const Node *nodes = core->node;
-    const Slot *slots = core->slot;
-    for (Walk **from = walks->some, **moving = walks->moving; count; from = moving) {
-        size_t before = count;
-        for (size_t i = count = 0; i < before; i++) {
-            const Walk *walk = moving[count] = from[i];
-            count += (walk->at & (REF_NODE | stop)) == REF_NODE;
+/* Advances the first `count` selected cursors, one node each per round, until none is at a read node. A node that
+ * carries `stop_flag` also stops its cursor. */
+static void advance_cursors(const Core *core, const CursorBatch *cursors, size_t count, TreeRef stop_flag) {
+    const Node *nodes = core->nodes;
+    const Slot *slots = core->slots;
+    for (TreeCursor **source = cursors->selected, **advancing = cursors->advancing; count; source = advancing) {
+        size_t previous_count = count;
+        for (size_t i = count = 0; i < previous_count; i++) {
+            const TreeCursor *cursor = advancing[count] = source[i];
+            count += (cursor->ref & (REF_READ | stop_flag)) == REF_READ;
         }
-        for (size_t i = 0; i < count; i++) moving[i]->at = node_next(nodes, slots, moving[i]->at, moving[i]->rows);
+        for (size_t i = 0; i < count; i++)
+            advancing[i]->ref = node_next(nodes, slots, advancing[i]->ref, advancing[i]->rows);
     }
 }
 
-static void remember(Worker *worker, const Tree *tree, const Walk *walk) {
-    if (!tree->stamp || walk->at == REF_UNKNOWN) return;
-    for (u32 k = 0; k < LENSES; k++)
-        if (!classify(worker->core, tree->lens[k], walk->rows[tree->lens[k]->block])) return;
-    Sight sight = sight_of(tree, walk->rows, worker->sight_bits);
-    worker->sights[sight.at] = (Sight){sight.classes, sight.stamp, walk->at};
+/* Caches the position of a cursor, unless it is unknown, the tree's classifiers are out of date, or a row has no
+ * class. */
+static void eval_cache_store(Worker *worker, const Tree *tree, const TreeCursor *cursor) {
+    if (!tree->version || cursor->ref == REF_UNKNOWN) return;
+    for (u32 k = 0; k < MAX_CLASSIFIERS; k++)
+        if (!classify_row(worker->core, tree->classifiers[k], cursor->rows[tree->classifiers[k]->block])) return;
+    EvalCacheEntry key = eval_cache_key(tree, cursor->rows, worker->eval_cache_bits);
+    worker->eval_cache[key.index] = (EvalCacheEntry){key.row_classes, key.tree_version, .result = cursor->ref};
 }
 
-/* Brings all walks to where they lead: a leaf, a choice, an outcome, or unknown. */
-static __attribute__((noinline)) void finish(Worker *worker, const Walks *walks, const Tree *trees) {
-    size_t left = recall(worker, walks, trees), new = 0;
-    Walk **some = walks->some;
-    for (size_t i = 0; i < left; i++) { /* those that are new to the worker come first */
-        Walk *walk = some[i];
-        if (walk->at != REF_UNKNOWN) continue;
-        walk->at = trees[walk->instance].root;
-        some[i] = some[new], some[new++] = walk;
+/* Advances every cursor to a leaf, a choice, an outcome or REF_UNKNOWN. */
+static __attribute__((noinline)) void resolve_cursors(Worker *worker, const CursorBatch *cursors, const Tree *trees) {
+    size_t unresolved_count = eval_cache_lookup(worker, cursors, trees), miss_count = 0;
+    TreeCursor **selected = cursors->selected;
+    for (size_t i = 0; i < unresolved_count; i++) { /* move the cache misses to the front */
+        TreeCursor *cursor = selected[i];
+        if (cursor->ref != REF_UNKNOWN) continue;
+        cursor->ref = trees[cursor->instance].root;
+        selected[i] = selected[miss_count], selected[miss_count++] = cursor;
     }
-    follow(worker->core, walks, new, REF_FAR);
-    for (size_t i = 0; i < new; i++) remember(worker, &trees[some[i]->instance], some[i]);
-    follow(worker->core, walks, left, 0);
+    /* Cache only the part of a path that the row classes determine. */
+    advance_cursors(worker->core, cursors, miss_count, REF_UNCACHED);
+    for (size_t i = 0; i < miss_count; i++) eval_cache_store(worker, &trees[selected[i]->instance], selected[i]);
+    advance_cursors(worker->core, cursors, unresolved_count, 0);
 }
 
-/* Takes a walk for each transition, or each predicate, in the masks of states, in their order. After WIDE walks it goes
- * on to no further state; returns the number of those that it has dealt with. */
-u32 walks_take(Worker *worker, u32 *const *states, u32 count, bool of_predicates) {
+/* Evaluates the transitions, or the predicates, in the masks of `states`, and leaves one cursor for each in the
+ * worker's CursorBatch. Starts no further state after BATCH_WORK_LIMIT cursors. Returns the number of states
+ * handled. */
+u32 evaluate_trees(Worker *worker, u32 *const *states, u32 count, bool for_predicates) {
     const Core *core = worker->core;
-    Walks *walks = of_predicates ? &worker->predicates : &worker->transitions;
-    u32 instances = of_predicates ? core->predicates : core->transitions, done = 0;
-    size_t before = of_predicates ? core->predicate_words : core->words;
-    Walk *walk = walks->first;
-    for (const Walk *full = walk + WIDE; done < count && walk < full; done++) {
+    CursorBatch *cursors = for_predicates ? &worker->predicate_cursors : &worker->transition_cursors;
+    u32 instances = for_predicates ? core->predicate_count : core->transition_count, done = 0;
+    size_t mask_offset = for_predicates ? core->predicate_words : core->mask_words;
+    TreeCursor *cursor = cursors->first;
+    for (const TreeCursor *limit = cursor + BATCH_WORK_LIMIT; done < count && cursor < limit; done++) {
         u32 *rows = states[done];
-        const u64 *mask = (const u64 *)(void *)rows - before;
-        for (u32 first = 0; first < instances; first += 64) walk = walks_add(walk, rows, first, *mask++);
+        const u64 *mask = (const u64 *)(void *)rows - mask_offset;
+        for (u32 first = 0; first < instances; first += 64) cursor = append_cursors(cursor, rows, first, *mask++);
     }
-    walks->end = walk;
-    finish(worker, walks, core->tree + (of_predicates ? core->transitions : 0));
+    cursors->end = cursor;
+    resolve_cursors(worker, cursors, core->trees + (for_predicates ? core->transition_count : 0));
     return done;
 }

@@ -1,214 +1,257 @@
-/* The set of states found: open addressing, lock-free insertion.
+/* The visited set: a lock-free hash set with linear probing and no deletion.
  *
- * The first word of a key is spread evenly over its range and decides the home slot by multiplication, so the slots are
- * in the order of their keys but for displacement. Two things follow. A table moves into a larger one front to back,
- * and gives back its memory on the way. And the place of a slot tells the leading bits of its key: a large table of
- * fingerprints is *compact*, with one word in a slot and `told` more bits in its place.
+ * The first word of a key is uniformly distributed and is scaled to a home bucket by multiplication, so buckets are
+ * sorted by key except for displacement. This has two uses:
+ *
+ * 1. Growth copies the table front to back and releases the old pages as it goes, so the two tables are never both
+ * resident in full.
+ *
+ * 2. Quotienting. A bucket's position implies the leading bits of its key, so a large table of fingerprints is
+ * *compact*: it stores one word per state and distinguishes 64 + quotient_bits bits. This is sound as long as no key
+ * is displaced by capacity / 2^quotient_bits buckets or more, which sets the minimum capacity of a compact table.
  */
 #define _GNU_SOURCE
 #include "core.h"
 
 #include <sys/mman.h>
 
-#define LOAD 0.85          /* at which a table grows */
-#define LAST_LOAD 0.91     /* up to which it is filled where it cannot */
-#define LEAST_GROWTH 1.2
-#define FIRST_CAPACITY ((size_t)1 << 16)
-#define REACH ((size_t)8192) /* no key is so far from home: at LAST_LOAD the chance is below 1e-15 for each */
-#define NEAR (REACH / 2)     /* the same at LOAD */
-#define TOLD 12
-#define SEGMENT ((size_t)1 << 18) /* slots that move together: whole huge pages */
-#define DECAY 0.96                /* of the ratio between two levels, from one level to the next, in most searches */
+#define MAX_LOAD 0.85       /* load factor at which the table grows */
+#define EMERGENCY_LOAD 0.91 /* load factor allowed when there is no memory to grow */
+#define MIN_GROWTH 1.2
+#define MIN_CAPACITY ((size_t)1 << 16)
+#define MAX_DISPLACEMENT ((size_t)8192)            /* at EMERGENCY_LOAD, a key exceeds it with probability < 1e-15 */
+#define NORMAL_DISPLACEMENT (MAX_DISPLACEMENT / 2) /* the same bound at MAX_LOAD */
+#define QUOTIENT_BITS 12
+#define SEGMENT_BUCKETS ((size_t)1 << 18) /* unit of migration; a whole number of huge pages */
+#define GROWTH_DECAY 0.96                 /* typical change of the level growth ratio from one level to the next */
 
-/* The rank that has a state tells some bits, too: the more ranks, the smaller a compact table can be. */
-static u32 told(const Core *core) {
-    u32 fewer = core_narrowed + 31 - (u32)__builtin_clz(core->ranks);
-    return fewer < TOLD - 4 ? TOLD - fewer : 4;
+/* The owning rank also implies log2(rank count) bits of a key. More ranks therefore need a shorter quotient, which
+ * allows a smaller compact table. */
+static u32 choose_quotient_bits(const Core *core) {
+    u32 saved_bits = core_narrowed_bits + 31 - (u32)__builtin_clz(core->rank_count);
+    return saved_bits < QUOTIENT_BITS - 4 ? QUOTIENT_BITS - saved_bits : 4;
 }
 
-/* Slots past the capacity take what is displaced from the last homes: there is no wrapping around. */
-size_t seen_end(const Seen *seen) { return seen->capacity + 2 * REACH; }
-size_t seen_bytes(const Seen *seen) { return seen_end(seen) * seen->words * sizeof(u64); }
+/* Returns the number of allocated buckets. Probing does not wrap around; overflow buckets follow the last home
+ * bucket. */
+size_t visited_bucket_count(const VisitedSet *set) { return set->capacity + 2 * MAX_DISPLACEMENT; }
+size_t visited_bytes(const VisitedSet *set) { return visited_bucket_count(set) * set->bucket_words * sizeof(u64); }
 
-/* A table of at least so many slots, without its memory. It is compact as soon as that is the smaller one. */
-static Seen planned(const Core *core, size_t capacity) {
-    Seen seen = {.words = core->key_words, .capacity = capacity < FIRST_CAPACITY ? FIRST_CAPACITY : capacity};
-    size_t least = NEAR << told(core);
-    if (core->store == STORE_FINGERPRINT && seen.capacity >= least / 2)
-        seen = (Seen){.words = 1, .told = told(core), .capacity = capacity < least ? least : capacity};
-    seen.limit = (size_t)((double)seen.capacity * LOAD);
-    return seen;
+/* Returns the parameters of a table with at least `capacity` buckets, without allocating it. The table is compact
+ * whenever that takes less memory. */
+static VisitedSet plan_table(const Core *core, size_t capacity) {
+    VisitedSet set = {.bucket_words = core->key_words, .capacity = capacity < MIN_CAPACITY ? MIN_CAPACITY : capacity};
+    size_t min_compact_capacity = NORMAL_DISPLACEMENT << choose_quotient_bits(core);
+    if (core->store == STORE_FINGERPRINT && set.capacity >= min_compact_capacity / 2)
+        set = (VisitedSet){.bucket_words = 1,
+                           .quotient_bits = choose_quotient_bits(core),
+                           .capacity = capacity < min_compact_capacity ? min_compact_capacity : capacity};
+    set.limit = (size_t)((double)set.capacity * MAX_LOAD);
+    return set;
 }
 
-/* Gives a table its memory, if the core then stays within its limit with `others` bytes beside it. */
-static bool map(Core *core, Seen *seen, u64 others) {
-    size_t bytes = seen_bytes(seen);
-    if (!core_fits(core, others + bytes) && seen->capacity > FIRST_CAPACITY) return false;
-    seen->slots = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    if (seen->slots == MAP_FAILED) return false;
+/* Allocates the buckets. Returns false if they and `other_bytes` exceed the memory limit, which a table of the
+ * minimum capacity ignores, or if mmap fails. */
+static bool map_table(Core *core, VisitedSet *set, u64 other_bytes) {
+    size_t bytes = visited_bytes(set);
+    if (!core_fits(core, other_bytes + bytes) && set->capacity > MIN_CAPACITY) return false;
+    set->buckets = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (set->buckets == MAP_FAILED) return false;
 #ifdef MADV_HUGEPAGE
-    madvise(seen->slots, bytes, MADV_HUGEPAGE);
+    madvise(set->buckets, bytes, MADV_HUGEPAGE);
 #endif
     core->allocated += bytes;
     return true;
 }
 
-/* False when so many slots do not fit into the memory there is. */
-bool seen_open(Core *core, size_t capacity) {
-    Seen seen = planned(core, capacity);
-    if (!map(core, &seen, core->allocated)) return false;
-    core->seen = seen;
+/* Replaces Core.visited with an empty table; the caller closes the old one. Returns false if the table does not fit. */
+bool visited_open(Core *core, size_t capacity) {
+    VisitedSet set = plan_table(core, capacity);
+    if (!map_table(core, &set, core->allocated)) return false;
+    core->visited = set;
     return true;
 }
 
-/* The slots for so many states in the end. A compact table gets one for each, and so grows once more: when the largest
- * levels are past, and the frontier has given back much of its memory. */
-static size_t slots_for(const Core *core, size_t states) { return planned(core, states).told ? states : states + states / 4; }
-
-/* With as many slots as so many expected states want, or else with few. */
-bool seen_open_for(Core *core, size_t states) { return seen_open(core, slots_for(core, states) + (1 << 15)) || seen_open(core, 0); }
-
-void seen_close(Core *core, Seen *seen) {
-    if (!seen->slots) return;
-    core->allocated -= seen_bytes(seen);
-    munmap(seen->slots, seen_bytes(seen));
-    seen->slots = NULL;
+/* Returns the capacity for an expected final number of states. A compact table gets only one bucket per state, so
+ * that its last growth comes after the largest levels, when the frontier has released much of its memory. */
+static size_t capacity_for(const Core *core, size_t states) {
+    return plan_table(core, states).quotient_bits ? states : states + states / 4;
 }
 
-static inline u64 seen_home(const Seen *seen, u64 word) { return (u64)(((unsigned __int128)word * seen->capacity) >> 64); }
+/* Opens a table for the expected number of states or, if that does not fit, one of the minimum capacity. */
+bool visited_open_for_states(Core *core, size_t states) {
+    return visited_open(core, capacity_for(core, states) + (1 << 15)) || visited_open(core, 0);
+}
 
-enum { OLD, NEW, FURTHER };
+void visited_close(Core *core, VisitedSet *set) {
+    if (!set->buckets) return;
+    core->allocated -= visited_bytes(set);
+    munmap(set->buckets, visited_bytes(set));
+    set->buckets = NULL;
+}
 
-/* Adds a key unless it is there; with `near`, it gives up beyond the cache lines that were asked for. The first and
- * last words of a key are never 0: the first claims the slot, the last tells that all are written. */
-static inline int insert_whole(const Seen *seen, const u64 *key, bool near) {
-    size_t words = seen->words, home = seen_home(seen, key[0]) * words;
-    for (u64 *slot = seen->slots + home, *end = seen->slots + (home | 7) + 8; !near || slot <= end; slot += words) {
-        u64 first = __atomic_load_n(&slot[0], __ATOMIC_RELAXED);
+static inline u64 home_bucket(const VisitedSet *set, u64 word) {
+    return (u64)(((unsigned __int128)word * set->capacity) >> 64);
+}
+
+/* The first two values double as the boolean "was new". */
+enum { KEY_PRESENT, KEY_INSERTED, KEY_DEFERRED };
+
+/* Inserts a key into a table that stores whole keys. With `prefetched_only`, returns KEY_DEFERRED rather than probe
+ * beyond the prefetched cache lines.
+ *
+ * The first and last words of a key are never 0. A compare-and-swap of the first word claims a bucket, and a release
+ * store of the last word publishes the key; a reader whose first word matches spins until then.
+ */
+static inline int insert_full_key(const VisitedSet *set, const u64 *key, bool prefetched_only) {
+    size_t words = set->bucket_words, home = home_bucket(set, key[0]) * words;
+    for (u64 *bucket = set->buckets + home, *end = set->buckets + (home | 7) + 8; !prefetched_only || bucket <= end;
+         bucket += words) {
+        u64 first = __atomic_load_n(&bucket[0], __ATOMIC_RELAXED);
         if (!first) {
             u64 empty = 0;
-            if (__atomic_compare_exchange_n(&slot[0], &empty, key[0], false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
-                for (u32 i = 1; i + 1 < words; i++) __atomic_store_n(&slot[i], key[i], __ATOMIC_RELAXED);
-                __atomic_store_n(&slot[words - 1], key[words - 1], __ATOMIC_RELEASE);
-                return NEW;
+            if (__atomic_compare_exchange_n(&bucket[0], &empty, key[0], false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+                for (u32 i = 1; i + 1 < words; i++) __atomic_store_n(&bucket[i], key[i], __ATOMIC_RELAXED);
+                __atomic_store_n(&bucket[words - 1], key[words - 1], __ATOMIC_RELEASE);
+                return KEY_INSERTED;
             }
             first = empty;
         }
         if (first == key[0]) {
             u64 last;
-            while (!(last = __atomic_load_n(&slot[words - 1], __ATOMIC_ACQUIRE))) {
+            while (!(last = __atomic_load_n(&bucket[words - 1], __ATOMIC_ACQUIRE))) {
             }
             bool same = last == key[words - 1];
-            for (u32 i = 1; same && i + 1 < words; i++) same = __atomic_load_n(&slot[i], __ATOMIC_RELAXED) == key[i];
-            if (same) return OLD;
+            for (u32 i = 1; same && i + 1 < words; i++) same = __atomic_load_n(&bucket[i], __ATOMIC_RELAXED) == key[i];
+            if (same) return KEY_PRESENT;
         }
     }
-    return FURTHER;
+    return KEY_DEFERRED;
 }
 
-/* The same in a compact table. */
-static inline int insert_compact(const Seen *seen, const u64 *key, bool near) {
-    u64 word = key[0] << seen->told | (key[1] & ((1u << seen->told) - 1)), home = seen_home(seen, key[0]);
+/* Like insert_full_key, for a compact table. The stored word drops the leading quotient bits of the first key word
+ * and takes as many bits from the second. */
+static inline int insert_compact(const VisitedSet *set, const u64 *key, bool prefetched_only) {
+    u64 word = key[0] << set->quotient_bits | (key[1] & ((1u << set->quotient_bits) - 1)),
+        home = home_bucket(set, key[0]);
     word += !word;
-    for (u64 *slot = seen->slots + home, *end = seen->slots + (home | 7); !near || slot <= end; slot++) {
-        u64 found = __atomic_load_n(slot, __ATOMIC_RELAXED);
-        if (!found && __atomic_compare_exchange_n(slot, &found, word, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) return NEW;
-        if (found == word) return OLD;
+    for (u64 *bucket = set->buckets + home, *end = set->buckets + (home | 7); !prefetched_only || bucket <= end;
+         bucket++) {
+        u64 found = __atomic_load_n(bucket, __ATOMIC_RELAXED);
+        if (!found && __atomic_compare_exchange_n(bucket, &found, word, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+            return KEY_INSERTED;
+        if (found == word) return KEY_PRESENT;
     }
-    return FURTHER;
+    return KEY_DEFERRED;
 }
 
-static inline int insert(const Seen *seen, const u64 *key, bool near) {
-    return seen->told ? insert_compact(seen, key, near) : insert_whole(seen, key, near);
+static inline int insert_key(const VisitedSet *set, const u64 *key, bool prefetched_only) {
+    return set->quotient_bits ? insert_compact(set, key, prefetched_only) : insert_full_key(set, key, prefetched_only);
 }
 
-/* True if a key was new. */
-bool seen_insert(const Seen *seen, const u64 *key) { return insert(seen, key, false); }
+/* Inserts a key and returns whether it was new. The caller updates the count. */
+bool visited_insert(const VisitedSet *set, const u64 *key) { return insert_key(set, key, false); }
 
-/* Asks for the lines at the home of a key: for those that are near, or so many times as many. */
-static inline __attribute__((always_inline)) void prefetch(const Seen *seen, u64 word, size_t times) {
-    const u64 *slot = &seen->slots[seen_home(seen, word) * seen->words];
-    for (size_t line = 0; line < times; line++) __builtin_prefetch(slot + 8 * line, 1, 1);
-    for (size_t line = times; !seen->told && line < 2 * times; line++) __builtin_prefetch(slot + 8 * line, 1, 1);
+/* Prefetches `lines` cache lines from a key's home bucket on, or twice as many if the table stores whole keys. */
+static inline __attribute__((always_inline)) void prefetch_buckets(const VisitedSet *set, u64 word, size_t lines) {
+    const u64 *bucket = &set->buckets[home_bucket(set, word) * set->bucket_words];
+    for (size_t line = 0; line < lines; line++) __builtin_prefetch(bucket + 8 * line, 1, 1);
+    for (size_t line = lines; !set->quotient_bits && line < 2 * lines; line++)
+        __builtin_prefetch(bucket + 8 * line, 1, 1);
 }
 
-/* Asks for the slots of a batch of keys all at once: the processor then waits for several at a time. */
-void seen_expect(const Core *core, const u64 *keys, size_t count) {
-    for (size_t i = 0; i < count; i++) prefetch(&core->seen, keys[i * core->key_words], 1);
+/* Prefetches the home buckets of a batch of keys, so that their cache misses overlap. */
+void visited_prefetch(const Core *core, const u64 *keys, size_t count) {
+    for (size_t i = 0; i < count; i++) prefetch_buckets(&core->visited, keys[i * core->key_words], 1);
 }
 
-/* Adds keys that were expected. Those that lie further wait for more lines, together. Of two equal keys the first is
- * the new one. */
-void seen_insert_all(const Core *core, const u64 *keys, size_t count, bool *is_new) {
-    const Seen seen = core->seen;
-    size_t words = core->key_words, later[BATCH], left = 0;
+/* Inserts prefetched keys and stores whether each was new. Keys that probe beyond the prefetched lines are
+ * prefetched further and finished in a second pass. Of two equal keys, the first is the new one. */
+void visited_insert_batch(const Core *core, const u64 *keys, size_t count, bool *is_new) {
+    const VisitedSet set = core->visited;
+    size_t words = core->key_words, deferred[BATCH_SIZE], deferred_count = 0;
     for (size_t i = 0; i < count; i++) {
-        int outcome = insert(&seen, keys + words * i, true);
+        int outcome = insert_key(&set, keys + words * i, true);
         is_new[i] = outcome;
-        if (outcome == FURTHER) prefetch(&seen, keys[words * (later[left++] = i)], 4);
+        if (outcome == KEY_DEFERRED) prefetch_buckets(&set, keys[words * (deferred[deferred_count++] = i)], 4);
     }
-    for (size_t i = 0; i < left; i++) is_new[later[i]] = insert(&seen, keys + words * later[i], false);
+    for (size_t i = 0; i < deferred_count; i++)
+        is_new[deferred[i]] = insert_key(&set, keys + words * deferred[i], false);
 }
 
+/* Shared state of the threads that copy a table into a larger one. */
 typedef struct {
-    Seen from, to;
-    atomic_size_t next;
-} Move;
+    VisitedSet source, target;
+    atomic_size_t next_bucket;
+} Migration;
 
-/* Moves segments until none is left. The key of a compact slot is the last one up to its place that ends as it does. */
-static void move_segments(void *argument, u32 thread) {
+/* Claims and copies segments until none is left, releasing the pages of each. The first word of a compact key is
+ * recovered as the largest value, up to the bucket's upper bound, whose low bits match the stored ones. */
+static void migrate_segments(void *argument, u32 thread) {
     (void)thread;
-    Move *move = argument;
-    const Seen from = move->from, to = move->to;
-    u64 step = UINT64_MAX / from.capacity + 1;
-    for (size_t first; (first = atomic_fetch_add(&move->next, SEGMENT)) < seen_end(&from);) {
-        size_t end = first + SEGMENT < seen_end(&from) ? first + SEGMENT : seen_end(&from);
-        for (size_t at = first; at < end; at++) {
-            const u64 *slot = from.slots + at * from.words;
-            if (!slot[0]) continue;
-            u64 place = (at + 1) * step;
-            u64 key[2] = {place - ((place - (slot[0] >> from.told)) & UINT64_MAX >> from.told), slot[0]};
-            seen_insert(&to, from.told ? key : slot);
+    Migration *migration = argument;
+    const VisitedSet from = migration->source, to = migration->target;
+    u64 bucket_span = UINT64_MAX / from.capacity + 1;
+    for (size_t first;
+         (first = atomic_fetch_add(&migration->next_bucket, SEGMENT_BUCKETS)) < visited_bucket_count(&from);) {
+        size_t end = first + SEGMENT_BUCKETS < visited_bucket_count(&from) ? first + SEGMENT_BUCKETS
+                                                                           : visited_bucket_count(&from);
+        for (size_t index = first; index < end; index++) {
+            const u64 *bucket = from.buckets + index * from.bucket_words;
+            if (!bucket[0]) continue;
+            u64 upper_bound = (index + 1) * bucket_span;
+            u64 key[2] = {upper_bound -
+                              ((upper_bound - (bucket[0] >> from.quotient_bits)) & UINT64_MAX >> from.quotient_bits),
+                          bucket[0]};
+            visited_insert(&to, from.quotient_bits ? key : bucket);
         }
-        madvise(from.slots + first * from.words, (end - first) * from.words * sizeof(u64), MADV_DONTNEED);
+        madvise(from.buckets + first * from.bucket_words, (end - first) * from.bucket_words * sizeof(u64),
+                MADV_DONTNEED);
     }
 }
 
-/* The slots for the whole search, if its levels go on as levels do; at least a fifth more, at most twice. */
-static size_t wanted(const Core *core) {
-    double capacity = (double)core->seen.capacity, level = (double)core->current_count;
-    if (capacity < 1 << 20 || !core->previous_count) return 2 * core->seen.capacity;
-    double states = (double)(core->seen.count - new_states(core));
-    for (double ratio = level / (double)core->previous_count; level >= 1 && states < 2 * capacity; states += level)
-        level *= ratio *= DECAY;
-    double factor = (double)slots_for(core, (size_t)states) / capacity;
-    return (size_t)(capacity * (factor < LEAST_GROWTH ? LEAST_GROWTH : factor > 2 ? 2 : factor));
+/* Returns the capacity to grow to. Extrapolates the level sizes to the end of the search, and clamps the growth
+ * factor between MIN_GROWTH and 2. */
+static size_t estimate_capacity(const Core *core) {
+    double capacity = (double)core->visited.capacity, level = (double)core->current_level_size;
+    if (capacity < 1 << 20 || !core->previous_level_size) return 2 * core->visited.capacity;
+    double states = (double)(core->visited.count - count_new_states(core));
+    for (double ratio = level / (double)core->previous_level_size; level >= 1 && states < 2 * capacity; states += level)
+        level *= ratio *= GROWTH_DECAY;
+    double factor = (double)capacity_for(core, (size_t)states) / capacity;
+    return (size_t)(capacity * (factor < MIN_GROWTH ? MIN_GROWTH : factor > 2 ? 2 : factor));
 }
 
-/* Makes room, when nobody else looks: as much as is wanted and fits, or else fills up more. While levels grow, the
- * frontier is left room to grow as the table does. */
-bool seen_grow(Core *core) {
-    Seen *seen = &core->seen;
-    u64 others = core->allocated - seen_bytes(seen);
-    for (size_t more = wanted(core) - seen->capacity; more >= seen->capacity / 16; more -= more / 8) {
-        Move move = {*seen, planned(core, seen->capacity + more), 0};
-        double growth = core->current_count > core->previous_count ? (double)more / (double)seen->capacity : 0;
-        if (!map(core, &move.to, (u64)((double)others * (1.1 + growth)))) continue;
-        in_threads(seen->capacity < SEGMENT * core->workers ? 1 : core->workers, move_segments, &move);
-        move.to.count = seen->count;
-        seen_close(core, seen);
-        *seen = move.to;
+/* Grows the table by as much of the estimate as fits in memory; while levels are growing, leaves the frontier room
+ * to grow in proportion. If no growth fits, raises the limit to EMERGENCY_LOAD. Returns whether room was gained.
+ * Requires exclusive access. */
+bool visited_grow(Core *core) {
+    VisitedSet *set = &core->visited;
+    u64 other_bytes = core->allocated - visited_bytes(set);
+    for (size_t extra = estimate_capacity(core) - set->capacity; extra >= set->capacity / 16; extra -= extra / 8) {
+        Migration migration = {*set, plan_table(core, set->capacity + extra), 0};
+        double growth =
+            core->current_level_size > core->previous_level_size ? (double)extra / (double)set->capacity : 0;
+        if (!map_table(core, &migration.target, (u64)((double)other_bytes * (1.1 + growth)))) continue;
+        run_in_threads(set->capacity < SEGMENT_BUCKETS * core->worker_count ? 1 : core->worker_count, migrate_segments,
+                       &migration);
+        migration.target.count = set->count;
+        visited_close(core, set);
+        *set = migration.target;
         return true;
     }
-    size_t before = seen->limit;
-    if (seen->capacity >= REACH << seen->told) seen->limit = (size_t)((double)seen->capacity * LAST_LOAD);
-    return seen->limit > before;
+    size_t old_limit = set->limit;
+    if (set->capacity >= MAX_DISPLACEMENT << set->quotient_bits)
+        set->limit = (size_t)((double)set->capacity * EMERGENCY_LOAD);
+    return set->limit > old_limit;
 }
 
-/* Makes room for so many more entries. Where memory has come to an end, what is under way still finds some. */
-bool seen_has_room(Core *core, size_t more) {
-    Seen *seen = &core->seen;
-    while (seen->count + more > seen->limit)
-        if (!seen_grow(core)) return seen->count + more <= seen->limit + seen->capacity / (seen->told ? 200 : 25);
+/* Grows the table until `extra` more keys fit, and returns whether they do. When memory is exhausted, allows a small
+ * overshoot of the limit so that states already in the pipeline are not lost. */
+bool visited_reserve(Core *core, size_t extra) {
+    VisitedSet *set = &core->visited;
+    while (set->count + extra > set->limit)
+        if (!visited_grow(core))
+            return set->count + extra <= set->limit + set->capacity / (set->quotient_bits ? 200 : 25);
     return true;
 }

@@ -1,64 +1,71 @@
-/* A worker: its memory, and what it does not know. */
+/* Allocation of a worker's buffers, and the recording of misses. */
 #include "search/worker.h"
 
 #include <stdlib.h>
 
-#define MISS_LIMIT 4096 /* per worker and phase */
+#define MAX_MISSES 4096 /* a worker ends the phase when it has recorded this many */
 
-static void walks_open(Walks *walks, size_t size) {
-    *walks = (Walks){.first = own_lines(size + 1, sizeof(Walk)),
-                     .sought = own_lines(size, sizeof(Sight)),
-                     .some = own_lines(size, sizeof(Walk *)),
-                     .moving = own_lines(size, sizeof(Walk *))};
+static void cursors_open(CursorBatch *cursors, size_t size) {
+    *cursors = (CursorBatch){.first = alloc_isolated(size + 1, sizeof(TreeCursor)),
+                             .lookups = alloc_isolated(size, sizeof(EvalCacheEntry)),
+                             .selected = alloc_isolated(size, sizeof(TreeCursor *)),
+                             .advancing = alloc_isolated(size, sizeof(TreeCursor *))};
 }
 
-static void walks_close(Walks *walks) { free(walks->first), free(walks->sought), free(walks->some), free(walks->moving); }
+static void cursors_close(CursorBatch *cursors) {
+    free(cursors->first), free(cursors->lookups), free(cursors->selected), free(cursors->advancing);
+}
 
 void worker_open(Core *core, Worker *worker) {
-    Batch *batches = worker->batches;
-    *worker = (Worker){.core = core, .expanded = batches, .made = batches + 1, .keyed = batches + 2};
-    worker->states = own_lines((size_t)3 * BATCH * core->pairs, sizeof(Pair));
-    for (size_t i = 0; i < 3 * BATCH; i++)
-        batches[i / BATCH].rows[i % BATCH] = (u32 *)(worker->states + i * core->pairs + core->words / 2);
-    worker->keys = own_lines(BATCH * key_room(core), sizeof(u64));
-    sights_fit(worker);
-    worker->changes = own_lines(BATCH * core->blocks + AT_ONCE, sizeof(Change));
-    walks_open(&worker->transitions, (size_t)WIDE + core->transitions);
-    walks_open(&worker->predicates, (size_t)WIDE + core->predicates);
-    worker->outbox = own_lines(core->ranks, sizeof(Buffer));
-    worker->fired = own_lines(core->transitions, sizeof(u64));
+    StateBatch *batches = worker->batches;
+    *worker = (Worker){.core = core, .expanding = batches, .filling = batches + 1, .prefetched = batches + 2};
+    worker->batch_storage = alloc_isolated((size_t)3 * BATCH_SIZE * core->state_vectors, sizeof(Vec128));
+    for (size_t i = 0; i < 3 * BATCH_SIZE; i++)
+        batches[i / BATCH_SIZE].rows[i % BATCH_SIZE] =
+            (u32 *)(worker->batch_storage + i * core->state_vectors + core->mask_words / 2);
+    worker->keys = alloc_isolated(BATCH_SIZE * max_key_words(core), sizeof(u64));
+    eval_cache_resize(worker);
+    worker->pending_ops = alloc_isolated(BATCH_SIZE * core->block_count + OP_UNROLL, sizeof(PendingOp));
+    cursors_open(&worker->transition_cursors, (size_t)BATCH_WORK_LIMIT + core->transition_count);
+    cursors_open(&worker->predicate_cursors, (size_t)BATCH_WORK_LIMIT + core->predicate_count);
+    worker->outboxes = alloc_isolated(core->rank_count, sizeof(Buffer));
+    worker->fired = alloc_isolated(core->transition_count, sizeof(u64));
 }
 
 void worker_close(Core *core, Worker *worker) {
-    free(worker->states), free(worker->keys), free(worker->changes), free(worker->fired);
-    walks_close(&worker->transitions), walks_close(&worker->predicates);
-    if (worker->sights) core_free(core, worker->sights, sizeof(Sight) << worker->sight_bits);
-    core_free(core, worker->hits, worker->hit_room * sizeof(Hit));
-    core_free(core, worker->hit_rows, (size_t)worker->hit_room * core->blocks * sizeof(u32));
-    core_free(core, worker->misses.items, worker->misses.size);
-    for (u32 r = 0; worker->outbox && r < core->ranks; r++) core_free(core, worker->outbox[r].items, worker->outbox[r].size);
-    free(worker->outbox);
+    free(worker->batch_storage), free(worker->keys), free(worker->pending_ops), free(worker->fired);
+    cursors_close(&worker->transition_cursors), cursors_close(&worker->predicate_cursors);
+    if (worker->eval_cache) core_free(core, worker->eval_cache, sizeof(EvalCacheEntry) << worker->eval_cache_bits);
+    core_free(core, worker->hits, worker->hit_capacity * sizeof(PropertyHit));
+    core_free(core, worker->hit_rows, (size_t)worker->hit_capacity * core->block_count * sizeof(u32));
+    core_free(core, worker->misses.items, worker->misses.capacity);
+    for (u32 r = 0; worker->outboxes && r < core->rank_count; r++)
+        core_free(core, worker->outboxes[r].items, worker->outboxes[r].capacity);
+    free(worker->outboxes);
     *worker = (Worker){0};
 }
 
-/* Makes a state the one at hand, with all transitions in its mask and no predicate. */
+/* Copies a state into the worker and makes it the current state. Its mask holds all transitions and no predicate. */
 void worker_load(Worker *worker, const u32 *rows) {
     const Core *core = worker->core;
-    worker->loaded = memcpy(worker->expanded->rows[0], rows, core->blocks * sizeof(u32));
-    u64 *mask = mask_of(core, worker->loaded);
-    for (u32 w = 0; w < core->words; w++) mask[w] = w < core->transition_words ? core->all[w] : 0;
+    worker->current = memcpy(worker->expanding->rows[0], rows, core->block_count * sizeof(u32));
+    u64 *mask = mask_of(core, worker->current);
+    for (u32 w = 0; w < core->mask_words; w++) mask[w] = w < core->transition_words ? core->all_instances[w] : 0;
 }
 
+/* Returns the size in bytes of a Miss with its row ids, rounded up to whole words. */
 size_t miss_size(const Core *core) {
-    return (sizeof(Miss) + core->blocks * sizeof(u32) + sizeof(u64) - 1) & ~(sizeof(u64) - 1);
+    return (sizeof(Miss) + core->block_count * sizeof(u32) + sizeof(u64) - 1) & ~(sizeof(u64) - 1);
 }
 
-void miss(Worker *worker, u32 kind, u32 instance, const u32 *rows) {
+/* Queues an evaluation to be retried between phases. */
+void record_miss(Worker *worker, u32 kind, u32 instance, const u32 *rows) {
     Core *core = worker->core;
-    Miss *item = buffer_push(core, &worker->misses, miss_size(core));
-    item->kind = kind;
-    item->instance = instance;
-    item->parent = worker->parent;
-    memcpy(item->rows, rows, core->blocks * sizeof(u32));
-    if (worker->misses.count >= MISS_LIMIT) atomic_store_explicit(&core->stop, STOP_MISSES, memory_order_relaxed);
+    Miss *miss = buffer_push(core, &worker->misses, miss_size(core));
+    miss->kind = kind;
+    miss->instance = instance;
+    miss->parent = worker->parent;
+    memcpy(miss->rows, rows, core->block_count * sizeof(u32));
+    if (worker->misses.count >= MAX_MISSES)
+        atomic_store_explicit(&core->stop_reason, STOP_MISSES, memory_order_relaxed);
 }

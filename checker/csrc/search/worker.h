@@ -1,49 +1,56 @@
-/* The parts of a worker: frontier.c holds the states, walks.c follows the trees of many states at once, successors.c
- * expands states, settle.c tells which successors are new, predicates.c judges those, explore.c runs the phases.
+/* Internal interfaces of the search. A batch of states passes through these stages:
+ *   frontier.c      unpacks the states
+ *   tree_eval.c     evaluates their decision trees
+ *   successors.c    builds the successors
+ *   deduplicate.c   inserts the successors into the visited set
+ *   predicates.c    checks properties in the new ones
  *
- * Each stage is one short loop over a batch. It asks for the memory that the next stage will read, and selects what that
- * takes by counting, not by a branch that would be guessed wrongly. */
+ * bfs.c drives the stages. Each stage is a short loop over the batch. It prefetches the memory that the next stage
+ * reads, and filters by incrementing an output index, because a branch would often be mispredicted.
+ */
 #ifndef ZABCHECK_WORKER_H
 #define ZABCHECK_WORKER_H
 
 #include "core.h"
 
-#define WIDE 2048 /* successors with which a batch ends early; more than twice as many, one thread makes alone */
+/* A batch ends early at this many cursors or successors. Only an exclusive worker may fire more than twice as many. */
+#define BATCH_WORK_LIMIT 2048
 
-static inline Ref node_next(const Node *nodes, const Slot *slots, Ref at, const u32 *rows) {
-    const Node *node = &nodes[at & REF_INDEX];
+/* Follows the edge that a state selects at a read node. */
+static inline TreeRef node_next(const Node *nodes, const Slot *slots, TreeRef ref, const u32 *rows) {
+    const Node *node = &nodes[ref & REF_INDEX];
     const Slot *slot = &slots[node->slot];
-    return node_edge(node, slot_key(slot, rows[slot->block]));
+    return node_lookup(node, slot_key(slot, rows[slot->block]));
 }
 
-/* The place in a tree to which the reads of the state at hand lead: a leaf, a choice, an outcome, or unknown. */
-static inline Ref descend(const Worker *worker, Ref at) {
-    while (at & REF_NODE) at = node_next(worker->core->node, worker->core->slot, at, worker->loaded);
-    return at;
+/* Follows the reads of the current state from `ref` to a leaf, a choice, an outcome or REF_UNKNOWN. */
+static inline TreeRef descend(const Worker *worker, TreeRef ref) {
+    while (ref & REF_READ) ref = node_next(worker->core->nodes, worker->core->slots, ref, worker->current);
+    return ref;
 }
 
 /* frontier.c */
 size_t chunk_bytes(const Core *core);
-void frontier_load(const Core *core, const Chunk *chunk, u32 from, Batch *batch);
-void units_compact(Core *core);
+void frontier_load(const Core *core, const FrontierChunk *chunk, u32 from, StateBatch *batch);
+void drop_finished_units(Core *core);
 
-/* walks.c, worker.c */
-void sights_fit(Worker *worker);
-u32 walks_take(Worker *worker, u32 *const *states, u32 count, bool of_predicates);
-void miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
+/* tree_eval.c and worker.c */
+void eval_cache_resize(Worker *worker);
+u32 evaluate_trees(Worker *worker, u32 *const *states, u32 count, bool for_predicates);
+void record_miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
 
 /* successors.c */
-u32 expand(Worker *worker, const Chunk *chunk, u32 from, u32 count);
-bool take(Worker *worker, u32 instance, Ref at);
+u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count);
+bool fire_instance(Worker *worker, u32 instance, TreeRef ref);
 
-/* settle.c */
-void settle(Worker *worker);
-/* Takes so many successors as made, from the one under way on; they go to the seen table a little later. */
-static inline void emit(Worker *worker, u32 count) {
-    if ((worker->made->count += count) == BATCH) settle(worker);
+/* deduplicate.c */
+void advance_pipeline(Worker *worker);
+/* Commits `count` successors, built from successor_rows on, and advances the pipeline when the batch is full. */
+static inline void emit_successors(Worker *worker, u32 count) {
+    if ((worker->filling->count += count) == BATCH_SIZE) advance_pipeline(worker);
 }
 
 /* predicates.c */
-void endings(Worker *worker, u32 *const *states, u32 count);
+void check_terminal_states(Worker *worker, u32 *const *states, u32 count);
 
 #endif

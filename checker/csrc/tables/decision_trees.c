@@ -1,172 +1,191 @@
-/* The tables that Python has taught: values, projections, operations, leaves, and one decision tree per instance. */
+/* The memoized model: values, projections, effects, leaves and one decision tree per instance.
+ *
+ * Python runs a model function and reports the sequence of its reads and its outcome, which becomes one path of the
+ * tree. Any state that agrees on those reads has the same outcome, provided that the function is deterministic and
+ * depends only on the state and its parameters. tree_add_path detects a violation only if two paths contradict each
+ * other.
+ *
+ * Everything here runs between phases.
+ */
 #include "core.h"
 
 #include <stdlib.h>
 
-#define SPARSE 8 /* places for an edge, at most */
+#define MAX_BUCKETS_PER_EDGE 8 /* an edge table stops growing to avoid collisions at this size */
 
-/* Makes room for one more element of a growable array. */
-static void *room(Core *core, void *array, u32 count, u32 *size, size_t item) {
-    if (count < *size) return array;
-    core_number(count, MOST_ROWS, "entries in a table");
-    u32 grown = *size ? *size * 2 : 64;
-    array = core_resize(core, array, *size * item, grown * item);
-    *size = grown;
+/* Ensures that a growable array can take one more element, and returns its possibly new address. */
+static void *array_reserve_one(Core *core, void *array, u32 count, u32 *capacity, size_t item_bytes) {
+    if (count < *capacity) return array;
+    check_id_limit(count, MAX_ROWS, "entries in a table");
+    u32 grown = *capacity ? *capacity * 2 : 64;
+    array = core_realloc_zeroed(core, array, *capacity * item_bytes, grown * item_bytes);
+    *capacity = grown;
     return array;
 }
 
-/* Makes a map cover all values of its component, and tells the slot that reads through it. */
-static void map_cover(Core *core, u32 index) {
-    Map *map = &core->map[index];
-    u32 values = core->component[map->component].count, size = map->size ? map->size : 16;
-    if (values <= map->size) return;
-    while (size < values) size *= 2;
-    u32 *to = core_packed(core, size * sizeof(u32));
-    map->to = map->size ? memcpy(to, map->to, map->size * sizeof(u32)) : to;
-    map->size = size;
-    if (map->slot) core->slot[map->slot].to = map->to;
+/* Extends a map to cover all values of its field, and updates the slot that points into it. */
+static void map_grow(Core *core, u32 index) {
+    ValueMap *map = &core->maps[index];
+    u32 values = core->fields[map->field].value_count, capacity = map->capacity ? map->capacity : 16;
+    if (values <= map->capacity) return;
+    while (capacity < values) capacity *= 2;
+    u32 *entries = arena_alloc(core, capacity * sizeof(u32));
+    map->entries = map->capacity ? memcpy(entries, map->entries, map->capacity * sizeof(u32)) : entries;
+    map->capacity = capacity;
+    if (map->slot) core->slots[map->slot].map_entries = map->entries;
 }
 
-u32 core_add_value(Core *core, u32 component, const Hash *hashes) {
-    Component *c = &core->component[component];
-    u32 n = core->permutations;
-    c->hash = room(core, c->hash, c->count, &c->size, sizeof(Hash) * n);
-    memcpy(c->hash + (size_t)c->count * n, hashes, sizeof(Hash) * n);
-    c->count++;
-    for (u32 m = 0; m < core->maps; m++)
-        if (core->map[m].component == component) map_cover(core, m);
-    return c->count - 1;
+/* Registers a new value of a field with its hash under each permutation, and returns the value id. */
+u32 core_add_value(Core *core, u32 field, const Hash *hashes) {
+    Field *info = &core->fields[field];
+    u32 permutations = core->permutation_count;
+    info->hashes =
+        array_reserve_one(core, info->hashes, info->value_count, &info->value_capacity, sizeof(Hash) * permutations);
+    memcpy(info->hashes + (size_t)info->value_count * permutations, hashes, sizeof(Hash) * permutations);
+    info->value_count++;
+    for (u32 m = 0; m < core->map_count; m++)
+        if (core->maps[m].field == field) map_grow(core, m);
+    return info->value_count - 1;
 }
 
-u32 core_add_map(Core *core, u32 component) {
-    core->map = room(core, core->map, core->maps, &core->map_size, sizeof(Map));
-    core->map[core->maps] = (Map){.component = component};
-    map_cover(core, core->maps);
-    return core->maps++;
+/* Adds an empty value map for a field and returns its index. */
+u32 core_add_map(Core *core, u32 field) {
+    core->maps = array_reserve_one(core, core->maps, core->map_count, &core->map_capacity, sizeof(ValueMap));
+    core->maps[core->map_count] = (ValueMap){.field = field};
+    map_grow(core, core->map_count);
+    return core->map_count++;
 }
 
-void map_set(Core *core, u32 index, u32 from, u32 to) { core->map[index].to[from] = to + 1; }
+void map_set(Core *core, u32 index, u32 from_id, u32 to_id) { core->maps[index].entries[from_id] = to_id + 1; }
 
-/* The first slots read the components whole, in their order. A projection has the latest map. */
-u32 core_add_slot(Core *core, u32 component, bool projection) {
+/* Adds a slot and returns its index. The whole-field slots must be added first, so that slot i reads field i. A
+ * projection also gets a new value map, the last one in Core.maps. */
+u32 core_add_slot(Core *core, u32 field, bool projection) {
     static const u32 one = 1;
-    core->slot = room(core, core->slot, core->slots, &core->slot_size, sizeof(Slot));
-    Slot *slot = &core->slot[core->slots];
+    core->slots = array_reserve_one(core, core->slots, core->slot_count, &core->slot_capacity, sizeof(Slot));
+    Slot *slot = &core->slots[core->slot_count];
     if (projection) {
-        u32 map = core_add_map(core, component);
-        *slot = core->slot[component];
-        slot->to = core->map[map].to;
-        slot->mapped = UINT32_MAX;
-        core->map[map].slot = core->slot[component].next = core->slots;
+        u32 map = core_add_map(core, field);
+        *slot = core->slots[field];
+        slot->map_entries = core->maps[map].entries;
+        slot->projection_mask = UINT32_MAX;
+        core->maps[map].slot = core->slots[field].next_of_field = core->slot_count;
     } else {
-        u32 block = core->component[component].block;
-        *slot = (Slot){NULL, &one, 0, component, NO_ID, (u16)block, (u16)core->block[block].components};
+        u32 block = core->fields[field].block;
+        *slot = (Slot){NULL, &one, 0, field, NO_ID, (u16)block, (u16)core->blocks[block].field_count};
     }
-    return core->slots++;
+    return core->slot_count++;
 }
 
+/* Adds an op from `count` (field, kind, argument) triples and returns its index. */
 u32 core_add_op(Core *core, u32 block, const u32 *writes, u32 count) {
-    core->op = room(core, core->op, core->ops, &core->op_size, sizeof(Op));
-    Op *op = &core->op[core->ops];
-    *op = (Op){block, count, core_resize(core, NULL, 0, count * sizeof(Write))};
+    core->ops = array_reserve_one(core, core->ops, core->op_count, &core->op_capacity, sizeof(BlockOp));
+    BlockOp *op = &core->ops[core->op_count];
+    *op = (BlockOp){block, count, core_realloc_zeroed(core, NULL, 0, count * sizeof(Write))};
     for (u32 i = 0; i < count; i++)
-        op->writes[i] = (Write){writes[3 * i], core->component[writes[3 * i]].offset, writes[3 * i + 1], writes[3 * i + 2]};
-    return core->ops++;
+        op->writes[i] =
+            (Write){writes[3 * i], core->fields[writes[3 * i]].offset, writes[3 * i + 1], writes[3 * i + 2]};
+    return core->op_count++;
 }
 
+/* Adds a leaf with at most one op per block and returns its index. */
 u32 core_add_leaf(Core *core, const u32 *ops, u32 count) {
-    core_number(core->leaves, REF_INDEX, "different effects of steps");
-    core->leaf = room(core, core->leaf, core->leaves, &core->leaf_size, sizeof(Leaf));
-    LeafOp *first = core_packed(core, (count + AT_ONCE) * sizeof(LeafOp));
-    for (u32 i = 0; i < count; i++) first[i] = (LeafOp){core->op[ops[i]].block, ops[i]};
-    core->leaf[core->leaves] = (Leaf){first, count};
-    return core->leaves++;
+    check_id_limit(core->leaf_count, REF_INDEX, "different effects of steps");
+    core->leaves = array_reserve_one(core, core->leaves, core->leaf_count, &core->leaf_capacity, sizeof(Leaf));
+    LeafOp *first = arena_alloc(core, (count + OP_UNROLL) * sizeof(LeafOp));
+    for (u32 i = 0; i < count; i++) first[i] = (LeafOp){core->ops[ops[i]].block, ops[i]};
+    core->leaves[core->leaf_count] = (Leaf){first, count};
+    return core->leaf_count++;
 }
 
-static u32 new_node(Core *core, u32 slot) {
-    core_number(core->nodes, REF_INDEX, "different readings of the state");
-    core->node = room(core, core->node, core->nodes, &core->node_size, sizeof(Node));
-    core->node[core->nodes] = (Node){core_packed(core, 3 * sizeof(Edge)), 1, slot};
-    return core->nodes++;
+static u32 add_node(Core *core, u32 slot) {
+    check_id_limit(core->node_count, REF_INDEX, "different readings of the state");
+    core->nodes = array_reserve_one(core, core->nodes, core->node_count, &core->node_capacity, sizeof(Node));
+    core->nodes[core->node_count] = (Node){arena_alloc(core, 3 * sizeof(Edge)), 1, slot};
+    return core->node_count++;
 }
 
-static void edge_put(Node *node, u32 id, Ref to) {
-    u32 i = id + 1, step = 1;
-    while (node->edges[i & node->mask].key) i += step++;
-    node->edges[i & node->mask] = (Edge){id + 1, to};
+static void edge_insert(Node *node, u32 id, TreeRef target) {
+    u32 probe = id + 1, step = 1;
+    while (node->edges[probe & node->mask].key) probe += step++;
+    node->edges[probe & node->mask] = (Edge){id + 1, target};
 }
 
-/* Ids are small numbers: a table that may be mostly empty has nearly each edge at its id, and no branch is guessed. */
-static void edge_add(Core *core, u32 index, u32 id, Ref to) {
-    Node *node = &core->node[index];
+/* Adds an edge. Value ids are small and dense, so a sparse table puts nearly every edge in its home bucket and keeps
+ * the branch in node_lookup predictable. The table therefore grows on a collision as well as at 75% load. */
+static void node_add_edge(Core *core, u32 index, u32 id, TreeRef target) {
+    Node *node = &core->nodes[index];
     u32 count = node->edges[node->mask + 1].key + 1;
     while (count * (u64)4 > (node->mask + (u64)1) * 3 ||
-           (node->edges[(id + 1) & node->mask].key && node->mask < (u64)SPARSE * count)) {
-        core_number(count, MOST_ROWS / SPARSE, "values of one field that are told apart");
+           (node->edges[(id + 1) & node->mask].key && node->mask < (u64)MAX_BUCKETS_PER_EDGE * count)) {
+        check_id_limit(count, MAX_ROWS / MAX_BUCKETS_PER_EDGE, "values of one field that are told apart");
         Edge *old = node->edges;
         size_t size = (size_t)node->mask + 1;
         node->mask = (u32)(size * 2 - 1);
-        node->edges = core_packed(core, (size * 2 + 1) * sizeof(Edge));
+        node->edges = arena_alloc(core, (size * 2 + 1) * sizeof(Edge));
         for (size_t i = 0; i < size; i++)
-            if (old[i].key) edge_put(node, old[i].key - 1, old[i].to);
+            if (old[i].key) edge_insert(node, old[i].key - 1, old[i].target);
     }
-    edge_put(node, id, to);
+    edge_insert(node, id, target);
     node->edges[node->mask + 1].key = count;
 }
 
-/* An instance reads a slot on the way to having nothing to do: rows that differ there make it necessary to look at
- * it again. What is read on other ways does not matter, because there it is looked at anyway. */
-static void watch(Core *core, u32 slot, u32 bit) {
-    Component *c = &core->component[core->slot[slot].component];
-    size_t words = core->words;
-    u32 at = 0;
-    while (at < c->watches && c->watch[at] != slot) at++;
-    if (at == c->watches) {
-        c->watch = core_resize(core, c->watch, at * sizeof(u32), (at + 1) * sizeof(u32));
-        c->watch_mask = core_resize(core, c->watch_mask, at * words * sizeof(u64), (at + 1) * words * sizeof(u64));
-        c->watch[at] = slot;
-        c->watches++;
+/* Records that an instance reads `slot` on a path to its idle outcome, so that a step that changes the slot sets the
+ * instance's bit in the successor's mask. Reads on other paths need no watch: such a transition keeps its bit, and
+ * such a predicate has already been decided. */
+static void watch_slot(Core *core, u32 slot, u32 bit) {
+    Field *info = &core->fields[core->slots[slot].field];
+    size_t words = core->mask_words;
+    u32 index = 0;
+    while (index < info->watch_count && info->watched_slots[index] != slot) index++;
+    if (index == info->watch_count) {
+        info->watched_slots =
+            core_realloc_zeroed(core, info->watched_slots, index * sizeof(u32), (index + 1) * sizeof(u32));
+        info->watcher_masks = core_realloc_zeroed(core, info->watcher_masks, index * words * sizeof(u64),
+                                                  (index + 1) * words * sizeof(u64));
+        info->watched_slots[index] = slot;
+        info->watch_count++;
     }
-    u64 *word = &c->watch_mask[at * words + bit / 64], one = (u64)1 << bit % 64;
-    if (!(*word & one)) {
-        *word |= one;
-        core->watch_dirty = true;
+    u64 *word = &info->watcher_masks[index * words + bit / 64], flag = (u64)1 << bit % 64;
+    if (!(*word & flag)) {
+        *word |= flag;
+        core->affected_masks_stale = true;
     }
 }
 
-/* Adds one path to a tree: steps are (slot, value) or (-count, option chosen). Returns 0, or -1 when the path
- * contradicts what was learned before: the function's outcome does not follow from what it reads. */
-int tree_learn(Core *core, u32 index, const int64_t *path, size_t steps, Ref outcome) {
-    Tree *tree = &core->tree[index];
-    u32 node = NO_ID, id = 0; /* the edge to put the next thing at; NO_ID: the root */
-    bool local = true; /* rows of the block where the tree begins lead this far by themselves */
-    bool near = true;  /* and so do the classes of rows */
+/* Adds one path to a tree. Each step is a read (slot, value id) or a choice (-option count, option). Returns 0, or
+ * -1 if the path contradicts an earlier one, which proves that the function does not depend on its reads alone. */
+int tree_add_path(Core *core, u32 index, const int64_t *path, size_t steps, TreeRef outcome) {
+    Tree *tree = &core->trees[index];
+    u32 node = NO_ID, id = 0;  /* the edge that leads to the current position; NO_ID at the root */
+    bool in_root_block = true; /* all steps so far are reads of the block of the first read */
+    bool cacheable = true;     /* all steps so far are reads that the row classifiers cover */
     for (size_t i = 0; i <= steps; i++) {
-        Ref at = node == NO_ID ? tree->root : node_follow(&core->node[node], id);
-        bool end = i == steps;
-        int64_t slot = end ? 0 : path[2 * i];
-        u32 choices = !end && slot < 0 ? (u32)-slot : 0;
-        if (at == REF_UNKNOWN) {
-            Ref made = end       ? outcome
-                       : choices ? REF_CHOICE | new_node(core, choices)
-                                 : REF_NODE | new_node(core, (u32)slot);
-            if (made & REF_NODE && near && !tree_shows(core, tree, (u32)slot)) made |= REF_FAR;
+        TreeRef ref = node == NO_ID ? tree->root : node_follow(&core->nodes[node], id);
+        bool is_last = i == steps;
+        int64_t slot = is_last ? 0 : path[2 * i];
+        u32 choices = !is_last && slot < 0 ? (u32)-slot : 0;
+        if (ref == REF_UNKNOWN) {
+            TreeRef created = is_last   ? outcome
+                              : choices ? REF_CHOICE | add_node(core, choices)
+                                        : REF_READ | add_node(core, (u32)slot);
+            if (created & REF_READ && cacheable && !tree_cover_slot(core, tree, (u32)slot)) created |= REF_UNCACHED;
             if (node == NO_ID)
-                tree->root = made;
+                tree->root = created;
             else
-                edge_add(core, node, id, made);
-            at = made;
-            tree->dirty |= local && outcome == tree->idle && end;
-        } else if (end ? at != outcome
-                       : !(at & (choices ? REF_CHOICE : REF_NODE)) ||
-                             core->node[at & REF_INDEX].slot != (choices ? choices : (u32)slot)) {
+                node_add_edge(core, node, id, created);
+            ref = created;
+            tree->candidates_stale |= in_root_block && outcome == tree->idle_outcome && is_last;
+        } else if (is_last ? ref != outcome
+                           : !(ref & (choices ? REF_CHOICE : REF_READ)) ||
+                                 core->nodes[ref & REF_INDEX].slot != (choices ? choices : (u32)slot)) {
             return -1;
         }
-        if (end) break;
-        if (!choices && outcome == tree->idle) watch(core, (u32)slot, tree->bit);
-        local = local && !choices && core->slot[slot].block == core->slot[path[0]].block;
-        near = near && !(at & (REF_CHOICE | REF_FAR));
-        node = at & REF_INDEX;
+        if (is_last) break;
+        if (!choices && outcome == tree->idle_outcome) watch_slot(core, (u32)slot, tree->bit);
+        in_root_block = in_root_block && !choices && core->slots[slot].block == core->slots[path[0]].block;
+        cacheable = cacheable && !(ref & (REF_CHOICE | REF_UNCACHED));
+        node = ref & REF_INDEX;
         id = (u32)path[2 * i + 1];
     }
     return 0;

@@ -1,121 +1,135 @@
-/* Lenses: what a tree can see of the rows of a block.
+/* Partitions the rows of a block into equivalence classes by the slots that a decision tree reads.
  *
- * A tree reads a few slots of a block, in which most rows agree with many others: these are a *class*. States whose rows
- * are of the same classes take the same walk, so a worker remembers where its latest walks have led (walks.c). Classes
- * are numbered, not hashed: nothing is taken for anything else. Trees that read the same slots share a lens.
+ * A tree reads few slots, so many rows look the same to it. States whose rows fall into the same classes take the
+ * same path through the covered reads, which makes the class ids a sound key for the evaluation cache
+ * (search/tree_eval.c). Class ids are interned rather than hashed, so keys cannot collide.
+ *
+ * A tree covers at most MAX_CLASSIFIED_SLOTS slots in MAX_CLASSIFIERS blocks; further reads are not cached. Trees
+ * that read the same slots of a block share one classifier.
  */
 #include "search/worker.h"
 
-#define MOST_SLOTS 64       /* through more, a tree would hardly see the same twice */
-#define NO_CLASS UINT16_MAX /* of the rows for which numbers have run out */
+#define MAX_CLASSIFIED_SLOTS 64 /* with more, a class would rarely recur */
+#define NO_CLASS UINT16_MAX     /* given to rows once the class ids are exhausted */
 
-/* Adds the blocks of the slots of a tree to a first one; returns how many they are then. */
-static u32 blocks_of(const Core *core, const Tree *tree, u32 blocks[LENSES + 2]) {
+/* Appends the distinct blocks of a tree's slots to blocks[0], which the caller has set. Returns the total count. */
+static u32 collect_blocks(const Core *core, const Tree *tree, u32 blocks[MAX_CLASSIFIERS + 2]) {
     u32 count = 1;
-    for (u32 i = 0; i < tree->slots; i++) {
-        u32 at = 0, block = blocks[count] = core->slot[tree->slot[i]].block;
-        while (blocks[at] != block) at++;
-        count += at == count;
+    for (u32 i = 0; i < tree->slot_count; i++) {
+        u32 index = 0, block = blocks[count] = core->slots[tree->slots[i]].block;
+        while (blocks[index] != block) index++;
+        count += index == count;
     }
     return count;
 }
 
-/* True if the lenses of a tree are to show a slot: they take the first that it is found to read, while there is room. */
-bool tree_shows(Core *core, Tree *tree, u32 slot) {
-    u32 at = 0, blocks[LENSES + 2] = {core->slot[slot].block};
-    while (at < tree->slots && tree->slot[at] < slot) at++;
-    if (at < tree->slots && tree->slot[at] == slot) return true;
-    if (tree->slots == MOST_SLOTS || blocks_of(core, tree, blocks) > LENSES) return false;
-    tree->slot = core_reserve(core, tree->slot, tree->slots * sizeof(u32), (tree->slots + 1) * sizeof(u32));
-    memmove(tree->slot + at + 1, tree->slot + at, (tree->slots++ - at) * sizeof(u32));
-    tree->slot[at] = slot;
-    tree->stamp = 0;
+/* Adds a slot to those that a tree's classifiers cover, and returns whether it is covered. Slots are accepted first
+ * come, first served. A new slot invalidates the tree's version. */
+bool tree_cover_slot(Core *core, Tree *tree, u32 slot) {
+    u32 index = 0, blocks[MAX_CLASSIFIERS + 2] = {core->slots[slot].block};
+    while (index < tree->slot_count && tree->slots[index] < slot) index++;
+    if (index < tree->slot_count && tree->slots[index] == slot) return true;
+    if (tree->slot_count == MAX_CLASSIFIED_SLOTS || collect_blocks(core, tree, blocks) > MAX_CLASSIFIERS) return false;
+    tree->slots = core_realloc(core, tree->slots, tree->slot_count * sizeof(u32), (tree->slot_count + 1) * sizeof(u32));
+    memmove(tree->slots + index + 1, tree->slots + index, (tree->slot_count++ - index) * sizeof(u32));
+    tree->slots[index] = slot;
+    tree->version = 0;
     return true;
 }
 
-static size_t lens_bytes(u32 slots) { return sizeof(Lens) + slots * sizeof(u32); }
+static size_t classifier_bytes(u32 slot_count) { return sizeof(RowClassifier) + slot_count * sizeof(u32); }
 
-/* The lens of a block for those of some slots that are in it. */
-static Lens *lens_take(Core *core, u32 number, const u32 *slots, u32 count) {
-    Block *block = &core->block[number];
-    u32 own[MOST_SLOTS], found = 0;
+/* Finds or creates the classifier for those of `slots` that lie in a block, and takes a reference to it. */
+static RowClassifier *classifier_acquire(Core *core, u32 block_id, const u32 *slots, u32 count) {
+    Block *block = &core->blocks[block_id];
+    u32 block_slots[MAX_CLASSIFIED_SLOTS], slot_count = 0;
     for (u32 i = 0; i < count; i++)
-        if (core->slot[slots[i]].block == number) own[found++] = slots[i];
-    Lens *lens = block->lenses;
-    while (lens && (lens->slots != found || memcmp(lens->slot, own, found * sizeof(u32)))) lens = lens->next;
-    if (!lens) {
-        lens = core_reserve(core, NULL, 0, lens_bytes(found));
-        *lens = (Lens){core_resize(core, NULL, 0, block->size * sizeof(u16)), number, .next = block->lenses, .slots = found};
-        memcpy(lens->slot, own, found * sizeof(u32));
-        block->lenses = lens;
+        if (core->slots[slots[i]].block == block_id) block_slots[slot_count++] = slots[i];
+    RowClassifier *classifier = block->classifiers;
+    while (classifier &&
+           (classifier->slot_count != slot_count || memcmp(classifier->slots, block_slots, slot_count * sizeof(u32))))
+        classifier = classifier->next;
+    if (!classifier) {
+        classifier = core_realloc(core, NULL, 0, classifier_bytes(slot_count));
+        *classifier = (RowClassifier){core_realloc_zeroed(core, NULL, 0, block->row_capacity * sizeof(u16)), block_id,
+                                      .next = block->classifiers, .slot_count = slot_count};
+        memcpy(classifier->slots, block_slots, slot_count * sizeof(u32));
+        block->classifiers = classifier;
     }
-    lens->users++;
-    return lens;
+    classifier->ref_count++;
+    return classifier;
 }
 
-void lens_release(Core *core, Lens *lens) {
-    if (!lens || --lens->users) return;
-    Block *block = &core->block[lens->block];
-    Lens **link = &block->lenses;
-    while (*link != lens) link = &(*link)->next;
-    *link = lens->next;
-    core_free(core, lens->class, block->size * sizeof(u16));
-    core_free(core, lens->index, lens->index_size * sizeof(u32));
-    core_free(core, lens, lens_bytes(lens->slots));
+/* Drops a reference and frees the classifier with the last one. Accepts NULL. */
+void classifier_release(Core *core, RowClassifier *classifier) {
+    if (!classifier || --classifier->ref_count) return;
+    Block *block = &core->blocks[classifier->block];
+    RowClassifier **link = &block->classifiers;
+    while (*link != classifier) link = &(*link)->next;
+    *link = classifier->next;
+    core_free(core, classifier->row_classes, block->row_capacity * sizeof(u16));
+    core_free(core, classifier->index, classifier->index_size * sizeof(u32));
+    core_free(core, classifier, classifier_bytes(classifier->slot_count));
 }
 
-/* Gives a tree the lenses for its slots, the first one again where they are fewer than LENSES, and a new stamp. */
-void tree_focus(Core *core, Tree *tree) {
-    u32 blocks[LENSES + 2] = {tree->slots ? core->slot[tree->slot[0]].block : 0}, count = blocks_of(core, tree, blocks);
-    for (u32 k = 0; k < LENSES; k++) {
-        Lens *old = tree->lens[k];
-        tree->lens[k] = lens_take(core, blocks[k < count ? k : 0], tree->slot, tree->slots);
-        lens_release(core, old);
+/* Gives a tree the classifiers for its current slots and a new version, which invalidates its cache entries. Unused
+ * positions repeat the first classifier, so that computing a cache key needs no branch. */
+void tree_rebuild_classifiers(Core *core, Tree *tree) {
+    u32 blocks[MAX_CLASSIFIERS + 2] = {tree->slot_count ? core->slots[tree->slots[0]].block : 0},
+                                 count = collect_blocks(core, tree, blocks);
+    for (u32 k = 0; k < MAX_CLASSIFIERS; k++) {
+        RowClassifier *old = tree->classifiers[k];
+        tree->classifiers[k] = classifier_acquire(core, blocks[k < count ? k : 0], tree->slots, tree->slot_count);
+        classifier_release(core, old);
     }
-    tree->stamp = ++core->stamps;
+    tree->version = ++core->last_tree_version;
 }
 
-/* The key of a slot in a row. Where a projection is not known yet, only the same value is sure to look the same. */
-static u32 shown(const Core *core, u32 slot, u32 row) {
-    u32 key = slot_key(&core->slot[slot], row);
-    return key ? key : ~slot_id(&core->slot[slot], row);
+/* Returns the key by which a row is classified for one slot. If the projection has not been evaluated, the key is
+ * derived from the field's value id, because only equal values are certain to have equal projections. */
+static u32 class_key(const Core *core, u32 slot, u32 row) {
+    u32 key = slot_key(&core->slots[slot], row);
+    return key ? key : ~slot_id(&core->slots[slot], row);
 }
 
-/* The entry in the index of a lens with a row that looks like this one, or the empty one where that belongs. */
-static u32 *index_place(const Core *core, const Lens *lens, u32 row) {
-    u32 keys[MOST_SLOTS];
+/* Returns the index bucket that holds a row equivalent to `row`, or the empty bucket where it belongs. */
+static u32 *index_find(const Core *core, const RowClassifier *classifier, u32 row) {
+    u32 keys[MAX_CLASSIFIED_SLOTS];
     u64 hash = 0;
-    for (u32 i = 0; i < lens->slots; i++) hash = (hash + (keys[i] = shown(core, lens->slot[i], row))) * GOLDEN;
+    for (u32 i = 0; i < classifier->slot_count; i++)
+        hash = (hash + (keys[i] = class_key(core, classifier->slots[i], row))) * GOLDEN_RATIO;
     for (hash >>= 40;; hash++) {
-        u32 *place = &lens->index[hash & (lens->index_size - 1)], same = 0;
-        while (*place && same < lens->slots && shown(core, lens->slot[same], *place - 1) == keys[same]) same++;
-        if (!*place || same == lens->slots) return place;
+        u32 *bucket = &classifier->index[hash & (classifier->index_size - 1)], matched = 0;
+        while (*bucket && matched < classifier->slot_count &&
+               class_key(core, classifier->slots[matched], *bucket - 1) == keys[matched])
+            matched++;
+        if (!*bucket || matched == classifier->slot_count) return bucket;
     }
 }
 
-static void index_grow(Core *core, Lens *lens) {
-    u32 *old = lens->index, size = lens->index_size;
-    lens->index_size = size ? 2 * size : 8;
-    lens->index = core_resize(core, NULL, 0, lens->index_size * sizeof(u32));
+static void index_grow(Core *core, RowClassifier *classifier) {
+    u32 *old = classifier->index, size = classifier->index_size;
+    classifier->index_size = size ? 2 * size : 8;
+    classifier->index = core_realloc_zeroed(core, NULL, 0, classifier->index_size * sizeof(u32));
     for (u32 i = 0; i < size; i++)
-        if (old[i]) *index_place(core, lens, old[i] - 1) = old[i];
+        if (old[i]) *index_find(core, classifier, old[i] - 1) = old[i];
     core_free(core, old, size * sizeof(u32));
 }
 
-/* True if a row has a class; it gets one now if it can. */
-bool classify(Core *core, Lens *lens, u32 row) {
-    u16 class = class_of(lens, row);
+/* Assigns a class to a row that has none. Returns false if the class ids are exhausted. Thread-safe. */
+bool classify_row(Core *core, RowClassifier *classifier, u32 row) {
+    u16 class = row_class(classifier, row);
     if (class) return class != NO_CLASS;
     core_lock();
-    if (2 * lens->classes >= lens->index_size) index_grow(core, lens);
-    u32 *place = index_place(core, lens, row);
-    if (*place)
-        class = class_of(lens, *place - 1);
-    else if (lens->classes + 1 < (u32)NO_CLASS >> core_narrowed)
-        class = (u16)++lens->classes, *place = row + 1;
+    if (2 * classifier->class_count >= classifier->index_size) index_grow(core, classifier);
+    u32 *bucket = index_find(core, classifier, row);
+    if (*bucket)
+        class = row_class(classifier, *bucket - 1);
+    else if (classifier->class_count + 1 < (u32)NO_CLASS >> core_narrowed_bits)
+        class = (u16)++classifier->class_count, *bucket = row + 1;
     else
         class = NO_CLASS;
-    __atomic_store_n(&lens->class[row], class, __ATOMIC_RELAXED);
+    __atomic_store_n(&classifier->row_classes[row], class, __ATOMIC_RELAXED);
     core_unlock();
     return class != NO_CLASS;
 }

@@ -1,104 +1,119 @@
-/* Rows: what a block holds, numbered, with all that follows from a row alone. */
+/* Collapse compression: interns the value ids of a block as a row, so that a state is one row id per block.
+ *
+ * Data that depends only on a row is computed once: its hashes, and the instances that it proves idle.
+ */
 #include "core.h"
 
-static void index_put(const Core *core, Block *block, u32 row) {
-    u64 at = block->hash[(size_t)row * core->permutations][0];
-    while (block->index[at & block->index_mask]) at++;
-    block->index[at & block->index_mask] = row + 1;
+static void index_insert(const Core *core, Block *block, u32 row) {
+    u64 probe = block->hashes[(size_t)row * core->permutation_count][0];
+    while (block->index[probe & block->index_mask]) probe++;
+    block->index[probe & block->index_mask] = row + 1;
 }
 
-/* Closes an instance in a row of the block where it is rooted, if the row alone leads to nothing being to do. */
-static void enter(const Core *core, const Tree *tree, u32 row) {
-    u64 *open = (u64 *)core->block[tree->block].open + (size_t)row * core->words;
-    if (!has_bit(open, tree->bit)) return;
-    Ref at = tree->root;
-    while (at & REF_NODE) {
-        const Node *node = &core->node[at & REF_INDEX];
-        const Slot *slot = &core->slot[node->slot];
-        at = slot->block == tree->block ? node_edge(node, slot_key(slot, row)) : REF_UNKNOWN;
+/* Clears a tree's candidate bit in a row of its root block if reads of that row alone lead to the idle outcome. */
+static void update_candidate(const Core *core, const Tree *tree, u32 row) {
+    u64 *candidates = (u64 *)core->blocks[tree->root_block].candidates + (size_t)row * core->mask_words;
+    if (!has_bit(candidates, tree->bit)) return;
+    TreeRef ref = tree->root;
+    while (ref & REF_READ) {
+        const Node *node = &core->nodes[ref & REF_INDEX];
+        const Slot *slot = &core->slots[node->slot];
+        ref = slot->block == tree->root_block ? node_lookup(node, slot_key(slot, row)) : REF_UNKNOWN;
     }
-    if (at == tree->idle) open[tree->bit / 64] ^= (u64)1 << tree->bit % 64;
+    if (ref == tree->idle_outcome) candidates[tree->bit / 64] ^= (u64)1 << tree->bit % 64;
 }
 
-static void *doubled(Core *core, void *array, const Block *block, size_t item) {
-    return core_reserve(core, array, block->count * item, block->size * item);
+static void *grow_row_array(Core *core, void *array, const Block *block, size_t item_bytes) {
+    return core_realloc(core, array, block->row_count * item_bytes, block->row_capacity * item_bytes);
 }
 
-/* Doubles the arrays of a block. Only then can its rows come to need more bits, in the frontier or in exact keys. */
+/* Doubles the row capacity of a block. This is the only event that widens row ids in the frontier or in exact keys. */
 static void grow_rows(Core *core, Block *block) {
-    core_number(block->count, MOST_ROWS, "different contents of a record");
-    block->size = block->count ? block->count * 2 : 1;
-    core->row_bytes += row_width(block->size) - row_width(block->count);
-    block->hash = doubled(core, block->hash, block, core->permutations * sizeof(Pair));
-    block->open = doubled(core, block->open, block, core->words * sizeof(u64));
-    block->ids = doubled(core, block->ids, block, block->components * sizeof(u32));
-    for (Lens *lens = block->lenses; lens; lens = lens->next)
-        lens->class = core_resize(core, lens->class, block->count * sizeof(u16), block->size * sizeof(u16));
-    for (u32 i = 0; i < block->components; i++)
-        for (u32 slot = block->member[i]; slot != NO_ID; slot = core->slot[slot].next) core->slot[slot].ids = block->ids + i;
-    block->index = memset(doubled(core, block->index, block, 2 * sizeof(u32)), 0, block->size * (2 * sizeof(u32)));
-    block->index_mask = block->size * 2 - 1;
-    for (u32 row = 0; row < block->count; row++) index_put(core, block, row);
+    check_id_limit(block->row_count, MAX_ROWS, "different contents of a record");
+    block->row_capacity = block->row_count ? block->row_count * 2 : 1;
+    core->row_bytes += row_width(block->row_capacity) - row_width(block->row_count);
+    block->hashes = grow_row_array(core, block->hashes, block, core->permutation_count * sizeof(Vec128));
+    block->candidates = grow_row_array(core, block->candidates, block, core->mask_words * sizeof(u64));
+    block->ids = grow_row_array(core, block->ids, block, block->field_count * sizeof(u32));
+    for (RowClassifier *classifier = block->classifiers; classifier; classifier = classifier->next)
+        classifier->row_classes = core_realloc_zeroed(core, classifier->row_classes, block->row_count * sizeof(u16),
+                                                      block->row_capacity * sizeof(u16));
+    for (u32 i = 0; i < block->field_count; i++)
+        for (u32 slot = block->fields[i]; slot != NO_ID; slot = core->slots[slot].next_of_field)
+            core->slots[slot].ids = block->ids + i;
+    block->index =
+        memset(grow_row_array(core, block->index, block, 2 * sizeof(u32)), 0, block->row_capacity * (2 * sizeof(u32)));
+    block->index_mask = block->row_capacity * 2 - 1;
+    for (u32 row = 0; row < block->row_count; row++) index_insert(core, block, row);
 }
 
-/* The number of the row that holds `ids`; NO_ID if arrays would have to move for it and the caller is not alone. */
-u32 row_intern(Core *core, u32 number, const u32 *ids, bool alone) {
-    Block *block = &core->block[number];
-    size_t n = core->permutations, bytes = block->components * sizeof(u32);
-    u64 at = 0;
-    for (u32 i = 0; i < block->components; i++) at ^= core->component[block->member[i]].hash[ids[i] * n][0];
-    for (u32 known; block->count && (known = block->index[at & block->index_mask]); at++)
-        if (!memcmp(row_ids(block, known - 1), ids, bytes)) return known - 1;
-    if (block->count == block->size) {
-        if (!alone) return NO_ID;
+/* Returns the id of the row with these value ids, adding the row if it is new. Returns NO_ID if the arrays are full
+ * and the caller is not exclusive. */
+u32 row_intern(Core *core, u32 block_id, const u32 *ids, bool exclusive) {
+    Block *block = &core->blocks[block_id];
+    size_t permutations = core->permutation_count, bytes = block->field_count * sizeof(u32);
+    u64 probe = 0;
+    for (u32 i = 0; i < block->field_count; i++)
+        probe ^= core->fields[block->fields[i]].hashes[ids[i] * permutations][0];
+    for (u32 entry; block->row_count && (entry = block->index[probe & block->index_mask]); probe++)
+        if (!memcmp(row_ids(block, entry - 1), ids, bytes)) return entry - 1;
+    if (block->row_count == block->row_capacity) {
+        if (!exclusive) return NO_ID;
         grow_rows(core, block);
     }
-    u32 row = block->count++;
-    Pair *hash = memset(block->hash + row * n, 0, n * sizeof(Pair));
-    for (u32 i = 0; i < block->components; i++)
-        for (size_t p = 0; p < n; p++) hash[p] ^= core->component[block->member[i]].hash[ids[i] * n + p];
+    u32 row = block->row_count++;
+    Vec128 *hash = memset(block->hashes + row * permutations, 0, permutations * sizeof(Vec128));
+    for (u32 i = 0; i < block->field_count; i++)
+        for (size_t p = 0; p < permutations; p++)
+            hash[p] ^= core->fields[block->fields[i]].hashes[ids[i] * permutations + p];
     memcpy(row_ids(block, row), ids, bytes);
-    memset(block->open + (size_t)row * core->words / 2, 0xff, core->words * sizeof(u64));
-    index_put(core, block, row);
-    for (u32 i = 0; i < block->roots; i++) enter(core, &core->tree[block->root[i]], row);
+    memset(block->candidates + (size_t)row * core->mask_words / 2, 0xff, core->mask_words * sizeof(u64));
+    index_insert(core, block, row);
+    for (u32 i = 0; i < block->rooted_count; i++) update_candidate(core, &core->trees[block->rooted_trees[i]], row);
     return row;
 }
 
-/* Takes out of some words of the masks of states the instances that a row settles by itself. */
-void rows_filter(const Core *core, u32 *const *states, u32 count, u32 word, u32 words) {
-    size_t pairs = core->words / 2;
-    for (size_t b = 0; b < core->blocks; b++) {
-        const Block *block = &core->block[b];
-        if (!block->roots) continue;
-        size_t first = core->tree[block->root[0]].bit / 128, last = core->tree[block->root[block->roots - 1]].bit / 128;
-        for (size_t k = first > word / 2 ? first : word / 2; k <= last && k < (word + words) / 2; k++) {
-            const Pair *open = block->open + k;
+/* Removes the instances that a single row proves idle from the masks of `states`. Only the given range of mask words
+ * is filtered; both of its ends must be even. */
+void filter_candidates(const Core *core, u32 *const *states, u32 count, u32 first_word, u32 word_count) {
+    size_t vectors = core->mask_words / 2;
+    for (size_t b = 0; b < core->block_count; b++) {
+        const Block *block = &core->blocks[b];
+        if (!block->rooted_count) continue;
+        size_t first = core->trees[block->rooted_trees[0]].bit / 128,
+               last = core->trees[block->rooted_trees[block->rooted_count - 1]].bit / 128;
+        for (size_t k = first > first_word / 2 ? first : first_word / 2; k <= last && k < (first_word + word_count) / 2;
+             k++) {
+            const Vec128 *candidates = block->candidates + k;
 #pragma GCC unroll 4
-            for (size_t i = 0; i < count; i++) *((Pair *)states[i] - (pairs - k)) &= open[states[i][b] * pairs];
+            for (size_t i = 0; i < count; i++)
+                *((Vec128 *)states[i] - (vectors - k)) &= candidates[states[i][b] * vectors];
         }
     }
 }
 
-/* Once every instance has been evaluated, it is known where its tree begins; that never changes. A tree that does not
- * begin with a read is rooted just anywhere. */
-void core_root(Core *core) {
-    for (u32 t = 0; t < core->transitions + core->predicates; t++) {
-        Tree *tree = &core->tree[t];
-        tree->block = tree->root & REF_NODE ? core->slot[core->node[tree->root & REF_INDEX].slot].block : 0;
-        tree->dirty = true;
-        Block *block = &core->block[tree->block];
-        block->root = core_resize(core, block->root, block->roots * sizeof(u32), (block->roots + 1) * sizeof(u32));
-        block->root[block->roots++] = t;
+/* Assigns each tree to the block of its first read, or to block 0 if it does not start with a read. Call once, after
+ * every instance has been evaluated; the root of a tree never changes. */
+void assign_tree_roots(Core *core) {
+    for (u32 t = 0; t < core->transition_count + core->predicate_count; t++) {
+        Tree *tree = &core->trees[t];
+        tree->root_block = tree->root & REF_READ ? core->slots[core->nodes[tree->root & REF_INDEX].slot].block : 0;
+        tree->candidates_stale = true;
+        Block *block = &core->blocks[tree->root_block];
+        block->rooted_trees = core_realloc_zeroed(core, block->rooted_trees, block->rooted_count * sizeof(u32),
+                                                  (block->rooted_count + 1) * sizeof(u32));
+        block->rooted_trees[block->rooted_count++] = t;
     }
-    core->rooted = true;
+    core->roots_assigned = true;
 }
 
-/* Brings what is derived from trees up to date with what was learned since; between phases only. */
-void rows_refresh(Core *core) {
-    for (Tree *tree = core->tree; tree < core->tree + core->transitions + core->predicates; tree++) {
-        for (u32 row = 0; tree->dirty && row < core->block[tree->block].count; row++) enter(core, tree, row);
-        tree->dirty = false;
-        if (!tree->stamp) tree_focus(core, tree);
+/* Updates the candidate masks, row classifiers and affected masks after paths were added. Call only between phases. */
+void refresh_derived_tables(Core *core) {
+    for (Tree *tree = core->trees; tree < core->trees + core->transition_count + core->predicate_count; tree++) {
+        for (u32 row = 0; tree->candidates_stale && row < core->blocks[tree->root_block].row_count; row++)
+            update_candidate(core, tree, row);
+        tree->candidates_stale = false;
+        if (!tree->version) tree_rebuild_classifiers(core, tree);
     }
-    if (core->watch_dirty) memo_refresh(core);
+    if (core->affected_masks_stale) write_cache_refresh_masks(core);
 }

@@ -1,120 +1,137 @@
-/* The memo: what an operation makes of a row, and which instances can tell the difference. */
+/* The write cache: memoizes the application of an op to a row.
+ *
+ * An entry holds the resulting row and the mask of affected instances: those that watch a slot whose value the op
+ * changed. An instance that is idle in the parent state and is not affected is also idle in the successor, because
+ * it reads the same values there.
+ *
+ * Lookups take no lock. Insertions hold the lock and publish the key last, with release ordering.
+ */
 #include "core.h"
 
 static bool masks_are_full(const Core *core) { return core->mask_count * (u64)2 >= core->mask_index_mask; }
-static bool memo_is_full(const Core *core) { return (core->memo_count + 1) * 2 > (u64)1 << core->memo_bits; }
+static bool write_cache_is_full(const Core *core) {
+    return (core->write_cache_count + 1) * 2 > (u64)1 << core->write_cache_bits;
+}
 
-/* The number of a mask among the distinct ones. */
+/* Returns the index of a mask in Core.masks, adding it if it is new. */
 static u32 mask_intern(Core *core, const u64 *mask) {
-    size_t words = core->words;
+    size_t words = core->mask_words;
     u64 hash = 0;
-    for (u32 w = 0; w < words; w++) hash = (hash ^ mask[w]) * GOLDEN;
+    for (u32 w = 0; w < words; w++) hash = (hash ^ mask[w]) * GOLDEN_RATIO;
     hash ^= hash >> 32;
     if (masks_are_full(core)) {
-        size_t old = core->mask_index ? (size_t)core->mask_index_mask + 1 : 0, size = old ? old * 2 : 256;
-        core->masks = core_resize(core, core->masks, old / 2 * words * sizeof(u64), size / 2 * words * sizeof(u64));
-        if (core->mask_index) core_free(core, core->mask_index, old * sizeof(u32));
-        core->mask_index = core_resize(core, NULL, 0, size * sizeof(u32));
+        size_t old_size = core->mask_index ? (size_t)core->mask_index_mask + 1 : 0,
+               size = old_size ? old_size * 2 : 256;
+        core->masks =
+            core_realloc_zeroed(core, core->masks, old_size / 2 * words * sizeof(u64), size / 2 * words * sizeof(u64));
+        if (core->mask_index) core_free(core, core->mask_index, old_size * sizeof(u32));
+        core->mask_index = core_realloc_zeroed(core, NULL, 0, size * sizeof(u32));
         core->mask_index_mask = (u32)(size - 1);
         u32 count = core->mask_count;
         core->mask_count = 0;
         for (u32 i = 0; i < count; i++) mask_intern(core, core->masks + (size_t)i * words);
     }
     for (;; hash++) {
-        u32 *at = &core->mask_index[hash & core->mask_index_mask];
-        if (!*at) {
-            *at = core->mask_count + 1;
+        u32 *bucket = &core->mask_index[hash & core->mask_index_mask];
+        if (!*bucket) {
+            *bucket = core->mask_count + 1;
             memmove(core->masks + (size_t)core->mask_count * words, mask, words * sizeof(u64));
             return core->mask_count++;
         }
-        if (!memcmp(core->masks + (size_t)(*at - 1) * words, mask, words * sizeof(u64))) return *at - 1;
+        if (!memcmp(core->masks + (size_t)(*bucket - 1) * words, mask, words * sizeof(u64))) return *bucket - 1;
     }
 }
 
-/* The mask of the instances that can tell the row of a key from the one that its operation makes. */
-static u32 affected(Core *core, u64 key, u32 made) {
-    const Op *op = &core->op[(u32)(key - 1)];
-    u32 old = (u32)((key - 1) >> 32);
-    size_t words = core->words;
-    const Block *block = &core->block[op->block];
-    const u32 *before = row_ids(block, old), *after = row_ids(block, made);
+/* Computes which instances watch a slot that differs between the key's row and `new_row`. Returns the offset of the
+ * interned mask, in vectors. */
+static u32 compute_affected_mask(Core *core, u64 key, u32 new_row) {
+    const BlockOp *op = &core->ops[(u32)(key - 1)];
+    u32 old_row = (u32)((key - 1) >> 32);
+    size_t words = core->mask_words;
+    const Block *block = &core->blocks[op->block];
+    const u32 *before = row_ids(block, old_row), *after = row_ids(block, new_row);
     u64 mask[words];
     memset(mask, 0, sizeof mask);
     for (u32 i = 0; i < op->count; i++) {
         u32 offset = op->writes[i].offset;
-        const Component *c = &core->component[op->writes[i].component];
-        for (u32 k = 0; k < c->watches && before[offset] != after[offset]; k++) {
-            const Slot *slot = &core->slot[c->watch[k]];
-            u32 read = slot_key(slot, old);
-            if (read && read == slot_key(slot, made)) continue; /* what is not known yet counts as changed */
-            for (size_t w = 0; w < words; w++) mask[w] |= c->watch_mask[k * words + w];
+        const Field *field = &core->fields[op->writes[i].field];
+        for (u32 k = 0; k < field->watch_count && before[offset] != after[offset]; k++) {
+            const Slot *slot = &core->slots[field->watched_slots[k]];
+            u32 old_key = slot_key(slot, old_row);
+            if (old_key && old_key == slot_key(slot, new_row)) continue; /* an unknown projection counts as changed */
+            for (size_t w = 0; w < words; w++) mask[w] |= field->watcher_masks[k * words + w];
         }
     }
-    core_number(core->mask_count, MOST_ROWS / (core->words / 2), "kinds of changes");
-    return mask_intern(core, mask) * (core->words / 2);
+    check_id_limit(core->mask_count, MAX_ROWS / (core->mask_words / 2), "kinds of changes");
+    return mask_intern(core, mask) * (core->mask_words / 2);
 }
 
-/* Describes all entries anew, since instances were found to read more. */
-void memo_refresh(Core *core) {
-    core->watch_dirty = false;
-    if (!core->memo_count) return;
+/* Recomputes the affected mask of every entry after watches were added. */
+void write_cache_refresh_masks(Core *core) {
+    core->affected_masks_stale = false;
+    if (!core->write_cache_count) return;
     core->mask_count = 0;
     memset(core->mask_index, 0, ((size_t)core->mask_index_mask + 1) * sizeof(u32));
-    for (Memo *memo = core->memo; memo < core->memo + ((size_t)1 << core->memo_bits); memo++)
-        if (memo->key) memo->mask = affected(core, memo->key, memo->row);
+    for (WriteCacheEntry *entry = core->write_cache; entry < core->write_cache + ((size_t)1 << core->write_cache_bits);
+         entry++)
+        if (entry->key) entry->mask_offset = compute_affected_mask(core, entry->key, entry->row);
 }
 
-/* The entry of a key, or the empty one where it belongs. */
-static Memo *memo_place(const Core *core, u64 key) {
-    for (size_t at = memo_home(core->memo_bits, key);; at++) {
-        Memo *memo = &core->memo[at & (((size_t)1 << core->memo_bits) - 1)];
-        u64 held = memo_holds(memo);
-        if (held == key || !held) return memo;
+/* Returns the entry with this key, or the empty bucket where it belongs. */
+static WriteCacheEntry *write_cache_find(const Core *core, u64 key) {
+    for (size_t probe = write_cache_home(core->write_cache_bits, key);; probe++) {
+        WriteCacheEntry *entry = &core->write_cache[probe & (((size_t)1 << core->write_cache_bits) - 1)];
+        u64 stored_key = write_cache_load_key(entry);
+        if (stored_key == key || !stored_key) return entry;
     }
 }
 
-/* The table ends in an entry that stays empty: the one after any home may be looked at. */
-void memo_grow(Core *core) {
-    Memo *entries = core->memo;
-    size_t old = entries ? ((size_t)1 << core->memo_bits) + 1 : 0;
-    core->memo_bits = entries ? core->memo_bits + 1 : 8;
-    core->memo = core_resize(core, NULL, 0, (((size_t)1 << core->memo_bits) + 1) * sizeof(Memo));
-    for (size_t i = 0; i < old; i++)
-        if (entries[i].key) *memo_place(core, entries[i].key) = entries[i];
-    core_free(core, entries, old * sizeof(Memo));
+/* Creates or doubles the table. One extra bucket at the end stays empty, so that apply_op can read the bucket after
+ * any home bucket without wrapping around. */
+void write_cache_grow(Core *core) {
+    WriteCacheEntry *old_entries = core->write_cache;
+    size_t old_size = old_entries ? ((size_t)1 << core->write_cache_bits) + 1 : 0;
+    core->write_cache_bits = old_entries ? core->write_cache_bits + 1 : 8;
+    core->write_cache =
+        core_realloc_zeroed(core, NULL, 0, (((size_t)1 << core->write_cache_bits) + 1) * sizeof(WriteCacheEntry));
+    for (size_t i = 0; i < old_size; i++)
+        if (old_entries[i].key) *write_cache_find(core, old_entries[i].key) = old_entries[i];
+    core_free(core, old_entries, old_size * sizeof(WriteCacheEntry));
 }
 
-/* Adds an entry, unless another worker was quicker. */
-static const Memo *memo_add(Core *core, u64 key, u32 block, const u32 *ids, bool alone) {
-    Memo *memo = memo_place(core, key);
-    if (memo->key) return memo;
-    if (!alone && (memo_is_full(core) || masks_are_full(core))) return NULL;
-    u32 row = row_intern(core, block, ids, alone);
+/* Inserts an entry, unless another worker did so first. The caller holds the lock. Returns NULL if a table must grow
+ * and the caller is not exclusive. */
+static const WriteCacheEntry *write_cache_add(Core *core, u64 key, u32 block, const u32 *ids, bool exclusive) {
+    WriteCacheEntry *entry = write_cache_find(core, key);
+    if (entry->key) return entry;
+    if (!exclusive && (write_cache_is_full(core) || masks_are_full(core))) return NULL;
+    u32 row = row_intern(core, block, ids, exclusive);
     if (row == NO_ID) return NULL;
-    if (memo_is_full(core)) memo_grow(core), memo = memo_place(core, key);
-    memo->row = row;
-    memo->mask = affected(core, key, row);
-    __atomic_store_n(&memo->key, key, __ATOMIC_RELEASE);
-    core->memo_count++;
-    return memo;
+    if (write_cache_is_full(core)) write_cache_grow(core), entry = write_cache_find(core, key);
+    entry->row = row;
+    entry->mask_offset = compute_affected_mask(core, key, row);
+    __atomic_store_n(&entry->key, key, __ATOMIC_RELEASE);
+    core->write_cache_count++;
+    return entry;
 }
 
-/* The entry of a key, worked out if need be. NULL when an effect on a value is not known yet, or when a table would
- * have to move and the caller is not alone. */
-const Memo *memo_for(Core *core, u64 key, bool alone) {
-    const Memo *memo = memo_place(core, key);
-    if (memo_holds(memo) == key) return memo;
-    const Op *op = &core->op[(u32)(key - 1)];
-    const Block *block = &core->block[op->block];
-    u32 ids[block->components];
+/* Returns the entry for a key, computing it if necessary. Returns NULL if an effect has not been evaluated for the
+ * field's value, or if a table must grow and the caller is not exclusive. */
+const WriteCacheEntry *write_cache_get(Core *core, u64 key, bool exclusive) {
+    const WriteCacheEntry *entry = write_cache_find(core, key);
+    if (write_cache_load_key(entry) == key) return entry;
+    const BlockOp *op = &core->ops[(u32)(key - 1)];
+    const Block *block = &core->blocks[op->block];
+    u32 ids[block->field_count];
     memcpy(ids, row_ids(block, (u32)((key - 1) >> 32)), sizeof ids);
     for (u32 i = 0; i < op->count; i++) {
-        Write w = op->writes[i];
-        ids[w.offset] = w.kind == WRITE_SET ? w.argument : map_get(&core->map[w.argument], ids[w.offset]);
-        if (ids[w.offset] == NO_ID) return NULL;
+        Write write = op->writes[i];
+        ids[write.offset] =
+            write.kind == WRITE_SET ? write.argument : map_get(&core->maps[write.argument], ids[write.offset]);
+        if (ids[write.offset] == NO_ID) return NULL;
     }
     core_lock();
-    memo = memo_add(core, key, op->block, ids, alone);
+    entry = write_cache_add(core, key, op->block, ids, exclusive);
     core_unlock();
-    return memo;
+    return entry;
 }

@@ -43,7 +43,7 @@ def write_checkpoint(path: Path, header: dict[str, Any], core: Core, progress: d
         file.write(json.dumps({"zabcheck_version": zabcheck.__version__, **header}).encode() + b"\n")
         pickle.dump({"core": core.dump(), **progress}, file, protocol=5)
         core.write_frontier(file.write)
-        file.write(core.slots())
+        file.write(core.visited_memory())
         file.seek(len(first_line) + CHECKSUM_BYTES)
         checksum = hashlib.file_digest(file, "sha256").digest()
         file.seek(len(first_line))
@@ -137,7 +137,7 @@ class Checkpoint:
             with self.path.open("rb") as file:
                 file.seek(self._offset)
                 core.load(self._core_state, file.read, memory_limit)
-                file.readinto(core.slots())
+                file.readinto(core.visited_memory())
         except MemoryError as error:
             raise CheckpointError(
                 f"the checkpoint {self.path} cannot be resumed: too little memory for its states; raise --max-memory"

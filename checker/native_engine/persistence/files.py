@@ -72,18 +72,19 @@ class ValueUnpickler(pickle.Unpickler):
             return _get_enum_member
         if module in self._modules:
             with suppress(AttributeError):
-                if _is_value_class(found := super().find_class(module, name), module):
-                    return found
+                if _is_value_class(cls := super().find_class(module, name), module):
+                    return cls
         if moved := self._shipped.get(find_stable_name(module, name)):
             return moved
         raise pickle.UnpicklingError(f"{module}.{name} is not a class of the model")
 
 
 def _find_modules(model: Model[Any]) -> set[str]:
+    """Return the names of the modules from which the model's value classes may be unpickled."""
     declarations = (*model.transitions.values(), *model.properties.values())
-    functions = [function for each in declarations for function in (each.function, each.over)]
+    functions = [function for item in declarations for function in (item.function, item.over)]
     functions += [model._initial, getattr(model, "recipe", None)]  # noqa: SLF001 - same package
-    roots = {getattr(each, "__module__", None) or "" for each in (model.scope, *functions)}
+    roots = {getattr(item, "__module__", None) or "" for item in (model.scope, *functions)}
     roots = {name for name in roots if name in sys.modules and not name.startswith("zabcheck.checker")}
     return set(find_model_modules(roots))
 

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 LITERALS = ATOMIC_TYPES | {float, range, slice, re.Pattern, type(...)}
+# Class attributes that Python generates, and that hold no behaviour of the model.
 INERT_TYPES = {"member_descriptor", "getset_descriptor", "_tuplegetter", "_abc_data"}
-"""Class attributes that Python generates, and that hold no behaviour of the model."""
 
 
 class UserCodeError(Exception):
@@ -55,7 +55,11 @@ def hash_shipped_code(*roots: object) -> str | None:
 
 
 def _is_model_module(name: str | None) -> bool:
-    """Tell model code, which is inspected, from the checker and the standard library, which are only named."""
+    """Return true for shipped model code, which is inspected, and false for the checker and the standard library.
+
+    Raises:
+        UserCodeError: The module is neither.
+    """
     name = name or "builtins"
     if f"{name}.".startswith("zabcheck.model."):
         return True
@@ -65,6 +69,7 @@ def _is_model_module(name: str | None) -> bool:
 
 
 def _list_children(value: Any) -> Iterable[object]:
+    """Return the objects that determine the behaviour of ``value``; raise `UserCodeError` for an unknown type."""
     match value:
         case type():
             inspected = _is_model_module(value.__module__)
@@ -120,6 +125,7 @@ def _list_members(owner: type | ModuleType) -> Iterator[tuple[str, object]]:
 
 
 def _list_function_parts(function: FunctionType) -> Iterator[object]:
+    """Yield a function's name and, for zabcheck's own code, its bytecode, defaults, closure and model globals."""
     # Unlike __module__, the globals cannot be disguised by functools.wraps.
     module = function.__globals__.get("__name__", "__main__")
     yield function.__qualname__
@@ -136,9 +142,9 @@ def _list_function_parts(function: FunctionType) -> Iterator[object]:
 
 
 def _list_names(code: CodeType) -> Iterator[str]:
-    yield from filter(
-        str.isidentifier, code.co_names
-    )  # pytest adds names such as "@pytest_ar" to its plugins
+    """Yield the global and attribute names that a code object and its nested functions use."""
+    # pytest adds names such as "@pytest_ar" to its plugins.
+    yield from filter(str.isidentifier, code.co_names)
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield from _list_names(constant)

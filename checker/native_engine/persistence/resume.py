@@ -21,38 +21,38 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem
     from zabcheck.checker.native_engine.persistence.tables import Journal
 
+# The version of every model in the release that wrote format 5.
 HEADERLESS_MODEL_VERSION = 1
-"""The version of every model in the release that wrote format 5."""
 
 
-def save_search(taught: NativeSession, path: Path, progress: dict[str, Any]) -> None:
+def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) -> None:
     """Write a checkpoint. Other ranks write first, under new names, so that one checkpoint is always complete."""
-    problem, spread, stamp = taught.problem, taught.distributed, secrets.token_hex(4)
+    problem, distributed, stamp = session.problem, session.distributed, secrets.token_hex(4)
     header = {
         "model_version": problem.model.version,
         "query": _describe_query(problem),
         "properties": _describe_properties(problem),
         "initial_states": _hash_initial_states(problem),
-        "table_key": taught.table_key,
+        "table_key": session.table_key,
     }
     progress = progress | {
         "store": problem.options.store,
-        "journal": taught.builder.journal,
-        "evaluations": taught.builder.evaluations,
+        "journal": session.builder.journal,
+        "evaluations": session.builder.evaluations,
         "instances": problem.selection.list_labels(),
-        "value_hash": _hash_values(taught, taught.builder.journal),
+        "value_hash": _hash_values(session, session.builder.journal),
         "stamp": stamp,
-        "ranks": spread.ranks if spread else 1,
+        "ranks": distributed.ranks if distributed else 1,
     }
-    if spread:
-        spread.call_all("save", path, stamp)
-    write_checkpoint(path, header, taught.local_core, progress)
-    if spread:
-        spread.call_all("drop_earlier", path, stamp)
+    if distributed:
+        distributed.call_all("save", path, stamp)
+    write_checkpoint(path, header, session.local_core, progress)
+    if distributed:
+        distributed.call_all("delete_old_files", path, stamp)
 
 
 def load_search(problem: Problem, path: Path) -> tuple[NativeSession, dict[str, Any]]:
-    """Return a core that holds a saved search, and the progress that was passed to `save_search`.
+    """Return a session that holds a saved search, and the progress that was passed to `save_search`.
 
     Raises:
         StaleCheckpointError: The stored states are no longer valid, so the search must start again.
@@ -71,6 +71,7 @@ def load_search(problem: Problem, path: Path) -> tuple[NativeSession, dict[str, 
 
 
 def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
+    """Raise unless the checkpoint has the same query, model version, properties and initial states."""
     header, model, query = checkpoint.header, problem.model, _describe_query(problem)
     for name, stored in header.get("query", {}).items():
         if query.get(name, stored) != stored:
@@ -87,6 +88,7 @@ def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
 
 
 def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, Any]) -> NativeSession:
+    """Build a session from a checkpoint, verifying its tables against the model unless the code is identical."""
     path, journal = checkpoint.path, progress["journal"]
     if progress["store"] != problem.options.store:
         raise _make_query_error(path, f"store was {progress['store']}")
@@ -94,35 +96,37 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         raise TableMismatchError("the properties differ")
     problem.selection = problem.evaluator.selection = problem.selection.reorder(progress.get("instances", []))
     try:
-        taught = NativeSession(problem, journal[0][1])
+        session = NativeSession(problem, journal[0][1])
     except (IndexError, ValueError) as error:
         raise TableMismatchError("the state has different fields") from error
-    spread, teacher = taught.distributed, taught.builder
-    if progress["ranks"] != (spread.ranks if spread else 1):
+    distributed, builder = session.distributed, session.builder
+    if progress["ranks"] != (distributed.ranks if distributed else 1):
         raise CheckpointError(f"the checkpoint {path} has to be resumed with mpirun -n {progress['ranks']}")
-    if taught.table_key and taught.table_key == checkpoint.header.get("table_key"):
-        taught.initialize_tables(journal)
+    if session.table_key and session.table_key == checkpoint.header.get("table_key"):
+        session.initialize_tables(journal)
     else:
-        TableVerifier(teacher, journal).verify()
-        taught.initialize_tables([])
-    if checkpoint.header and progress["value_hash"] != _hash_values(taught, journal):
+        TableVerifier(builder, journal).verify()
+        session.initialize_tables([])
+    if checkpoint.header and progress["value_hash"] != _hash_values(session, journal):
         raise TableMismatchError("the stored values have different names")
-    teacher.evaluations = progress["evaluations"]
-    checkpoint.load_into(taught.local_core, taught.memory_limit)
-    if spread:
-        spread.call_all("restore", path, progress["stamp"], taught.memory_limit)
+    builder.evaluations = progress["evaluations"]
+    checkpoint.load_into(session.local_core, session.memory_limit)
+    if distributed:
+        distributed.call_all("restore", path, progress["stamp"], session.memory_limit)
     if not checkpoint.header:
-        _check_headerless_search(taught, path, progress["levels"][0])
-    return taught
+        _check_headerless_search(session, path, progress["levels"][0])
+    return session
 
 
-def _check_headerless_search(taught: NativeSession, path: Path, initial_count: int) -> None:
+def _check_headerless_search(session: NativeSession, path: Path, initial_count: int) -> None:
     """Check the symmetry setting and the initial states, which neither a header nor the tables record."""
-    problem, spread, teacher = taught.problem, taught.distributed, taught.builder
-    if bool(taught.core.statistics()["orbit_states"]) != problem.options.symmetry:
+    problem, distributed, builder = session.problem, session.distributed, session.builder
+    if bool(session.core.statistics()["orbit_states"]) != problem.options.symmetry:
         raise _make_query_error(path, "--symmetry differs")
-    initial = {teacher.fingerprint(teacher.intern_state(state)) for state in problem.evaluator.initial}
-    visited = all(spread.call_all("has_initial_states")) if spread else taught.core.has_initial_states()
+    initial = {builder.fingerprint(builder.intern_state(state)) for state in problem.evaluator.initial}
+    visited = (
+        all(distributed.call_all("has_initial_states")) if distributed else session.core.has_initial_states()
+    )
     if len(initial) != initial_count or not visited:
         raise TableMismatchError("the initial states differ")
 
@@ -157,8 +161,9 @@ def _hash_initial_states(problem: Problem) -> str:
     return hashlib.sha256(str(fingerprints).encode()).hexdigest()
 
 
-def _hash_values(taught: NativeSession, journal: Journal) -> int:
-    return taught.builder.hash_values(sum(record[0] == "value" for record in journal))
+def _hash_values(session: NativeSession, journal: Journal) -> int:
+    """Hash the journal's values, to detect renamed classes or enum members, which change fingerprints."""
+    return session.builder.hash_values(sum(record[0] == "value" for record in journal))
 
 
 def _make_query_error(path: Path, difference: str) -> OtherQueryError:

@@ -27,11 +27,11 @@ if TYPE_CHECKING:
     from zabcheck.checker.native_engine.table_builder import Path, TableBuilder, Write
 
 Candidates = frozenset[int]
+# Value ids by field; a missing field can have any stored value.
 Region = dict[int, Candidates]
-"""Value ids by field; a missing field can have any stored value."""
 
+# The budget for splitting regions, which is exponential in the number of newly read fields.
 EVALUATIONS_PER_ENTRY, EXTRA_EVALUATIONS = 20, 10_000
-"""The budget for splitting regions, which is exponential in the number of newly read fields."""
 
 
 class StoredTables:
@@ -70,6 +70,7 @@ class StoredTables:
         return region
 
     def _list_constraints(self, path: Path, outcome: int) -> Iterator[tuple[int, Candidates]]:
+        """Yield (field, allowed value ids) for each read of an entry and for each lookup table that its leaf uses."""
         fields = len(self.values)
         for slot, value in _iterate_reads(path):
             if slot >= fields:
@@ -87,10 +88,10 @@ class StoredTables:
 
 
 class TableVerifier:
-    """Fills a new teacher's tables from the loaded model, and compares them with the stored ones."""
+    """Fills an empty `TableBuilder` from the loaded model, and compares its tables with the stored ones."""
 
-    def __init__(self, teacher: TableBuilder, journal: Journal) -> None:
-        self._builder, self._journal = teacher, journal
+    def __init__(self, builder: TableBuilder, journal: Journal) -> None:
+        self._builder, self._journal = builder, journal
         self._stored = StoredTables(journal)
         self._all_values = {field: frozenset(values) for field, values in self._stored.values.items()}
         self._budget = EVALUATIONS_PER_ENTRY * len(self._stored.entries) + EXTRA_EVALUATIONS
@@ -99,15 +100,15 @@ class TableVerifier:
 
     def verify(self) -> None:
         """Raise `StaleCheckpointError` unless the model agrees with every entry."""
-        teacher, stored = self._builder, self._stored
-        selection, instances = teacher.selection, teacher.selection.instances
-        if len(stored.values) != len(teacher.schema.fields):
+        builder, stored = self._builder, self._stored
+        selection, instances = builder.selection, builder.selection.instances
+        if len(stored.values) != len(builder.schema.fields):
             raise TableMismatchError("the state has different fields")
         if {tree for tree, _, _ in stored.entries} != set(range(len(instances))):
             raise TableMismatchError("the transitions or properties differ")
         try:  # stored states refer to values by id, so the values are numbered as before
-            teacher.replay_journal(
-                [each for each in self._journal if each[0] in ("layout", "members", "value")]
+            builder.replay_journal(
+                [record for record in self._journal if record[0] in ("layout", "members", "value")]
             )
         except (LookupError, AttributeError, TypeError) as error:
             raise TableMismatchError("the stored values do not fit the state") from error
@@ -124,6 +125,7 @@ class TableVerifier:
                 raise TableMismatchError(f"{name} behaves differently")
 
     def _verify_entry(self, tree: int, stored_path: Path, stored_outcome: int) -> bool:
+        """Return whether the model yields the stored choices and outcome in every state that the entry applies to."""
         choices = _list_choices(stored_path)
         regions = [self._stored.find_region(stored_path, stored_outcome)]
         while regions:
@@ -163,6 +165,7 @@ class TableVerifier:
         return {result: frozenset(part) if len(parts) > 1 else candidates for result, part in parts.items()}
 
     def _compare_outcomes(self, region: Region, stored: int, current: int) -> bool:
+        """Return whether two outcomes give the same result in every state of ``region``."""
         if stored < 0 or current < 0:
             return stored == current
         old, new = (
@@ -177,6 +180,7 @@ class TableVerifier:
         )
 
     def _compare_writes(self, old: Write | None, new: Write | None, candidates: Candidates) -> bool:
+        """Return whether two writes agree on all candidate values; ``None`` leaves the field unchanged."""
         if old and old[1] == _core.WRITE_SET and old == new:
             return True
         return all(
