@@ -1,4 +1,4 @@
-"""Blocks that are chosen on the way, and a table that becomes compact, change no result."""
+"""Regrouping blocks during a search, and switching to a compact visited set, do not change the result."""
 
 from __future__ import annotations
 
@@ -27,37 +27,39 @@ pytestmark = needs_core
 
 def test_records_that_change_together_share_a_block() -> None:
     units, tens = [n % 30 for n in range(900)], [n // 30 for n in range(900)]
-    assert block_selection.select_blocks([units, tens, [n // 2 for n in units], [0] * 900], alone=3) == (
-        0,
-        1,
-        0,
-        2,
-    )
+    columns = [units, tens, [n // 2 for n in units], [0] * 900]
+    assert block_selection.select_blocks(columns, isolated=3) == (0, 1, 0, 2)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-@pytest.mark.parametrize("few_rows", [0, block_selection.MIN_WASTEFUL_ROWS], ids=["taken back", "kept"])
-def test_any_blocks_find_the_same(
-    workers: int, store: str, few_rows: int, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("min_rows", [0, block_selection.MIN_WASTEFUL_ROWS], ids=["undone", "kept"])
+def test_block_selection_does_not_change_the_result(
+    workers: int, store: str, min_rows: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     model = shipped("raft")
-    apart, chosen, join = native(model, None, witness=first_goal(model)), [], block_selection.select_blocks
+    unmerged, chosen, select_blocks = (
+        native(model, None, witness=first_goal(model)),
+        [],
+        block_selection.select_blocks,
+    )
 
-    def joined(columns: list[list[int]], alone: int) -> tuple[int, ...]:
-        chosen.append(join(columns, alone))
+    def record_selection(columns: list[list[int]], isolated: int) -> tuple[int, ...]:
+        chosen.append(select_blocks(columns, isolated))
         return chosen[-1]
 
     for name, value in {
-        "AFTER": 1_000,
-        "STEEP": 1,
-        "GROWTH": 1.5,
-        "FEW_ROWS": few_rows,
-        "STATES_PER_ROW": 999,
-        "joined": joined,
+        "SELECT_AFTER_STATES": 1_000,
+        "MIN_LEVEL_GROWTH": 1,
+        "MAX_ROW_GROWTH": 1.5,
+        "MIN_WASTEFUL_ROWS": min_rows,
+        "MIN_STATES_PER_ROW": 999,
+        "select_blocks": record_selection,
     }.items():
         monkeypatch.setattr(block_selection, name, value)
-    assert facts(native(model, None, workers=workers, store=store, witness=first_goal(model))) == facts(apart)
+    assert facts(native(model, None, workers=workers, store=store, witness=first_goal(model))) == facts(
+        unmerged
+    )
     assert len(set(chosen[0])) < len(chosen[0])
 
 

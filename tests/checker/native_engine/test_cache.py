@@ -42,7 +42,7 @@ MOST = 5
 
 @dataclass(frozen=True)
 class Scope:
-    step: int = option(1, "how far at a time")
+    step: int = option(1, "the increment")
 
 @dataclass
 class State:
@@ -61,28 +61,30 @@ def count(s, step):
 """
 
 
-def cached(model: Model[Any], scope: Any, *, variant: str | None = None, **options: Any) -> CheckResult:
+def check_with_cache(
+    model: Model[Any], scope: Any, *, variant: str | None = None, **options: Any
+) -> CheckResult:
     return check(model, scope, Options(**options), engine="native", variant=variant)
 
 
-def tables(own_cache: Path) -> list[Path]:
+def list_cache_files(own_cache: Path) -> list[Path]:
     return sorted(path for path in own_cache.rglob("*") if path.is_file())
 
 
 @pytest.fixture
-def loaded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Model[Any]]:
+def load_source(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Model[Any]]:
     """Write a model file and import it."""
 
     def load(source: str, name: str = "model_of_a_test", **files: str) -> Model[Any]:
         for other, text in files.items():
             (tmp_path / f"{other}.py").write_text(text, encoding="utf-8")
-            monkeypatch.setitem(sys.modules, other, imported(other))
+            monkeypatch.setitem(sys.modules, other, import_file(other))
         (tmp_path / f"{name}.py").write_text(source, encoding="utf-8")
-        module = imported(name)
+        module = import_file(name)
         model: Model[Any] = module.model
         return model
 
-    def imported(name: str) -> Any:
+    def import_file(name: str) -> Any:
         spec = importlib.util.spec_from_file_location(name, tmp_path / f"{name}.py")
         assert spec is not None
         assert spec.loader is not None
@@ -96,49 +98,49 @@ def loaded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Mod
     return load
 
 
-def test_the_second_run_learns_nothing(own_cache: Path) -> None:
-    first, second = cached(TWO_PHASE_COMMIT, SCOPE), cached(TWO_PHASE_COMMIT, SCOPE)
+def test_second_run_has_no_misses(own_cache: Path) -> None:
+    first, second = check_with_cache(TWO_PHASE_COMMIT, SCOPE), check_with_cache(TWO_PHASE_COMMIT, SCOPE)
     assert first.evaluations > 100
     assert second.evaluations == 0
     assert facts(first) == facts(second) == facts(native(TWO_PHASE_COMMIT, SCOPE))
-    assert len(tables(own_cache)) == 1
+    assert len(list_cache_files(own_cache)) == 1
 
 
-def test_without_a_cache_nothing_is_kept(own_cache: Path) -> None:
+def test_no_cache_option_writes_no_files(own_cache: Path) -> None:
     native(TWO_PHASE_COMMIT, SCOPE)
-    assert tables(own_cache) == []
+    assert list_cache_files(own_cache) == []
 
 
-def test_tables_serve_any_store_any_number_of_workers_and_random_walks() -> None:
-    cached(TWO_PHASE_COMMIT, SCOPE)
-    assert cached(TWO_PHASE_COMMIT, SCOPE, store="exact", workers=2).evaluations == 0
+def test_tables_are_reused_across_stores_workers_and_simulation() -> None:
+    check_with_cache(TWO_PHASE_COMMIT, SCOPE)
+    assert check_with_cache(TWO_PHASE_COMMIT, SCOPE, store="exact", workers=2).evaluations == 0
     walks = simulate(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 100, 30), Options(), engine="native")
     alone = simulate(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 100, 30), Options(cache=False), engine="native")
     assert facts(walks) == facts(alone)
 
 
-def test_what_random_walks_have_learned_serves_a_check() -> None:
+def test_check_reuses_tables_from_a_simulation() -> None:
     simulate(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 200, 30), Options(), engine="native")
-    rest, whole = cached(TWO_PHASE_COMMIT, SCOPE), native(TWO_PHASE_COMMIT, SCOPE)
-    assert rest.evaluations < whole.evaluations / 2
-    assert facts(rest) == facts(whole)
+    second, uncached = check_with_cache(TWO_PHASE_COMMIT, SCOPE), native(TWO_PHASE_COMMIT, SCOPE)
+    assert second.evaluations < uncached.evaluations / 2
+    assert facts(second) == facts(uncached)
 
 
-def test_what_an_unfinished_run_has_learned_serves_the_next() -> None:
-    part = cached(TWO_PHASE_COMMIT, SCOPE, limits=Limits(depth=8))
-    rest, whole = cached(TWO_PHASE_COMMIT, SCOPE), native(TWO_PHASE_COMMIT, SCOPE)
-    assert part.evaluations + rest.evaluations <= whole.evaluations
-    assert 0 < rest.evaluations < whole.evaluations
-    assert facts(rest) == facts(whole)
+def test_check_reuses_tables_from_an_incomplete_run() -> None:
+    partial = check_with_cache(TWO_PHASE_COMMIT, SCOPE, limits=Limits(depth=8))
+    second, uncached = check_with_cache(TWO_PHASE_COMMIT, SCOPE), native(TWO_PHASE_COMMIT, SCOPE)
+    assert partial.evaluations + second.evaluations <= uncached.evaluations
+    assert 0 < second.evaluations < uncached.evaluations
+    assert facts(second) == facts(uncached)
 
 
-def test_a_counterexample_is_the_same_from_tables() -> None:
-    first, second = (cached(TWO_PHASE_COMMIT, SCOPE, variant="hasty") for _ in range(2))
+def test_cached_tables_give_the_same_counterexample() -> None:
+    first, second = (check_with_cache(TWO_PHASE_COMMIT, SCOPE, variant="hasty") for _ in range(2))
     assert first.counterexample == second.counterexample is not None
 
 
 @pytest.mark.parametrize(
-    "question",
+    "query",
     [
         {"scope": TWO_PHASE_COMMIT.scope(rms=3)},
         {"variant": "hasty"},
@@ -147,31 +149,31 @@ def test_a_counterexample_is_the_same_from_tables() -> None:
     ],
     ids=str,
 )
-def test_another_question_has_other_tables(own_cache: Path, question: dict[str, Any]) -> None:
-    cached(TWO_PHASE_COMMIT, SCOPE)
-    question = {"scope": SCOPE} | question
-    assert facts(cached(TWO_PHASE_COMMIT, **question)) == facts(native(TWO_PHASE_COMMIT, **question))
-    assert len(tables(own_cache)) == 2
+def test_each_query_has_its_own_tables(own_cache: Path, query: dict[str, Any]) -> None:
+    check_with_cache(TWO_PHASE_COMMIT, SCOPE)
+    query = {"scope": SCOPE} | query
+    assert facts(check_with_cache(TWO_PHASE_COMMIT, **query)) == facts(native(TWO_PHASE_COMMIT, **query))
+    assert len(list_cache_files(own_cache)) == 2
 
 
-def test_a_users_model_is_never_cached(loaded, own_cache, monkeypatch):
-    model = loaded(SOURCE)
-    assert cached(model, model.scope()).distinct_states == 6
+def test_a_users_model_is_never_cached(load_source, own_cache, monkeypatch):
+    model = load_source(SOURCE)
+    assert check_with_cache(model, model.scope()).distinct_states == 6
     monkeypatch.setattr("model_of_a_test.MOST", 8)
-    assert cached(model, model.scope()).distinct_states == 9
-    assert tables(own_cache) == []
+    assert check_with_cache(model, model.scope()).distinct_states == 9
+    assert list_cache_files(own_cache) == []
 
 
-def test_an_edited_module_beside_the_model_counts_too(loaded: Callable[..., Model[Any]]) -> None:
+def test_edit_of_a_sibling_module_takes_effect(load_source: Callable[..., Model[Any]]) -> None:
     source = SOURCE.replace("MOST = 5", "from most_of_a_test import MOST")
-    model = loaded(source, most_of_a_test="MOST = 5")
-    assert cached(model, model.scope()).distinct_states == 6
-    model = loaded(source, most_of_a_test="MOST = 9")
-    assert cached(model, model.scope()).distinct_states == 10
+    model = load_source(source, most_of_a_test="MOST = 5")
+    assert check_with_cache(model, model.scope()).distinct_states == 6
+    model = load_source(source, most_of_a_test="MOST = 9")
+    assert check_with_cache(model, model.scope()).distinct_states == 10
 
 
-def test_what_a_model_imports_from_elsewhere_counts_too(
-    loaded: Callable[..., Model[Any]],
+def test_edit_of_a_transitive_import_takes_effect(
+    load_source: Callable[..., Model[Any]],
     tmp_path_factory: pytest.TempPathFactory,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -180,22 +182,22 @@ def test_what_a_model_imports_from_elsewhere_counts_too(
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
     (elsewhere / "first_of_a_test.py").write_text("from second_of_a_test import MOST", encoding="utf-8")
     source = SOURCE.replace("MOST = 5", "from first_of_a_test import MOST")
-    found = []
-    for most in (5, 9, 5):
-        (elsewhere / "second_of_a_test.py").write_text(f"MOST = {most}", encoding="utf-8")
+    results = []
+    for maximum in (5, 9, 5):
+        (elsewhere / "second_of_a_test.py").write_text(f"MOST = {maximum}", encoding="utf-8")
         for name in ("first_of_a_test", "second_of_a_test"):
             monkeypatch.delitem(sys.modules, name, raising=False)
-        model = loaded(source)
-        result = cached(model, model.scope())
-        found.append((result.distinct_states, result.evaluations > 0))
-    assert found == [(6, True), (10, True), (6, True)]
+        model = load_source(source)
+        result = check_with_cache(model, model.scope())
+        results.append((result.distinct_states, result.evaluations > 0))
+    assert results == [(6, True), (10, True), (6, True)]
 
 
 @pytest.mark.parametrize("name", ["zab", "zookeeper"])
-def test_the_second_run_of_a_shipped_model_learns_nothing(name: str) -> None:
+def test_second_run_of_a_shipped_model_has_no_misses(name: str) -> None:
     model = models()[name]
     scope = model.scope(servers=2, transactions=1, epochs=1)
-    first, second = cached(model, scope), cached(model, scope)
+    first, second = check_with_cache(model, scope), check_with_cache(model, scope)
     assert (first.evaluations > 100, second.evaluations) == (True, 0)
     assert facts(first) == facts(second)
 
@@ -208,7 +210,7 @@ def make_key(name, **bounds):
 @pytest.mark.parametrize("name", MODEL_NAMES)
 def test_a_shipped_model_has_a_key_that_a_search_leaves_unchanged(name):
     before = make_key(name)
-    cached(shipped(name), None, limits=Limits(depth=2))
+    check_with_cache(shipped(name), None, limits=Limits(depth=2))
     assert make_key(name) == before is not None
 
 
@@ -229,9 +231,9 @@ def test_patching_a_shipped_model_invalidates_its_tables(monkeypatch, name, targ
 
 
 def test_a_patched_guard_changes_the_verdict(monkeypatch):
-    assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
+    assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
     monkeypatch.setattr(two_phase_commit, "require", lambda _: None)
-    assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "violated"
+    assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).verdict == "violated"
 
 
 def test_a_users_class_in_the_scope_disables_the_cache():
@@ -243,24 +245,24 @@ def test_editing_the_package_after_its_import_disables_the_cache(monkeypatch):
     assert make_key("zab") is None
 
 
-def test_patched_kazoo_code_is_run_again(loaded, monkeypatch):
+def test_patched_kazoo_code_is_run_again(load_source, monkeypatch):
     source = """
-from zabcheck.model_loader import load
+from zabcheck.model_loader import load_model
 LIMIT = 2
 def work(client, me):
     client.create("/" + me)
     assert len(client.get_children("/")) <= LIMIT
-model = load(work)
+model = load_model(work)
 """
-    model, bounds = loaded(source), {"clients": 2, "losses": 0, "expiries": 0}
-    assert cached(model, bounds).verdict == "holds"
+    model, bounds = load_source(source), {"clients": 2, "losses": 0, "expiries": 0}
+    assert check_with_cache(model, bounds).verdict == "holds"
     monkeypatch.setattr("model_of_a_test.LIMIT", 1)
-    assert cached(model, bounds).verdict == "violated"
+    assert check_with_cache(model, bounds).verdict == "violated"
 
 
 @dataclass(frozen=True)
 class Scope:
-    step: int = option(1, "how far at a time")
+    step: int = option(1, "the increment")
 
 
 @dataclass
@@ -269,15 +271,15 @@ class State:
 
 
 class Below:
-    def __init__(self, most: int) -> None:
-        self.most = most
+    def __init__(self, maximum: int) -> None:
+        self.maximum = maximum
 
     def check(self, n: int) -> bool:
-        return n < self.most
+        return n < self.maximum
 
 
-def counter(enabled: Callable[[int], bool]) -> Model[Scope]:
-    """A model whose meaning is in a closure."""
+def make_counter(enabled: Callable[[int], bool]) -> Model[Scope]:
+    """Return a counter model whose guard is held in a closure."""
     model = Model("counter", "counts", Scope)
 
     @model.initial
@@ -292,15 +294,15 @@ def counter(enabled: Callable[[int], bool]) -> Model[Scope]:
     return model
 
 
-def below(most: int) -> Callable[[int], bool]:
-    return lambda n: n < most
+def make_limit_guard(maximum: int) -> Callable[[int], bool]:
+    return lambda n: n < maximum
 
 
-def counter_of_defaults(limit: int) -> Model[Scope]:
-    model = counter(below(0))
+def make_counter_with_default(limit: int) -> Model[Scope]:
+    model = make_counter(make_limit_guard(0))
 
-    def more(s: State, most: int = limit) -> None:
-        require(s.n < most)
+    def more(s: State, maximum: int = limit) -> None:
+        require(s.n < maximum)
         s.n += 1
 
     model.transition()(more)
@@ -310,30 +312,30 @@ def counter_of_defaults(limit: int) -> Model[Scope]:
 @pytest.mark.parametrize(
     "make",
     [
-        lambda most: counter(below(most)),
-        lambda most: counter(lambda n: n < most),
-        lambda most: counter(Below(most).check),
-        counter_of_defaults,
+        lambda maximum: make_counter(make_limit_guard(maximum)),
+        lambda maximum: make_counter(lambda n: n < maximum),
+        lambda maximum: make_counter(Below(maximum).check),
+        make_counter_with_default,
     ],
     ids=["closure in a closure", "lambda", "method", "default"],
 )
 def test_models_that_differ_in_a_closure_do_not_share_tables(make: Callable[[int], Model[Scope]]) -> None:
-    assert [cached(make(most), Scope()).distinct_states for most in (3, 6, 3)] == [4, 7, 4]
+    assert [check_with_cache(make(maximum), Scope()).distinct_states for maximum in (3, 6, 3)] == [4, 7, 4]
 
 
 def test_a_model_without_a_file_has_no_tables(own_cache: Path) -> None:
     space: dict[str, Any] = {"__name__": "nowhere"}
     sys.modules["nowhere"] = type(sys)("nowhere")
     try:
-        for most in (5, 8):
-            exec(SOURCE.replace("MOST = 5", f"MOST = {most}"), space)  # noqa: S102 - as a notebook does
-            assert cached(space["model"], space["Scope"]()).distinct_states == most + 1
+        for maximum in (5, 8):
+            exec(SOURCE.replace("MOST = 5", f"MOST = {maximum}"), space)  # noqa: S102 - as a notebook does
+            assert check_with_cache(space["model"], space["Scope"]()).distinct_states == maximum + 1
     finally:
         del sys.modules["nowhere"]
-    assert tables(own_cache) == []
+    assert list_cache_files(own_cache) == []
 
 
-# -- sets of strings, which Python goes through in another order in every process --
+# The iteration order of this model's sets depends on the hash seed.
 
 SETS = """
 import sys
@@ -391,67 +393,67 @@ if __name__ == "__main__":
 """
 
 
-def run(path: Path, seed: int, depth: int) -> list[str]:
-    done = subprocess.run(
+def run_script(path: Path, seed: int, depth: int) -> list[str]:
+    process = subprocess.run(
         [sys.executable, path, str(depth)],
         capture_output=True,
         text=True,
         check=True,
         env={**os.environ, "PYTHONHASHSEED": str(seed), "PYTHONPATH": ":".join(sys.path)},
     )
-    return done.stdout.split()
+    return process.stdout.split()
 
 
-def test_another_order_of_sets_does_not_meet_old_tables(tmp_path: Path) -> None:
+def test_result_is_independent_of_earlier_runs_with_other_hash_seeds(tmp_path: Path) -> None:
     path = tmp_path / "sets.py"
     path.write_text(SETS, encoding="utf-8")
-    run(path, 1, 5)
-    found = [run(path, seed, 0)[:3] for seed in (2, 3, 1, 2)]
-    assert found == [found[0]] * 4
-    assert found[0][0] == "violated"
+    run_script(path, 1, 5)
+    results = [run_script(path, seed, 0)[:3] for seed in (2, 3, 1, 2)]
+    assert results == [results[0]] * 4
+    assert results[0][0] == "violated"
 
 
-def test_tables_serve_the_next_process():
+def test_tables_are_reused_by_another_process():
     command = [sys.executable, "-m", "zabcheck", "check", "two-phase-commit", "--json", "-"]
     first, second = (json.loads(subprocess.check_output(command)) for _ in range(2))
     assert first["states_by_depth"] == second["states_by_depth"]
     assert (first["evaluations"] > 50, second["evaluations"]) == (True, 0)
 
 
-# -- files that are no good --
+# Invalid cache entries.
 
 
 @pytest.mark.parametrize("offset", [0, 31, 32, 33, 100, -1])
 def test_a_damaged_table_is_ignored_and_replaced(own_cache: Path, offset: int) -> None:
-    cached(TWO_PHASE_COMMIT, SCOPE)
-    (path,) = tables(own_cache)
+    check_with_cache(TWO_PHASE_COMMIT, SCOPE)
+    (path,) = list_cache_files(own_cache)
     good = bytearray(path.read_bytes())
     good[offset] ^= 1
     path.write_bytes(good)
-    again = cached(TWO_PHASE_COMMIT, SCOPE)
+    again = check_with_cache(TWO_PHASE_COMMIT, SCOPE)
     assert facts(again) == facts(native(TWO_PHASE_COMMIT, SCOPE))
     assert again.evaluations > 100
-    assert cached(TWO_PHASE_COMMIT, SCOPE).evaluations == 0
+    assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).evaluations == 0
 
 
 @pytest.mark.parametrize("content", [b"", b"\0" * 31, b"\0" * 64, b"hello"], ids=str)
-def test_something_else_in_the_place_of_a_table_is_ignored(own_cache: Path, content: bytes) -> None:
-    cached(TWO_PHASE_COMMIT, SCOPE)
-    (path,) = tables(own_cache)
+def test_garbage_in_a_cache_entry_is_ignored(own_cache: Path, content: bytes) -> None:
+    check_with_cache(TWO_PHASE_COMMIT, SCOPE)
+    (path,) = list_cache_files(own_cache)
     path.write_bytes(content)
-    assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
+    assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
 
 
 @pytest.mark.parametrize("content", [1, (1, 2, 3), ([], "x", 1), {"a": 1}], ids=str)
-def test_a_whole_file_with_something_else_in_it_is_ignored(own_cache: Path, content: object) -> None:
-    cached(TWO_PHASE_COMMIT, SCOPE)
-    (path,) = tables(own_cache)
+def test_entry_with_valid_checksum_and_wrong_content_is_ignored(own_cache: Path, content: object) -> None:
+    check_with_cache(TWO_PHASE_COMMIT, SCOPE)
+    (path,) = list_cache_files(own_cache)
     raw = pickle.dumps(content)
     path.write_bytes(hashlib.sha256(raw).digest() + raw)
-    assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
+    assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
 
 
-class Command:
+class CommandPickle:
     """When unpickled, runs a command through a class that the model's module happens to have imported."""
 
     def __init__(self, where: str, name: str, command: list[str]) -> None:
@@ -477,24 +479,22 @@ def test_a_table_cannot_run_commands(own_cache, tmp_path, monkeypatch, name):
     monkeypatch.setattr(two_phase_commit, "subprocess", subprocess, raising=False)
     monkeypatch.setattr(two_phase_commit, "Popen", subprocess.Popen, raising=False)
     model = TWO_PHASE_COMMIT
-    cached(model, model.scope())
-    (path,) = tables(own_cache)
+    check_with_cache(model, model.scope())
+    (path,) = list_cache_files(own_cache)
     mark = tmp_path / "mark"
-    raw = Command(
+    raw = CommandPickle(
         two_phase_commit.__name__, name, [sys.executable, "-c", f"open({str(mark)!r}, 'w')"]
     ).pickled()
     path.write_bytes(hashlib.sha256(raw).digest() + raw)
-    again = cached(model, model.scope())
+    again = check_with_cache(model, model.scope())
     assert (again.verdict, again.evaluations > 0) == ("holds", True)
     assert not mark.exists()
 
 
-def test_a_cache_that_cannot_be_written_is_no_reason_to_fail(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unwritable_cache_does_not_fail_the_check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "file").write_text("in the way", encoding="utf-8")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "file"))
-    assert cached(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
+    assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
 
 
 def test_the_oldest_entries_are_evicted():

@@ -1,4 +1,4 @@
-"""A search that was interrupted and resumed ends with the very numbers of one that was not."""
+"""A search that is interrupted and resumed gives the same result as an uninterrupted one."""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ pytestmark = needs_core
 
 @dataclass(frozen=True)
 class Scope:
-    most: int = option(5, "where each number ends")
-    step: int = option(99, "the sum that no step may lead to")
-    sum: int = option(99, "the sum that no state may have")
+    maximum: int = option(5, "the largest value of each number")
+    step: int = option(99, "a step to this sum violates the step property")
+    sum: int = option(99, "a state with this sum violates the invariant")
 
 
 @dataclass
@@ -61,7 +61,7 @@ def zeros(scope: Scope) -> Numbers:
 @numbers.transition(over=lambda _: "abcd")
 def grow(s: Numbers, name: str) -> None:
     value = getattr(s, name)
-    require(value < s.scope.most)
+    require(value < s.scope.maximum)
     setattr(s, name, value + 1)
 
 
@@ -73,7 +73,7 @@ def start_again(s: Numbers) -> None:
 
 @numbers.goal()
 def ten(s: Numbers) -> bool:
-    """Reached by 146 states of the same level; which one is shown must not depend on interruptions."""
+    """Reached by 146 states of one level; the reported one must not depend on interruptions."""
     return s.sum == 10
 
 
@@ -89,29 +89,31 @@ def steps(before: Numbers, after: Numbers) -> bool:
 
 @numbers.final
 def full(s: Numbers) -> bool:
-    return s.sum != 4 * s.scope.most
+    return s.sum != 4 * s.scope.maximum
 
 
-def stopping_at(report: int) -> Any:
-    """A progress listener that ends the search when it is called for the n-th time."""
-    left = [report]
+def make_stopping_listener(report: int) -> Any:
+    """Return a progress listener that stops the search on its ``report``-th call."""
+    remaining = [report]
 
     def listen(progress: Progress) -> None:
-        left[0] -= 1
-        if not left[0]:
+        remaining[0] -= 1
+        if not remaining[0]:
             raise StopSearch
 
     return listen
 
 
 @cache
-def uninterrupted() -> CheckResult:
-    """The whole search of ``numbers``."""
+def run_uninterrupted() -> CheckResult:
+    """Return the result of a complete search of ``numbers``."""
     return native(numbers, Scope(), witness="ten")
 
 
-def resumed(path: Path, limits: list[Limits], model: Model[Any], scope: Any, **options: Any) -> CheckResult:
-    """Search from one limit to the next, each time from the last checkpoint, and then to the end."""
+def run_with_interruptions(
+    path: Path, limits: list[Limits], model: Model[Any], scope: Any, **options: Any
+) -> CheckResult:
+    """Run to each limit in turn, resuming from the previous checkpoint, and then to the end."""
     native(model, scope, checkpoint=path, limits=limits[0], **options)
     for limit in limits[1:]:
         result = native(model, scope, checkpoint=path, resume=path, limits=limit, **options)
@@ -124,25 +126,29 @@ def resumed(path: Path, limits: list[Limits], model: Model[Any], scope: Any, **o
 @pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
 @pytest.mark.parametrize("states", [1, 200, 580, 650, 715, 1_294])
-def test_interrupted_by_a_limit_on_states(tmp_path: Path, workers: int, store: str, states: int) -> None:
-    whole = uninterrupted()
+def test_resumes_after_a_state_limit(tmp_path: Path, workers: int, store: str, states: int) -> None:
+    whole = run_uninterrupted()
     assert (whole.verdict, whole.distinct_states, whole.deadlocks) == ("violated", 1_296, 1)
     limits = [Limits(states=states)]
-    again = resumed(tmp_path / "checkpoint", limits, numbers, Scope(), workers=workers, store=store)
+    again = run_with_interruptions(
+        tmp_path / "checkpoint", limits, numbers, Scope(), workers=workers, store=store
+    )
     assert facts(again) == facts(whole)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("depth", [1, 2, 10, 11, 12, 20, 21])
-def test_interrupted_between_two_levels(tmp_path: Path, store: str, depth: int) -> None:
-    whole = uninterrupted()
-    again = resumed(tmp_path / "checkpoint", [Limits(depth=depth)], numbers, Scope(), store=store)
+def test_resumes_after_a_depth_limit(tmp_path: Path, store: str, depth: int) -> None:
+    whole = run_uninterrupted()
+    again = run_with_interruptions(
+        tmp_path / "checkpoint", [Limits(depth=depth)], numbers, Scope(), store=store
+    )
     assert facts(again) == facts(whole)
 
 
 @pytest.mark.parametrize("name", ["zab", "zookeeper"])
-def test_a_search_of_a_shipped_model_goes_on(tmp_path: Path, name: str) -> None:
+def test_resumes_a_shipped_model(tmp_path: Path, name: str) -> None:
     model = models()[name]
     scope = model.scope(servers=2, transactions=1, epochs=2)
     whole, path = native(model, scope), tmp_path / "checkpoint"
@@ -153,39 +159,41 @@ def test_a_search_of_a_shipped_model_goes_on(tmp_path: Path, name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-def test_interrupted_again_and_again(tmp_path: Path, workers: int, store: str) -> None:
-    whole = uninterrupted()
+def test_resumes_after_repeated_interruptions(tmp_path: Path, workers: int, store: str) -> None:
+    whole = run_uninterrupted()
     limits = [Limits(states=states) for states in range(100, 1_290, 110)]
-    again = resumed(tmp_path / "checkpoint", limits, numbers, Scope(), workers=workers, store=store)
+    again = run_with_interruptions(
+        tmp_path / "checkpoint", limits, numbers, Scope(), workers=workers, store=store
+    )
     assert facts(again) == facts(whole)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("scope", [Scope(step=11), Scope(sum=11), Scope(step=10, sum=10)], ids=str)
 @pytest.mark.parametrize("store", STORES)
-def test_a_violation_is_found_at_its_level_and_shown_by_the_same_run(
-    tmp_path: Path, scope: Scope, store: str
-) -> None:
+def test_resumed_search_reports_the_same_counterexample(tmp_path: Path, scope: Scope, store: str) -> None:
     whole = native(numbers, scope, witness="ten", store=store)
     assert whole.verdict == "violated"
     for states in range(550, whole.distinct_states, 120):
-        again = resumed(tmp_path / "checkpoint", [Limits(states=states)], numbers, scope, store=store)
+        again = run_with_interruptions(
+            tmp_path / "checkpoint", [Limits(states=states)], numbers, scope, store=store
+        )
         assert facts(again) == facts(whole), states
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-def test_stopped_by_the_progress_listener(
+def test_resumes_after_a_stop_by_the_progress_listener(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int, store: str
 ) -> None:
-    """Between any two evaluations: also in the middle of a level, with a goal reached in it, and of a step."""
+    """The stop can fall between any two evaluations: within a step, or within a level that reached a goal."""
     monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
     scope, path = TWO_PHASE_COMMIT.scope(rms=3), tmp_path / "checkpoint"
     whole = native(TWO_PHASE_COMMIT, scope, witness="all_committed")
     stops = 0
     for report in range(1, 10_000, 41):
         path.unlink(missing_ok=True)
-        listener = stopping_at(report)
+        listener = make_stopping_listener(report)
         options: dict[str, Any] = {"workers": workers, "store": store}
         first = native(TWO_PHASE_COMMIT, scope, checkpoint=path, on_progress=listener, **options)
         if first.verdict == "holds":
@@ -201,7 +209,7 @@ def test_stopped_by_the_progress_listener(
 
 
 @pytest.mark.slow
-def test_with_symmetry(tmp_path: Path) -> None:
+def test_resumes_with_symmetry(tmp_path: Path) -> None:
     scope, path = TWO_PHASE_COMMIT.scope(rms=5), tmp_path / "checkpoint"
     whole = native(TWO_PHASE_COMMIT, scope, symmetry=True)
     native(TWO_PHASE_COMMIT, scope, symmetry=True, checkpoint=path, limits=Limits(states=100))
@@ -212,7 +220,7 @@ def test_with_symmetry(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("store", STORES)
-def test_wide_levels_shared_between_workers(tmp_path: Path, store: str) -> None:
+def test_resumes_within_a_level_shared_between_workers(tmp_path: Path, store: str) -> None:
     scope, path = protocols.Scope(6), tmp_path / "checkpoint"
     whole = native(protocols.odometer, scope, workers=2, store=store, variant="endless")
     options: dict[str, Any] = {"workers": 2, "store": store, "variant": "endless"}
@@ -220,7 +228,7 @@ def test_wide_levels_shared_between_workers(tmp_path: Path, store: str) -> None:
     assert facts(native(protocols.odometer, scope, resume=path, **options)) == facts(whole)
 
 
-def test_another_number_of_workers(tmp_path: Path) -> None:
+def test_resumes_with_a_different_worker_count(tmp_path: Path) -> None:
     path = tmp_path / "checkpoint"
     native(numbers, Scope(), workers=1, checkpoint=path, limits=Limits(states=650))
     assert facts(native(numbers, Scope(), workers=2, resume=path)) == facts(native(numbers, Scope()))
@@ -232,12 +240,12 @@ def test_a_finished_search_leaves_no_checkpoint(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_what_was_learned_before_is_not_learned_again(tmp_path: Path) -> None:
+def test_resumed_search_repeats_no_evaluation(tmp_path: Path) -> None:
     path = tmp_path / "checkpoint"
     whole = native(numbers, Scope())
     native(numbers, Scope(), checkpoint=path, limits=Limits(states=1_200))
     again = native(numbers, Scope(), resume=path)
-    assert again.evaluations == whole.evaluations  # of both parts together
+    assert again.evaluations == whole.evaluations  # the count covers both runs
 
 
 def test_the_interpreted_engine_has_no_checkpoints(tmp_path: Path) -> None:
@@ -246,43 +254,58 @@ def test_the_interpreted_engine_has_no_checkpoints(tmp_path: Path) -> None:
             check(numbers, Scope(), options, engine="interpreted")
 
 
-# -- files that are no good --
+# Invalid checkpoint files.
 
 
 @pytest.fixture(scope="module")
-def good(tmp_path_factory: pytest.TempPathFactory) -> bytes:
+def valid_checkpoint(tmp_path_factory: pytest.TempPathFactory) -> bytes:
     path = tmp_path_factory.mktemp("good") / "checkpoint"
     native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(), checkpoint=path, limits=Limits(depth=5))
     return path.read_bytes()
 
 
-def refusal(path: Path, model: Model[Any] = TWO_PHASE_COMMIT, scope: Any = None, **options: Any) -> str:
-    """The line with which a checkpoint is refused."""
-    with pytest.raises(CheckpointError) as refused:
+def resume_error(path: Path, model: Model[Any] = TWO_PHASE_COMMIT, scope: Any = None, **options: Any) -> str:
+    """Return the one-line error with which resuming from ``path`` fails."""
+    with pytest.raises(CheckpointError) as error:
         native(model, scope or model.scope(), resume=path, **options)
-    message = str(refused.value)
+    message = str(error.value)
     assert "\n" not in message
     assert str(path) in message
     return message
 
 
-def places(first: int, file: bytes, step: int) -> list[int]:
-    """Places a step apart; of those among the empty slots of the table, one in 200."""
-    every = range(first, len(file), step)
-    return [at for number, at in enumerate(every) if any(file[at : at + step]) or number % 200 == 0]
+def sample_offsets(first: int, file: bytes, step: int) -> list[int]:
+    """Return offsets ``step`` apart, keeping only one in 200 of those in all-zero regions."""
+    offsets = range(first, len(file), step)
+    return [at for number, at in enumerate(offsets) if any(file[at : at + step]) or number % 200 == 0]
 
 
 @pytest.mark.slow
-def test_a_flipped_byte_is_noticed_wherever_it_is(tmp_path: Path, good: bytes) -> None:
+def test_flipped_bit_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: bytes) -> None:
     path = tmp_path / "checkpoint"
-    for offset in [0, 5, 22, 23, 29, 30, 31, *places(40, good, 97), len(good) - 32, len(good) - 1]:
-        path.write_bytes(good[:offset] + bytes([good[offset] ^ 0x40]) + good[offset + 1 :])
-        message = refusal(path)
+    for offset in [
+        0,
+        5,
+        22,
+        23,
+        29,
+        30,
+        31,
+        *sample_offsets(40, valid_checkpoint, 97),
+        len(valid_checkpoint) - 32,
+        len(valid_checkpoint) - 1,
+    ]:
+        path.write_bytes(
+            valid_checkpoint[:offset]
+            + bytes([valid_checkpoint[offset] ^ 0x40])
+            + valid_checkpoint[offset + 1 :]
+        )
+        message = resume_error(path)
         assert "is damaged; omit --resume" in message or "is not a checkpoint;" in message
 
 
 @pytest.mark.slow
-def test_a_truncated_file_is_noticed_wherever_it_ends(tmp_path: Path, good: bytes) -> None:
+def test_truncation_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: bytes) -> None:
     path = tmp_path / "checkpoint"
     for size in [
         0,
@@ -294,37 +317,37 @@ def test_a_truncated_file_is_noticed_wherever_it_ends(tmp_path: Path, good: byte
         31,
         62,
         63,
-        *places(70, good, 211),
-        len(good) - 33,
-        len(good) - 1,
+        *sample_offsets(70, valid_checkpoint, 211),
+        len(valid_checkpoint) - 33,
+        len(valid_checkpoint) - 1,
     ]:
-        path.write_bytes(good[:size])
-        message = refusal(path)
+        path.write_bytes(valid_checkpoint[:size])
+        message = resume_error(path)
         assert "is damaged; omit --resume" in message or "is not a checkpoint;" in message
 
 
-def test_something_appended_is_noticed(tmp_path: Path, good: bytes) -> None:
+def test_appended_bytes_are_detected(tmp_path: Path, valid_checkpoint: bytes, golden) -> None:
     path = tmp_path / "checkpoint"
-    path.write_bytes(good + b"\0")
-    assert "is damaged" in refusal(path)
+    path.write_bytes(valid_checkpoint + b"\0")
+    golden(resume_error(path))
 
 
-def test_a_file_that_is_something_else(tmp_path: Path) -> None:
+def test_rejects_a_file_that_is_not_a_checkpoint(tmp_path: Path, golden) -> None:
     path = tmp_path / "checkpoint"
     path.write_text("dear diary\n" * 100, encoding="utf-8")
-    assert refusal(path) == f"{path} is not a checkpoint; name a file written by --checkpoint"
+    golden(resume_error(path))
 
 
-def test_a_file_that_is_not_there(tmp_path: Path) -> None:
+def test_reports_a_missing_checkpoint(tmp_path: Path, golden) -> None:
     path = tmp_path / "checkpoint"
-    assert refusal(path) == f"cannot read the checkpoint {path}: No such file or directory"
+    golden(resume_error(path))
 
 
-def test_a_folder(tmp_path: Path) -> None:
-    assert refusal(tmp_path) == f"cannot read the checkpoint {tmp_path}: Is a directory"
+def test_reports_a_directory_in_place_of_a_checkpoint(tmp_path: Path, golden) -> None:
+    golden(resume_error(tmp_path))
 
 
-FOREIGN: dict[str, dict[str, Any]] = {
+OTHER_QUERIES: dict[str, dict[str, Any]] = {
     "scope": {"scope": TWO_PHASE_COMMIT.scope(rms=4)},
     "variant": {"variant": "hasty"},
     "model": {"model": numbers},
@@ -334,43 +357,45 @@ FOREIGN: dict[str, dict[str, Any]] = {
 }
 
 
-@pytest.mark.parametrize("what", FOREIGN)
-def test_a_checkpoint_of_another_question(tmp_path: Path, good: bytes, what: str) -> None:
+@pytest.mark.parametrize("difference", OTHER_QUERIES)
+def test_rejects_a_checkpoint_of_another_query(
+    tmp_path: Path, valid_checkpoint: bytes, difference: str, golden
+) -> None:
     path = tmp_path / "checkpoint"
-    path.write_bytes(good)
-    message = refusal(path, **FOREIGN[what])
-    assert message.startswith(f"the checkpoint {path} belongs to another query (")
-    assert message.endswith("resume it with the options it was made with")
+    path.write_bytes(valid_checkpoint)
+    golden(resume_error(path, **OTHER_QUERIES[difference]))
 
 
-def test_a_newer_format_asks_for_an_upgrade(tmp_path, good):
+def test_a_newer_format_asks_for_an_upgrade(tmp_path, valid_checkpoint, golden):
     path = tmp_path / "checkpoint"
-    path.write_bytes(good.replace(b"checkpoint 6", b"checkpoint 7", 1))
-    assert refusal(path).endswith("has the newer format 7; upgrade zabcheck")
+    path.write_bytes(valid_checkpoint.replace(b"checkpoint 6", b"checkpoint 7", 1))
+    golden(resume_error(path))
 
 
-def test_a_checkpoint_never_replaces_another_kind_of_file(tmp_path):
+def test_a_checkpoint_never_replaces_another_kind_of_file(tmp_path, golden):
     path = tmp_path / "zoo.cfg"
     path.write_bytes(b"tickTime=2000\n")
-    with pytest.raises(CheckpointError, match="exists and is not a checkpoint"):
+    with pytest.raises(CheckpointError) as error:
         native(numbers, Scope(), checkpoint=path, limits=Limits(depth=3))
+    golden(error.value)
     assert path.read_bytes() == b"tickTime=2000\n"
 
 
 @pytest.mark.parametrize("where", ["missing/checkpoint", "file/checkpoint"])
-def test_a_checkpoint_that_cannot_be_written(tmp_path: Path, where: str) -> None:
+def test_reports_an_unwritable_checkpoint_and_leaves_no_file(tmp_path: Path, where: str, golden) -> None:
     (tmp_path / "file").write_text("in the way", encoding="utf-8")
     path = tmp_path / where
-    with pytest.raises(CheckpointError) as refused:
+    with pytest.raises(CheckpointError) as error:
         native(numbers, Scope(), checkpoint=path, limits=Limits(depth=3))
-    assert str(refused.value).startswith(f"cannot write the checkpoint {path}: No")
+    golden(error.value)
     assert sorted(p.name for p in tmp_path.rglob("*")) == ["file"]
 
 
-def test_an_old_checkpoint_stays_when_the_new_one_cannot_be_written(tmp_path: Path) -> None:
-    """It is written beside the old one and then put in its place."""
+def test_an_old_checkpoint_stays_when_the_new_one_cannot_be_written(tmp_path: Path, golden) -> None:
+    """The new checkpoint is written to a temporary file, which is removed if the rename fails."""
     path = tmp_path / "checkpoint"
     path.mkdir()
-    with pytest.raises(CheckpointError, match=r"cannot write the checkpoint .*: Is a directory"):
+    with pytest.raises(CheckpointError) as error:
         native(numbers, Scope(), checkpoint=path, limits=Limits(depth=3))
+    golden(error.value)
     assert [p.name for p in tmp_path.iterdir()] == ["checkpoint"]

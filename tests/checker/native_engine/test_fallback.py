@@ -1,4 +1,4 @@
-"""Functions of which nothing can be learned: they are named while the search runs, and plain Python goes on."""
+"""A function that defeats memoization is named during the search, and the interpreted engine takes over."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ pytestmark = needs_core
 
 @dataclass(frozen=True)
 class Scope:
-    n: int = option(12, "messages, and lamps")
+    n: int = option(12, "the number of messages or lamps")
 
 
 @dataclass
@@ -33,9 +33,9 @@ class State:
     lamps: dict[int, bool] = field(default_factory=dict)
 
 
-def talk(*, with_lamps: bool) -> Model[Scope]:
-    """A step that reads a whole set, or a property that reads many small fields."""
-    model = Model("talk", "messages that are all looked at, or lamps", Scope)
+def make_unmemoizable_model(*, with_lamps: bool) -> Model[Scope]:
+    """Return a model with a property that reads many small fields, or else a step that reads a whole set."""
+    model = Model("talk", "reads all messages or all lamps", Scope)
 
     @model.initial
     def initial(scope: Scope) -> State:
@@ -63,8 +63,8 @@ def talk(*, with_lamps: bool) -> Model[Scope]:
 
 
 @pytest.fixture(autouse=True)
-def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Conclude after few states, and take plain Python for cheap."""
+def eager_fallback(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the monitor sample early and regard the interpreter as free."""
     monkeypatch.setattr("zabcheck.checker.native_engine.fallback.MIN_SAMPLE_STATES", 100)
     monkeypatch.setattr("zabcheck.checker.native_engine.fallback.GRACE_SECONDS", 0)
     monkeypatch.setattr(
@@ -80,28 +80,28 @@ def hasty(monkeypatch: pytest.MonkeyPatch) -> None:
         (True, "some_dark", "reads lamps[0], lamps[1], lamps[2] and 9 more together, in "),
     ],
 )
-def test_told_while_it_runs_and_handed_over(with_lamps: bool, name: str, reason: str) -> None:  # noqa: FBT001
-    told: list[Progress] = []
-    model = talk(with_lamps=with_lamps)
-    result = check(model, Scope(), Options(on_progress=told.append, cache=False))
+def test_names_the_function_and_falls_back(with_lamps: bool, name: str, reason: str) -> None:  # noqa: FBT001
+    reports: list[Progress] = []
+    model = make_unmemoizable_model(with_lamps=with_lamps)
+    result = check(model, Scope(), Options(on_progress=reports.append, cache=False))
     assert (result.engine, result.notes) == ("interpreted", (TOO_NEW,))
     assert result.distinct_states == 4_096
     assert facts(result) == facts(native(model, Scope()))
-    (remark,) = next(progress.remarks for progress in told if progress.remarks)
+    (remark,) = next(progress.remarks for progress in reports if progress.remarks)
     assert remark.startswith(f"{name} {reason}")
     assert remark.endswith(" so far: little is learned of it")
 
 
 @pytest.mark.slow
-def test_the_native_engine_stays_where_it_was_asked_for(tmp_path: Path) -> None:
-    model = talk(with_lamps=False)
+def test_no_fallback_if_the_query_requires_the_native_engine(tmp_path: Path) -> None:
+    model = make_unmemoizable_model(with_lamps=False)
     assert native(model, Scope()).engine == "native"
     part = check(model, Scope(), Options(checkpoint=tmp_path / "file", limits=Limits(states=3_000)))
     assert (part.engine, part.verdict) == ("native", "incomplete")
 
 
 @pytest.mark.parametrize("model", [TWO_PHASE_COMMIT, protocols.odometer])
-def test_a_search_that_learns_less_and_less_stays(model: Model[Any]) -> None:
+def test_no_fallback_while_the_miss_rate_falls(model: Model[Any]) -> None:
     scope = model.scope(rms=6) if model is TWO_PHASE_COMMIT else protocols.Scope(5)
     result = check(model, scope, Options(cache=False))
     assert (result.engine, {c.advice for c in result.transitions.values()}) == ("native", {""})

@@ -1,4 +1,4 @@
-"""Long searches are kept in the cache while they run: the same question goes on after ``kill -9``."""
+"""A long search saves checkpoints in the cache, so that the same query resumes after ``kill -9``."""
 
 from __future__ import annotations
 
@@ -24,24 +24,26 @@ pytestmark = needs_core
 
 TWO_PHASE_COMMIT = shipped("two-phase-commit")
 SCOPE = TWO_PHASE_COMMIT.scope(rms=5)
-KILLED = """
+SELF_KILLING_SCRIPT = """
 import os, signal, sys
 from pathlib import Path
-from zabcheck.checker import Options, check, native, search
-from zabcheck.model_loader import load
-search.REPORT_EVERY = native.REPORT_EVERY = native.CHECKPOINT_EVERY = 0
-native.PAUSE = 1e9
+from zabcheck.checker import Options, check
+from zabcheck.checker.exploration import problem
+from zabcheck.checker.native_engine import bfs
+from zabcheck.model_loader import load_model
+problem.POLL_INTERVAL = bfs.POLL_INTERVAL = bfs.CHECKPOINT_INTERVAL = 0
+bfs.MAX_CHECKPOINT_OVERHEAD = 1e9
 def listen(progress):
     if progress.distinct_states > 2000 and list(Path(sys.argv[2]).rglob("searches/*")):
         os.kill(os.getpid(), signal.SIGKILL)
-model = load(sys.argv[1])
+model = load_model(sys.argv[1])
 check(model, model.scope(rms=5), Options(on_progress=listen))
 """
 
 
 @pytest.fixture(autouse=True)
 def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """An empty cache, and checkpoints whenever they can be written."""
+    """Provide an empty cache, and write a checkpoint after every phase."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr("zabcheck.checker.native_engine.bfs.CHECKPOINT_INTERVAL", 0)
     monkeypatch.setattr("zabcheck.checker.native_engine.bfs.POLL_INTERVAL", 0)
@@ -50,24 +52,26 @@ def cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def kept(cache: Path) -> list[Path]:
+def list_autosaves(cache: Path) -> list[Path]:
     return list(cache.rglob("searches/*"))
 
 
-def test_killed(cache: Path) -> None:
+def test_killed_search_is_completed_by_the_same_command(cache: Path) -> None:
     model = "two-phase-commit"
     environment = {**os.environ, "PYTHONHASHSEED": "0"}
-    ended = subprocess.run([sys.executable, "-c", KILLED, model, str(cache)], env=environment, check=False)
-    assert ended.returncode == -signal.SIGKILL
-    assert kept(cache)
+    killed = subprocess.run(
+        [sys.executable, "-c", SELF_KILLING_SCRIPT, model, str(cache)], env=environment, check=False
+    )
+    assert killed.returncode == -signal.SIGKILL
+    assert list_autosaves(cache)
     command = [sys.executable, "-m", "zabcheck", "check", model, "--rms", "5"]
     again = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
     assert "8,832 states, 17 levels" in again.stdout
-    assert kept(cache) == []
+    assert list_autosaves(cache) == []
 
 
-def interrupted(states: int) -> list[str]:
-    """The notes of a search that is interrupted at so many states."""
+def interrupt_search(states: int) -> list[str]:
+    """Interrupt a search once it has found ``states`` states, and return its notes."""
 
     def listen(progress: Progress) -> None:
         if progress.distinct_states >= states:
@@ -78,37 +82,39 @@ def interrupted(states: int) -> list[str]:
     return list(part.notes)
 
 
-def test_interrupted(cache: Path) -> None:
-    assert interrupted(3_000) == ["the same command goes on from here (--no-cache: from the start)"]
+def test_interrupted_search_resumes_from_the_cache(cache: Path) -> None:
+    assert interrupt_search(3_000) == ["the same command goes on from here (--no-cache: from the start)"]
     remarks: set[str] = set()
     again = check(TWO_PHASE_COMMIT, SCOPE, Options(on_progress=lambda p: remarks.update(p.remarks)))
     assert [remark for remark in remarks if remark.startswith("going on from ")]
     assert facts(again) == facts(native(TWO_PHASE_COMMIT, SCOPE))
-    assert kept(cache) == []
+    assert list_autosaves(cache) == []
 
 
 def test_a_cached_search_does_not_bypass_a_limit():
-    interrupted(8_000)
+    interrupt_search(8_000)
     limits = Limits(depth=3)
     result = check(TWO_PHASE_COMMIT, SCOPE, Options(limits=limits))
     assert facts(result) == facts(native(TWO_PHASE_COMMIT, SCOPE, limits=limits))
 
 
-def test_a_damaged_file_is_no_reason_to_fail(cache: Path) -> None:
-    interrupted(3_000)
-    (file,) = kept(cache)
+def test_damaged_autosave_is_ignored(cache: Path) -> None:
+    interrupt_search(3_000)
+    (file,) = list_autosaves(cache)
     file.write_bytes(file.read_bytes()[:-9])
     assert check(TWO_PHASE_COMMIT, SCOPE).distinct_states == 8_832
-    assert kept(cache) == []
+    assert list_autosaves(cache) == []
 
 
 @pytest.mark.parametrize("options", [Options(limits=Limits(states=3_000)), Options(cache=False)])
-def test_nothing_stays_of_a_search_that_ended_as_it_was_to(cache: Path, options: Options) -> None:
+def test_search_that_ends_normally_leaves_no_autosave(cache: Path, options: Options) -> None:
     check(TWO_PHASE_COMMIT, SCOPE, options)
-    assert kept(cache) == []
+    assert list_autosaves(cache) == []
 
 
-def test_without_room_the_search_goes_on(cache: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_search_continues_without_disk_space_for_an_autosave(
+    cache: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("shutil.disk_usage", lambda _: type("Usage", (), {"free": 1000}))
     assert check(TWO_PHASE_COMMIT, SCOPE).distinct_states == 8_832
-    assert kept(cache) == []
+    assert list_autosaves(cache) == []

@@ -1,4 +1,4 @@
-"""One search by two and by three ranks finds what one process finds."""
+"""A search on two or three MPI ranks gives the same result as a single process."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-IS_THERE = (shutil.which("mpirun") and find_spec("mpi4py")) or os.environ.get("ZABCHECK_MPI") == "required"
-pytestmark = [pytest.mark.servers, pytest.mark.skipif(not IS_THERE, reason="no Open MPI, or no mpi4py")]
+HAS_MPI = (shutil.which("mpirun") and find_spec("mpi4py")) or os.environ.get("ZABCHECK_MPI") == "required"
+pytestmark = [pytest.mark.servers, pytest.mark.skipif(not HAS_MPI, reason="no Open MPI, or no mpi4py")]
 
 
 def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
@@ -39,28 +39,31 @@ def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[st
 
 
 @pytest.mark.parametrize("ranks", [2, 3])
-@pytest.mark.parametrize("what", ["shipped_models", "random_models", "runs", "checkpoints"])
-def test_ranks_agree_with_one_process(what: str, ranks: int) -> None:
-    done = mpirun(ranks, "tests.checker.on_ranks", what)
-    assert done.returncode == 0, done.stderr
+@pytest.mark.parametrize("scenario", ["shipped_models", "random_models", "traces", "checkpoints"])
+def test_ranks_agree_with_one_process(scenario: str, ranks: int) -> None:
+    process = mpirun(ranks, "tests.checker.on_ranks", f"check_{scenario}")
+    assert process.returncode == 0, process.stderr
 
 
 def test_a_lost_rank_ends_the_search_and_it_is_resumed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("PYTHONHASHSEED", "0")  # as the command does: a checkpoint is of one order of sets
-    assert mpirun(3, "tests.checker.on_ranks", "loss", tmp_path / "search").returncode == 128 + signal.SIGKILL
-    done = mpirun(3, "tests.checker.on_ranks", "after_loss", tmp_path / "search")
-    assert done.returncode == 0, done.stderr
+    monkeypatch.setenv("PYTHONHASHSEED", "0")  # like the command, so that sets iterate in the same order
+    path = tmp_path / "search"
+    assert mpirun(3, "tests.checker.on_ranks", "kill_a_rank", path).returncode == 128 + signal.SIGKILL
+    process = mpirun(3, "tests.checker.on_ranks", "check_resumed", path)
+    assert process.returncode == 0, process.stderr
 
 
-def test_the_command_answers_once(tmp_path: Path) -> None:
+def test_only_one_rank_prints_the_result(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
-    done = mpirun(3, "zabcheck", "check", "zookeeper", "--bug", "ZOOKEEPER-1419", "--quiet", "--json", file)
-    assert (done.returncode, done.stdout.count("violated")) == (1, 1)
+    process = mpirun(
+        3, "zabcheck", "check", "zookeeper", "--bug", "ZOOKEEPER-1419", "--quiet", "--json", file
+    )
+    assert (process.returncode, process.stdout.count("violated")) == (1, 1)
     assert json.loads(file.read_text())["workers"] == 3
 
 
-def test_a_mistake_is_told_once() -> None:
-    done = mpirun(2, "zabcheck", "check", "no-such-model")
-    assert (done.returncode, done.stderr.count("no-such-model")) == (2, 1)
+def test_only_one_rank_prints_a_usage_error() -> None:
+    process = mpirun(2, "zabcheck", "check", "no-such-model")
+    assert (process.returncode, process.stderr.count("no-such-model")) == (2, 1)

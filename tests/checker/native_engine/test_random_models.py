@@ -1,4 +1,4 @@
-"""The random protocols are worth comparing engines on: they differ, and things happen in them."""
+"""The random protocols vary enough in size, depth and verdict to make the comparison of engines meaningful."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ EXAMPLES = 400
 def test_random_protocols_vary() -> None:
     seen = Counter[str]()
     kinds = Counter[tuple[str, int]]()
-    different: set[Program] = set()
+    distinct_programs: set[Program] = set()
 
     @settings(
         max_examples=EXAMPLES,
@@ -31,7 +31,7 @@ def test_random_protocols_vary() -> None:
     @given(programs())
     def explore(program: Program) -> None:
         result = native(build(program), Scope(program.nodes), limits=Limits(states=1_500))
-        different.add(program)
+        distinct_programs.add(program)
         seen["over 100 states"] += result.distinct_states > 100
         seen["over 1000 states"] += result.distinct_states > 1_000
         seen["over 5 levels"] += result.depth > 5
@@ -39,12 +39,12 @@ def test_random_protocols_vary() -> None:
         seen["several initial states"] += result.states_by_depth[0] > 1
         seen["transition that never fires"] += any(not t.fired for t in result.transitions.values())
         seen[result.verdict] += 1
-        for found in result.properties.values():
-            if found.verdict in ("violated", "reached") and found.depth is not None:
-                kinds[found.kind, found.depth] += 1
+        for property_result in result.properties.values():
+            if property_result.verdict in ("violated", "reached") and property_result.depth is not None:
+                kinds[property_result.kind, property_result.depth] += 1
 
     explore()
-    assert len(different) > EXAMPLES / 2
+    assert len(distinct_programs) > EXAMPLES / 2
     assert seen["over 100 states"]
     assert seen["over 1000 states"]
     assert seen["over 5 levels"]

@@ -1,4 +1,4 @@
-"""Walks that a worker remembers, and rows that workers make side by side, change no result. Sanitizers run this too."""
+"""The evaluation cache and concurrent row interning do not change results. This file also runs under the sanitizers."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Fence:
     posts: dict[int, Post]
 
 
-fence = Model("fence", "steps read more records than a tree has lenses, and some fields only late", Scope)
+fence = Model("fence", "steps read more blocks than a tree has classifiers, and some fields only late", Scope)
 
 
 @fence.initial
@@ -57,7 +57,7 @@ def unfinished(s: Fence) -> bool:
 
 @pytest.mark.parametrize("narrowed", [0, 14], ids=["all classes", "two classes"], indirect=True)
 @pytest.mark.usefixtures("narrowed")
-def test_reads_beyond_the_lenses() -> None:
+def test_reads_that_no_classifier_covers_are_still_evaluated() -> None:
     result = agree(fence, Scope(6), all_violations=True)
     assert result.distinct_states == (3 * 63 + 1) * 4
     assert result.properties["unfinished"].depth == 1 + 3 * 6 + 1
@@ -70,7 +70,7 @@ class Line:
     has_sighed: bool = False
 
 
-line = Model("line", "a view of a field is asked for long after the field has had its values", Scope)
+line = Model("line", "a projection is first evaluated long after the field's values are interned", Scope)
 
 
 @line.initial
@@ -92,11 +92,11 @@ def wait(s: Line) -> None:
 
 @line.transition()
 def sigh(s: Line) -> None:
-    """The same situations once more, when what was learned of them can be remembered."""
+    """Revisits the same rows after their evaluations have become cacheable."""
     s.has_sighed = True
 
 
-def test_views_that_are_not_known_yet() -> None:
+def test_rows_with_unevaluated_projections_get_distinct_classes() -> None:
     assert agree(line, Scope(3)).distinct_states == 2 * (1 + 5 * 40 + 2 * 13)
 
 
@@ -123,6 +123,6 @@ def turn(s: Dial, wheel: str) -> None:
 
 
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-def test_rows_outgrow_two_bytes_while_workers_make_them(workers: int, store: str) -> None:
+def test_row_ids_widen_past_16_bits_during_a_parallel_search(workers: int, store: str) -> None:
     result = native(dial, Scope(), workers=workers, store=store)
     assert (result.distinct_states, result.generated_states, result.depth) == (100_000, 500_001, 46)

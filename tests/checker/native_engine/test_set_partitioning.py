@@ -1,4 +1,4 @@
-"""Sets that grow: the native engine holds them in several fields, and finds the same."""
+"""Splitting a growing set or dict over several fields does not change results, and keeps misses rare."""
 
 from __future__ import annotations
 
@@ -32,9 +32,9 @@ pytestmark = needs_core
 
 
 @dataclass(frozen=True)
-class Rooms:
-    ids: int = option(3, "those who speak")
-    words: int = option(4, "things to say")
+class TalkScope:
+    ids: int = option(3, "the number of speakers")
+    words: int = option(4, "the number of words")
 
 
 @dataclass
@@ -43,71 +43,75 @@ class Talk:
     heard: dict[Id, SetOf[tuple[Id, int]]] = field(default_factory=dict)
 
 
-def speakers(scope: Rooms) -> tuple[Id, ...]:
+def speakers(scope: TalkScope) -> tuple[Id, ...]:
     return tuple(Id(f"i{number}") for number in range(scope.ids))
 
 
-talk = Model[Rooms]("talk", "Everybody says one thing after the other, and hears what was said.", Rooms)
+talk = Model[TalkScope](
+    "talk", "Each speaker says the words in order and hears the others' last word.", TalkScope
+)
 talk.identities(speakers)
 
 
 @talk.initial
-def quiet(scope: Rooms) -> Talk:
-    return Talk(heard={one: SetOf() for one in speakers(scope)})
+def quiet(scope: TalkScope) -> Talk:
+    return Talk(heard={speaker: SetOf() for speaker in speakers(scope)})
 
 
-def sentences(scope: Rooms) -> list[tuple[Id, int]]:
-    return [(one, word) for one in speakers(scope) for word in range(scope.words)]
+def sentences(scope: TalkScope) -> list[tuple[Id, int]]:
+    return [(speaker, word) for speaker in speakers(scope) for word in range(scope.words)]
 
 
 @talk.transition(over=sentences)
-def say(s: Talk, one: Id, word: int) -> None:
-    require((one, word) not in s.said)
-    require(word == 0 or (one, word - 1) in s.said)
-    s.said.add((one, word))
+def say(s: Talk, speaker: Id, word: int) -> None:
+    require((speaker, word) not in s.said)
+    require(word == 0 or (speaker, word - 1) in s.said)
+    s.said.add((speaker, word))
 
 
-@talk.transition(over=lambda scope: [(one, other) for one in speakers(scope) for other in speakers(scope)])
-def hear_the_last(s: Talk, one: Id, other: Id) -> None:
+@talk.transition(
+    over=lambda scope: [(speaker, other) for speaker in speakers(scope) for other in speakers(scope)]
+)
+def hear_the_last(s: Talk, speaker: Id, other: Id) -> None:
     require((other, 3) in s.said)
-    s.heard[one].add((other, 3))
+    s.heard[speaker].add((other, 3))
 
 
 @talk.transition(over=speakers)
-def forget(s: Talk, one: Id) -> None:
-    require((one, 3) in s.heard[one])
-    s.heard[one].value = frozenset()
+def forget(s: Talk, speaker: Id) -> None:
+    require((speaker, 3) in s.heard[speaker])
+    s.heard[speaker].value = frozenset()
 
 
 @talk.invariant(over=sentences)
-def in_order(s: Talk, one: Id, word: int) -> bool:
-    return word == 0 or (one, word) not in s.said or (one, word - 1) in s.said
+def in_order(s: Talk, speaker: Id, word: int) -> bool:
+    return word == 0 or (speaker, word) not in s.said or (speaker, word - 1) in s.said
 
 
 @talk.invariant()
 def not_all_is_said(s: Talk) -> bool:
-    """False in the end, and reads the whole set."""
+    """Reads the whole set, and is violated once every word has been said."""
     return len(s.said.value) < 12
 
 
-def without_choice(result: CheckResult) -> dict[str, Any]:
-    """The facts that both engines agree on: of several violating states on a level, either may show another."""
-    found = facts(result)
-    found["counterexample"] = found["counterexample"] and len(found["counterexample"].steps)
-    found["witness"] = found["witness"] and len(found["witness"].steps)
-    return found
+def comparable_facts(result: CheckResult) -> dict[str, Any]:
+    """Return the facts with traces reduced to their lengths; the engines may report different states of a level."""
+    actual = facts(result)
+    actual["counterexample"] = actual["counterexample"] and len(actual["counterexample"].steps)
+    actual["witness"] = actual["witness"] and len(actual["witness"].steps)
+    return actual
 
 
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-def test_a_set_with_many_members(workers: int, store: str) -> None:
+def test_engines_agree_on_a_set_with_many_members(workers: int, store: str) -> None:
     scope = talk.scope(ids=3)
-    plain = interpreted(talk, scope)
-    found = native(talk, scope, workers=workers, store=store)
-    assert plain.distinct_states > 500
-    assert without_choice(found) == without_choice(plain)
+    expected = interpreted(talk, scope)
+    actual = native(talk, scope, workers=workers, store=store)
+    assert expected.distinct_states > 500
+    assert comparable_facts(actual) == comparable_facts(expected)
 
 
-def test_a_set_costs_an_evaluation_for_a_member_and_not_for_a_value() -> None:
+def test_misses_grow_with_set_members_not_set_values() -> None:
     few, many = (native(talk, talk.scope(ids=4), limits=Limits(depth=depth)) for depth in (9, 12))
     assert many.distinct_states > 3 * few.distinct_states
     assert many.evaluations < 1.5 * few.evaluations
@@ -121,19 +125,19 @@ def test_symmetry_counts_the_same_orbits() -> None:
     assert orbits.distinct_states < whole.distinct_states / 4
 
 
-def test_a_search_is_taken_up_again(tmp_path: Path) -> None:
+def test_resumes_with_partitioned_sets(tmp_path: Path) -> None:
     scope, path = talk.scope(ids=3), tmp_path / "checkpoint"
     whole = native(talk, scope)
     native(talk, scope, checkpoint=path, limits=Limits(states=whole.distinct_states // 2))
     assert facts(native(talk, scope, resume=path)) == facts(whole)
 
 
-def test_what_was_learned_serves_again() -> None:
+def test_repeated_check_with_the_cache_gives_the_same_result() -> None:
     first, second = (check(talk, talk.scope(ids=3), Options(), engine="native") for _ in range(2))
     assert facts(first) == facts(second)
 
 
-def test_random_walks_are_the_same() -> None:
+def test_simulation_is_the_same_in_both_engines() -> None:
     walks = Simulation(seed=7, walks=50, length=40)
     results = [
         simulate(talk, talk.scope(ids=3), walks, Options(cache=False), engine=engine)
@@ -150,14 +154,17 @@ def test_random_walks_are_the_same() -> None:
     suppress_health_check=list(HealthCheck),
 )
 @given(programs())
-def test_random_protocols_with_every_set_divided(program: Program) -> None:
+def test_engines_agree_on_random_protocols_with_one_member_per_part(program: Program) -> None:
     model, scope = build(program), Scope(program.nodes)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(SetOf, "room", 1)
         limits = bounded(model, scope, 300)
-        plain = without_choice(interpreted(model, scope, limits=limits))
+        expected = comparable_facts(interpreted(model, scope, limits=limits))
         for workers, store in ((1, "fingerprint"), (2, "exact")):
-            assert without_choice(native(model, scope, workers=workers, store=store, limits=limits)) == plain
+            assert (
+                comparable_facts(native(model, scope, workers=workers, store=store, limits=limits))
+                == expected
+            )
 
 
 @dataclass
@@ -171,21 +178,23 @@ class Journal:
     entries: dict[int, Entry] = field(default_factory=dict)
 
 
-journal = Model[Rooms](
-    "journal", "Entries come, are finished, and go: a dict whose keys are not there at first.", Rooms
+journal = Model[TalkScope](
+    "journal", "Entries are added, finished and removed in a dict that starts empty.", TalkScope
 )
 journal.identities(speakers)
 
 
 @journal.initial
-def empty(scope: Rooms) -> Journal:
+def empty(scope: TalkScope) -> Journal:
     return Journal()
 
 
-@journal.transition(over=lambda scope: [(one, at) for one in speakers(scope) for at in range(scope.words)])
-def write(s: Journal, one: Id, at: int) -> None:
+@journal.transition(
+    over=lambda scope: [(speaker, at) for speaker in speakers(scope) for at in range(scope.words)]
+)
+def write(s: Journal, speaker: Id, at: int) -> None:
     require(at not in s.entries)
-    s.entries[at] = Entry(one)
+    s.entries[at] = Entry(speaker)
 
 
 @journal.transition(over=lambda scope: range(scope.words))
@@ -207,18 +216,18 @@ def in_place(s: Journal) -> bool:
     return list(s.entries) == sorted(s.entries) and len(s.entries) == sum(1 for _ in s.entries.values())
 
 
-def test_a_dict_that_grows() -> None:
+def test_engines_agree_on_a_growing_dict() -> None:
     scope = journal.scope(ids=2, words=4)
-    plain = interpreted(journal, scope)
-    assert plain.verdict == "holds"
-    assert plain.distinct_states == 5**4
+    expected = interpreted(journal, scope)
+    assert expected.verdict == "holds"
+    assert expected.distinct_states == 5**4
     for workers, store in CONFIGURATIONS:
-        assert facts(native(journal, scope, workers=workers, store=store)) == facts(plain)
+        assert facts(native(journal, scope, workers=workers, store=store)) == facts(expected)
     orbits = native(journal, scope, symmetry=True)
-    assert orbits.symmetric_states == plain.distinct_states
+    assert orbits.symmetric_states == expected.distinct_states
 
 
-def test_a_dict_costs_an_evaluation_for_a_key_and_not_for_a_value(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_misses_grow_with_dict_keys_not_dict_values(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delitem(journal.properties, "in_place")
     few, many = (native(journal, journal.scope(ids=2, words=words)) for words in (4, 8))
     assert (few.distinct_states, many.distinct_states) == (5**4, 5**8)
@@ -248,25 +257,25 @@ class Post:
     letters: SetOf[Ask | Answer] = field(default_factory=SetOf)
 
 
-post = Model[Rooms]("post", "Two kinds of letters, each gone through without the other.", Rooms)
+post = Model[TalkScope]("post", "Two message classes in one set, each read without the other.", TalkScope)
 post.identities(speakers)
 
 
 @post.initial
-def no_letters(scope: Rooms) -> Post:
+def no_letters(scope: TalkScope) -> Post:
     return Post()
 
 
 @post.transition(over=sentences)
-def ask(s: Post, one: Id, word: int) -> None:
-    s.letters.add(Ask(one, word))
+def ask(s: Post, speaker: Id, word: int) -> None:
+    s.letters.add(Ask(speaker, word))
 
 
 @post.transition(over=speakers)
-def answer(s: Post, one: Id) -> None:
-    """Two ask for the first word, and anybody answers."""
+def answer(s: Post, speaker: Id) -> None:
+    """Anyone may answer once two speakers have asked for the first word."""
     require(len(s.letters.of(Ask, word=0)) > 1)
-    s.letters.add(Answer(one, 0))
+    s.letters.add(Answer(speaker, 0))
 
 
 @post.invariant()
@@ -277,11 +286,11 @@ def answers_are_about_the_first_word(s: Post) -> bool:
 @pytest.mark.slow
 def test_members_of_a_class_are_read_without_the_others() -> None:
     scope = post.scope(ids=3, words=3)
-    plain = interpreted(post, scope)
-    assert plain.distinct_states == 2**9 + 4 * 2**6 * 7
+    expected = interpreted(post, scope)
+    assert expected.distinct_states == 2**9 + 4 * 2**6 * 7
     for workers, store in CONFIGURATIONS:
-        assert facts(native(post, scope, workers=workers, store=store)) == facts(plain)
-    assert native(post, scope, symmetry=True).symmetric_states == plain.distinct_states
+        assert facts(native(post, scope, workers=workers, store=store)) == facts(expected)
+    assert native(post, scope, symmetry=True).symmetric_states == expected.distinct_states
     many = native(post, post.scope(ids=3, words=5))
-    assert many.distinct_states == 64 * plain.distinct_states
+    assert many.distinct_states == 64 * expected.distinct_states
     assert many.evaluations < many.distinct_states / 20

@@ -1,4 +1,4 @@
-"""Fingerprints and exact keys: the same count, and what may be said of the first."""
+"""The fingerprint store and the exact store count the same states; only the former has a collision bound."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ ROOT = Path(__file__).parents[3]
         (protocols.odometer, 4),
     ],
 )
-def test_both_stores_find_the_same(model: Model[Any], size: int) -> None:
+def test_both_stores_give_the_same_result(model: Model[Any], size: int) -> None:
     fingerprint, exact = (native(model, model.scope(size), store=store) for store in STORES)
     assert facts(fingerprint) == facts(exact)
     n = fingerprint.distinct_states
@@ -43,7 +43,7 @@ def test_both_stores_find_the_same(model: Model[Any], size: int) -> None:
 
 @dataclass(frozen=True)
 class Scope:
-    most: int = option(2, "how far to count")
+    maximum: int = option(2, "the largest count")
 
 
 @dataclass
@@ -58,7 +58,7 @@ KEYS: tuple[Any, ...] = (1, "1", Id("1"), (1,), ("1",), b"1", None, "None", "a.b
 
 @pytest.mark.parametrize("store", STORES)
 def test_keys_that_look_alike_are_different_fields(store: str) -> None:
-    """A fingerprint says which field holds what; fields that people cannot tell apart must not be exchanged."""
+    """A fingerprint covers each field's path, so keys that print alike must hash differently."""
     model = Model("lookalikes", "counters with odd names", Scope)
 
     @model.initial
@@ -67,12 +67,12 @@ def test_keys_that_look_alike_are_different_fields(store: str) -> None:
 
     @model.transition(over=lambda scope: [(key,) for key in KEYS])
     def count(s: Families, key: Any) -> None:
-        require(sum(s.plain.values()) < s.scope.most)
+        require(sum(s.plain.values()) < s.scope.maximum)
         s.plain[key] += 1
 
     @model.transition(over=lambda scope: [("a", "b"), ("a.b", "c")])
     def count_below(s: Families, key: Any, below: Any) -> None:
-        require(s.nested[key][below] < s.scope.most)
+        require(s.nested[key][below] < s.scope.maximum)
         s.nested[key][below] += 1
 
     n = len(KEYS)
@@ -80,8 +80,8 @@ def test_keys_that_look_alike_are_different_fields(store: str) -> None:
 
 
 @pytest.mark.parametrize("store", STORES)
-def test_a_state_of_very_many_blocks(store: str) -> None:
-    """Exact keys of several words; the levels are those of subsets by size."""
+def test_counts_states_with_150_blocks(store: str) -> None:
+    """The exact keys span several words. Level k holds the subsets with k - 1 members."""
     model = Model("subsets", "members of a set, two at most", Scope)
 
     @dataclass
@@ -107,7 +107,7 @@ def test_a_state_of_very_many_blocks(store: str) -> None:
     assert native(model, Scope(), store=store).states_by_depth == (1, 150, 150 * 149 // 2)
 
 
-# -- a state of many blocks, which take their values late --
+# A state with many blocks, most of which get new rows late in the search.
 
 
 @dataclass
@@ -150,7 +150,7 @@ def go_on(s: Stairs) -> None:
     s.at = (s.at + 1) % 100
 
 
-LITTLE_MEMORY = """
+LIMITED_MEMORY_SCRIPT = """
 import resource, sys
 from tests.checker.agreement import native
 from tests.checker.native_engine.test_visited_set import Scope, stairs
@@ -164,17 +164,17 @@ print(result.verdict, result.distinct_states, result.generated_states, result.de
 @pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 @pytest.mark.parametrize("store", STORES)
-def test_keys_are_laid_out_anew_when_a_block_outgrows_its_bits(store: str, workers: int) -> None:
-    """In a process of its own that may not take all memory, as it once did."""
-    done = subprocess.run(
-        [sys.executable, "-c", LITTLE_MEMORY, store, str(workers)],
+def test_keys_are_repacked_when_a_block_outgrows_its_bits(store: str, workers: int) -> None:
+    """Runs in a subprocess with limited address space, because a defect in repacking can exhaust memory."""
+    process = subprocess.run(
+        [sys.executable, "-c", LIMITED_MEMORY_SCRIPT, store, str(workers)],
         capture_output=True,
         text=True,
         check=True,
         cwd=ROOT,
         env={**os.environ, "PYTHONPATH": ":".join([str(ROOT), *sys.path])},
     )
-    verdict, states, generated, depth, per_state = done.stdout.split()
+    verdict, states, generated, depth, per_state = process.stdout.split()
     n = 100 * 10 * 10 * 6
     assert (verdict, int(states), int(generated)) == ("holds", n, 3 * n + 1)
     assert int(depth) > 600

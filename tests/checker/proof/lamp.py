@@ -1,4 +1,4 @@
-"""A small theory for tests: lamps in a row, of which none is lit behind an unlit one."""
+"""A small theory for tests: a row of lamps, in which a lamp is lit only if all earlier ones are."""
 
 from __future__ import annotations
 

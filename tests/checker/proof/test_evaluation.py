@@ -1,4 +1,4 @@
-"""Compiled formulas against the plainest evaluation there is."""
+"""Compiled formulas agree with a naive recursive evaluator."""
 
 from __future__ import annotations
 
@@ -30,31 +30,34 @@ from zabcheck.model.abstract import THEORY, ensemble
 if TYPE_CHECKING:
     from zabcheck.checker.proof.theory import NamedFormula
 
-Values = dict[Variable, int]
+Bindings = dict[Variable, int]
 
 
-def value(term: Term, structure: Structure, values: Values) -> int:
+def evaluate_term(term: Term, structure: Structure, bindings: Bindings) -> int:
     match term:
         case Variable():
-            return values[term]
+            return bindings[term]
         case Apply(function, arguments):
             return structure.domain.functions[function.name][
-                tuple(value(a, structure, values) for a in arguments)
+                tuple(evaluate_term(a, structure, bindings) for a in arguments)
             ]
     raise TypeError(term)
 
 
-def is_true(formula: Formula, structure: Structure, values: Values) -> bool:
+def is_true(formula: Formula, structure: Structure, bindings: Bindings) -> bool:
     def sub(part: Formula) -> bool:
-        return is_true(part, structure, values)
+        return is_true(part, structure, bindings)
 
     match formula:
         case Atom(relation, arguments):
-            return tuple(value(a, structure, values) for a in arguments) in structure.relations[relation.name]
+            return (
+                tuple(evaluate_term(a, structure, bindings) for a in arguments)
+                in structure.relations[relation.name]
+            )
         case Equal(left, right):
-            return value(left, structure, values) == value(right, structure, values)
+            return evaluate_term(left, structure, bindings) == evaluate_term(right, structure, bindings)
         case AtMost(left, right):
-            return value(left, structure, values) <= value(right, structure, values)
+            return evaluate_term(left, structure, bindings) <= evaluate_term(right, structure, bindings)
         case Not(body):
             return not sub(body)
         case And(parts):
@@ -68,20 +71,20 @@ def is_true(formula: Formula, structure: Structure, values: Values) -> bool:
         case Quantified(universal, variables, body):
             ranges = structure.domain.ranges()
             rows = product(*(ranges[v.sort.name] for v in variables))
-            every = (
-                is_true(body, structure, values | dict(zip(variables, row, strict=True))) for row in rows
+            results = (
+                is_true(body, structure, bindings | dict(zip(variables, row, strict=True))) for row in rows
             )
-            return all(every) if universal else any(every)
+            return all(results) if universal else any(results)
     raise TypeError(formula)
 
 
-def scattered(random: Random, share: float) -> Structure:
-    """Relations with random tuples."""
+def make_random_structure(random: Random, density: float) -> Structure:
+    """Return a structure in which each tuple is in its relation with probability ``density``."""
     start = ensemble(THEORY, ("A", "B"), epochs=2, counter=1)
     ranges = start.domain.ranges()
     relations: dict[str, Any] = {
         r.name: frozenset(
-            row for row in product(*(ranges[s.name] for s in r.domain)) if random.random() < share
+            row for row in product(*(ranges[s.name] for s in r.domain)) if random.random() < density
         )
         for r in THEORY.relations
     }
@@ -89,14 +92,14 @@ def scattered(random: Random, share: float) -> Structure:
 
 
 @pytest.mark.parametrize("claim", [*THEORY.invariant, *THEORY.safety], ids=lambda claim: claim.name)
-def test_every_formula(claim: NamedFormula) -> None:
+def test_compiled_claim_matches_naive_evaluation(claim: NamedFormula) -> None:
     random = Random(claim.name)
-    for share in (0.02, 0.1, 0.3, 0.6, 0.9, 0.98):
-        structure = scattered(random, share)
+    for density in (0.02, 0.1, 0.3, 0.6, 0.9, 0.98):
+        structure = make_random_structure(random, density)
         expected = is_true(claim.formula, structure, {})
         assert structure.holds(claim.formula) == expected
-        found = compile_witness_search(claim.formula)(
+        witness = compile_witness_search(claim.formula)(
             structure.relations, structure.domain.functions, structure.domain.ranges()
         )
         if isinstance(claim.formula, Quantified):
-            assert (found is None) == expected
+            assert (witness is None) == expected

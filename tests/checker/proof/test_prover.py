@@ -1,4 +1,4 @@
-"""Proved, refuted or unknown: and unknown is never proved."""
+"""The prover's verdicts: proved, refuted with a minimal counterexample, or unknown, which never counts as proved."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from zabcheck.checker.proof.finite_model import (
     run_script,
 )
 from zabcheck.checker.proof.prover import SolverLimits, prove
-from zabcheck.checker.proof.result import ProofResult
+from zabcheck.checker.proof.result import RESOURCE_LIMIT, TIMEOUT, ProofResult
 from zabcheck.checker.proof.theory import TransitionBuilder
 
 if TYPE_CHECKING:
@@ -26,27 +26,27 @@ if TYPE_CHECKING:
 LAMPS = Domain({"lamp": ("0", "1", "2")}, {})
 
 
-def test_a_proof() -> None:
+def test_proves_an_inductive_invariant() -> None:
     result = prove(THEORY)
     assert (result.verdict, result.counts, result.total) == ("proved", {"proved": 8}, 8)
     assert result.refutation is None
 
 
-def test_the_smallest_counterexample_to_induction() -> None:
+def test_reports_a_minimal_counterexample_to_induction() -> None:
     result = prove(CARELESS.apply(THEORY))
     assert result.verdict == "refuted"
     assert {j.claim for j in result.judged if j.verdict == "refuted"} == {"no-gap"}
-    found = result.refutation
-    assert found is not None
-    assert (found.step, found.individuals, found.false_for) == (
+    refutation = result.refutation
+    assert refutation is not None
+    assert (refutation.step, refutation.individuals, refutation.false_for) == (
         "light(lamp1)",
         {"lamp": ("lamp0", "lamp1")},
         ("x = lamp0", "y = lamp1"),
     )
-    assert (set(found.before["lit"]), set(found.after["lit"])) == (set(), {("lamp1",)})
+    assert (set(refutation.before["lit"]), set(refutation.after["lit"])) == (set(), {("lamp1",)})
 
 
-def test_some_obligations() -> None:
+def test_selects_obligations_by_stage_or_claim(golden) -> None:
     result = prove(THEORY, ("darken", "light/no-gap", "Touched"))
     assert [(j.stage, j.claim) for j in result.judged] == [
         ("light", "no-gap"),
@@ -54,18 +54,19 @@ def test_some_obligations() -> None:
         ("darken", "lit-touched"),
         ("safety", "Touched"),
     ]
-    with pytest.raises(UsageError, match="no obligation is called nothing: name a stage"):
+    with pytest.raises(UsageError) as error:
         prove(THEORY, ("nothing",))
+    golden(error.value)
 
 
-def test_a_bound_on_the_first_sort() -> None:
+def test_server_bound_limits_the_first_sort() -> None:
     theory = CARELESS.apply(THEORY)
-    assert prove(theory, effort=SolverLimits(servers=1)).verdict == "proved"
-    assert prove(theory, effort=SolverLimits(servers=2)).verdict == "refuted"
+    assert prove(theory, (), SolverLimits(servers=1)).verdict == "proved"
+    assert prove(theory, (), SolverLimits(servers=2)).verdict == "refuted"
 
 
 @pytest.mark.parametrize("error", [z3.Z3Exception("out of memory"), None])
-def test_what_z3_does_not_decide_is_unknown(monkeypatch: pytest.MonkeyPatch, error: Exception | None) -> None:
+def test_solver_failure_is_unknown(monkeypatch: pytest.MonkeyPatch, error: Exception | None) -> None:
     def check(_: z3.Solver) -> object:
         if error:
             raise error
@@ -81,15 +82,15 @@ def test_what_z3_does_not_decide_is_unknown(monkeypatch: pytest.MonkeyPatch, err
 @pytest.mark.parametrize("rlimit", [1, 50])
 def test_an_exhausted_resource_limit_is_unknown(rlimit: int) -> None:
     result = prove(THEORY, ("light/no-gap",), SolverLimits(rlimit=rlimit))
-    assert [(j.verdict, j.reason) for j in result.judged] == [("unknown", "resource limit")]
+    assert [(j.verdict, j.reason) for j in result.judged] == [("unknown", RESOURCE_LIMIT)]
 
 
 @pytest.mark.parametrize(
-    ("effort", "limits"),
+    ("solver_limits", "limits"),
     [(SolverLimits(), {"rlimit": 10_000_000}), (SolverLimits(seconds=500), {"timeout": 100_000})],
 )
 def test_only_an_explicit_time_limit_sets_a_timeout(
-    monkeypatch: pytest.MonkeyPatch, effort: SolverLimits, limits: dict[str, int]
+    monkeypatch: pytest.MonkeyPatch, solver_limits: SolverLimits, limits: dict[str, int]
 ) -> None:
     options: dict[object, object] = {}
     set_options = z3.Solver.set
@@ -100,17 +101,17 @@ def test_only_an_explicit_time_limit_sets_a_timeout(
 
     monkeypatch.setattr(z3.Solver, "set", record)
     # A refutation also covers the calls that minimize the counterexample.
-    assert prove(CARELESS.apply(THEORY), ("light/no-gap",), effort).refutation
+    assert prove(CARELESS.apply(THEORY), ("light/no-gap",), solver_limits).refutation
     assert {name: options[name] for name in ("rlimit", "timeout") if name in options} == limits
 
 
 def test_a_timeout_is_not_an_interruption(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(z3.Solver, "check", lambda _: z3.unknown)
     monkeypatch.setattr(z3.Solver, "reason_unknown", lambda _: "canceled")
-    assert [j.reason for j in prove(THEORY, ("safety",), SolverLimits(seconds=1)).judged] == ["timeout"]
+    assert [j.reason for j in prove(THEORY, ("safety",), SolverLimits(seconds=1)).judged] == [TIMEOUT]
 
 
-def test_what_an_interruption_leaves_is_unknown() -> None:
+def test_obligations_after_an_interruption_are_unknown() -> None:
     seen: list[ObligationResult] = []
 
     def listener(judged: ObligationResult) -> None:
@@ -122,31 +123,33 @@ def test_what_an_interruption_leaves_is_unknown() -> None:
     assert (result.verdict, result.counts) == ("unknown", {"proved": 3, "unknown": 5})
 
 
-def test_nothing_is_no_proof() -> None:
+def test_empty_result_is_unknown() -> None:
     assert ProofResult("t", "", (), 0, 0.0).verdict == "unknown"
 
 
-def test_a_run() -> None:
+def test_script_applies_steps_and_rejects_invalid_ones(golden) -> None:
     start = build_initial_structure(THEORY, LAMPS, {})
     run = run_script(THEORY, start, [("light", "0"), ("light", "1"), ("darken", "1")])
     assert [sorted(m.structure.relations["lit"]) for m in run] == [[(0,)], [(0,), (1,)], [(0,)]]
-    with pytest.raises(UsageError, match=r"step 1, light\(2\), is not enabled: those before are lit"):
-        run_script(THEORY, start, [("light", "2")])
-    with pytest.raises(UsageError, match="light: no lamp is called 7; there are 0, 1, 2"):
-        run_script(THEORY, start, [("light", "7")])
+    for invalid_step in (("light", "2"), ("light", "7")):
+        with pytest.raises(UsageError) as error:
+            run_script(THEORY, start, [invalid_step])
+        golden(error.value)
 
 
-def test_a_run_of_a_mutant() -> None:
+def test_replay_of_a_mutant_reports_the_violated_assertion() -> None:
     replay = replay_until_violation(
         CARELESS.apply(THEORY), build_initial_structure(THEORY, LAMPS, {}), CARELESS.script
     )
     assert (replay.steps, replay.violated) == (("light(1)", "light(0)"), ("NoneBehind",))
 
 
-def test_mistakes_in_a_theory_are_found() -> None:
-    with pytest.raises(TypeError, match=r"lit takes \(lamp\), not \(lamp, lamp\)"):
+def test_rejects_wrong_sorts_and_double_updates(golden) -> None:
+    with pytest.raises(TypeError) as error:
         lit(x, x)
+    golden(error.value)
     step = TransitionBuilder((x,))
     step.insert(lit, x)
-    with pytest.raises(TypeError, match="lit is changed twice"):
+    with pytest.raises(TypeError) as error:
         step.insert(lit, x)
+    golden(error.value)

@@ -1,4 +1,4 @@
-"""z3's answers about quorum systems, held against a search through all sets."""
+"""The SMT analysis of quorum systems agrees with an enumeration of all subsets."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def majority(inside: Mapping[int, Any]) -> Any:
 
 
 def at_least_half(inside: Mapping[int, Any]) -> Any:
-    """The mutant of every textbook."""
+    """Accept half of the members, the classic off-by-one error in a majority."""
     return sum(inside.values()) >= len(inside) // 2
 
 
@@ -38,78 +38,78 @@ def subsets(members: Set) -> list[Set]:
 @pytest.mark.slow
 @settings(max_examples=60)
 @given(st.lists(st.integers(-2, 4), min_size=1, max_size=5).map(tuple), st.integers(-1, 8))
-def test_all_sets_agree(weights: tuple[int, ...], least: int) -> None:
+def test_analysis_matches_brute_force(weights: tuple[int, ...], least: int) -> None:
     members = frozenset(range(len(weights)))
     quorums = {s for s in subsets(members) if sum(weights[i] for i in s) > least}
-    found = analyse_quorum_system(members, threshold(weights, least))
+    analysis = analyse_quorum_system(members, threshold(weights, least))
     disjoint = any(not one & other for one in quorums for other in quorums)
-    assert found.verdict == ("violated" if disjoint or not quorums else "holds")
-    assert (found.disjoint is not None) == disjoint
-    if found.disjoint:
-        one, other = found.disjoint
+    assert analysis.verdict == ("violated" if disjoint or not quorums else "holds")
+    assert (analysis.disjoint is not None) == disjoint
+    if analysis.disjoint:
+        one, other = analysis.disjoint
         assert {one, other} <= quorums
         assert not one & other
-    if found.smallest is None:
+    if analysis.smallest is None:
         assert not quorums
     else:
-        assert found.smallest in quorums
-        assert len(found.smallest) == min(map(len, quorums))
+        assert analysis.smallest in quorums
+        assert len(analysis.smallest) == min(map(len, quorums))
     stopping = [s for s in subsets(members) if not any(q <= members - s for q in quorums)]
     minimal = [s for s in stopping if not any(other < s for other in stopping)]
-    assert sorted(map(sorted, found.losses)) == sorted(map(sorted, minimal))
-    assert found.losses_complete
-    assert [len(loss) for loss in found.losses] == sorted(len(loss) for loss in found.losses)
+    assert sorted(map(sorted, analysis.losses)) == sorted(map(sorted, minimal))
+    assert analysis.losses_complete
+    assert [len(loss) for loss in analysis.losses] == sorted(len(loss) for loss in analysis.losses)
 
 
-def test_a_mutant_is_refuted() -> None:
-    found = analyse_quorum_system(range(1, 5), at_least_half)
-    assert found.verdict == "violated"
-    assert found.disjoint is not None
-    one, other = found.disjoint
+def test_finds_disjoint_halves() -> None:
+    analysis = analyse_quorum_system(range(1, 5), at_least_half)
+    assert analysis.verdict == "violated"
+    assert analysis.disjoint is not None
+    one, other = analysis.disjoint
     assert (len(one), len(other), len(one | other)) == (2, 2, 4)
     assert analyse_quorum_system(range(1, 5), majority).verdict == "holds"
 
 
-def test_no_quorum_at_all() -> None:
-    found = analyse_quorum_system(range(3), lambda _: False)
-    assert (found.verdict, found.disjoint, found.smallest) == ("violated", None, None)
-    assert found.losses == (frozenset(),)
+def test_system_without_a_quorum_is_violated() -> None:
+    analysis = analyse_quorum_system(range(3), lambda _: False)
+    assert (analysis.verdict, analysis.disjoint, analysis.smallest) == ("violated", None, None)
+    assert analysis.losses == (frozenset(),)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("members", [31, 51])
-def test_many_members(members: int) -> None:
-    """31 is where z3's default solver turns numbers into bits and does not come back."""
-    found = analyse_quorum_system(range(members), majority, seconds=60)
-    assert (found.verdict, found.reason) == ("holds", "")
-    assert found.smallest is not None
-    assert len(found.smallest) == members // 2 + 1
-    assert len(found.losses) == MAX_LOSSES
-    assert not found.losses_complete
-    assert {len(loss) for loss in found.losses} == {members // 2 + 1}
+def test_decides_large_majority_systems(members: int) -> None:
+    """With 31 members, z3's default solver bit-blasts the problem and does not finish."""
+    analysis = analyse_quorum_system(range(members), majority, seconds=60)
+    assert (analysis.verdict, analysis.reason) == ("holds", "")
+    assert analysis.smallest is not None
+    assert len(analysis.smallest) == members // 2 + 1
+    assert len(analysis.losses) == MAX_LOSSES
+    assert not analysis.losses_complete
+    assert {len(loss) for loss in analysis.losses} == {members // 2 + 1}
 
 
-def test_no_time() -> None:
-    found = analyse_quorum_system(range(5), majority, seconds=1e-9)
-    assert (found.verdict, found.reason) == ("incomplete", "the time limit was reached")
+def test_expired_deadline_gives_an_incomplete_verdict() -> None:
+    analysis = analyse_quorum_system(range(5), majority, seconds=1e-9)
+    assert (analysis.verdict, analysis.reason) == ("incomplete", "the time limit was reached")
 
 
-def test_what_is_left_undecided_does_not_undo_the_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_giving_up_on_losses_keeps_the_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     def losses(_: object) -> Any:
         yield frozenset({1, 2})
-        raise quorum_intersection._UndecidedError("enough")  # noqa: SLF001 - what z3 would bring about
+        raise quorum_intersection._UndecidedError("enough")  # noqa: SLF001 - simulates z3 giving up
 
     monkeypatch.setattr(quorum_intersection._QuorumSolver, "find_minimal_losses", losses)  # noqa: SLF001 - as above
-    found = analyse_quorum_system(range(3), majority)
-    assert (found.verdict, found.reason, found.losses_complete) == ("holds", "enough", False)
-    assert found.losses == (frozenset({1, 2}),)
+    analysis = analyse_quorum_system(range(3), majority)
+    assert (analysis.verdict, analysis.reason, analysis.losses_complete) == ("holds", "enough", False)
+    assert analysis.losses == (frozenset({1, 2}),)
 
 
-def test_what_z3_finds_is_looked_at_again() -> None:
-    """A predicate that says one thing to z3 and another in plain numbers is a defect, not a verdict."""
+def test_quorums_from_z3_are_confirmed_concretely() -> None:
+    """A predicate that differs between z3 terms and numbers must raise rather than yield a verdict."""
 
-    def two_faced(inside: Mapping[int, Any]) -> Any:
+    def inconsistent(inside: Mapping[int, Any]) -> Any:
         return not all(isinstance(term, int) for term in inside.values())
 
     with pytest.raises(AssertionError, match="z3 takes"):
-        analyse_quorum_system(range(2), two_faced)
+        analyse_quorum_system(range(2), inconsistent)
