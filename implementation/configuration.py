@@ -1,7 +1,7 @@
-"""The part of ``zoo.cfg`` about one server: folders, clock and clients (``QuorumPeerConfig``).
+"""Parses the per-server settings of ``zoo.cfg``: directories, tick time and client limits (``QuorumPeerConfig``).
 
-`formats.config.zoo_cfg` reads the rest of the ensemble. Unlike ZooKeeper, which listens everywhere if no address is
-given, a server of ours listens to this machine alone.
+`zabcheck.formats.config.zoo_cfg` parses the membership. Without ``clientPortAddress``, ZooKeeper listens on all
+interfaces, whereas this server listens on loopback only.
 """
 
 from __future__ import annotations
@@ -23,30 +23,30 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig, QuorumServer
     from zabcheck.formats.config.java_properties import JavaProperty
 
+# Subdirectory of dataDir and dataLogDir that holds the data files.
 VERSION_DIR = "version-2"
-"""The folder in ``dataDir`` and ``dataLogDir`` for files of this version of the format."""
 
+# Bytes by which a log file is extended ahead of the write position (zookeeper.preAllocSize).
 DEFAULT_PREALLOC_SIZE = 2**26
-"""Bytes by which a log file grows in front of what is written (``zookeeper.preAllocSize``)."""
 
+# Default of zookeeper.snapshotSizeFactor.
 SNAPSHOT_SIZE_FACTOR = 0.33
-"""The size of the log that is sent to a learner, beside that of a snapshot (``zookeeper.snapshotSizeFactor``)."""
 
 
 class SettingsReader:
-    """Values with their defaults."""
+    """Typed access to the properties of one ``zoo.cfg``, with defaults."""
 
     def __init__(self, path: Path, properties: dict[str, JavaProperty]) -> None:
         self.path = path
         self.properties = properties
 
     def get_string(self, key: str, default: str = "") -> str:
-        """A value without the white space around it."""
+        """Return the trimmed value of ``key``."""
         line = self.properties.get(key)
         return line.trimmed if line else default
 
     def get_int(self, key: str, default: int, minimum: int = 0) -> int:
-        """A number that may be left out."""
+        """Return the 32-bit value of ``key``; raise `UsageError` if it is malformed or below ``minimum``."""
         if (line := self.properties.get(key)) is None:
             return default
         number = line.parse_int(line.trimmed, bits=32)
@@ -55,73 +55,76 @@ class SettingsReader:
         return number
 
     def get_ratio(self, key: str, default: float) -> float:
-        """A ratio that may be left out; ``default`` instead of more than 1, as ``ZKDatabase`` has it."""
+        """Return the float value of ``key``, or ``default`` if it is unset or exceeds 1, as ``ZKDatabase`` does."""
         if (line := self.properties.get(key)) is None:
             return default
         try:
-            found = float(line.trimmed)
+            ratio = float(line.trimmed)
         except ValueError:
-            found = math.nan
-        if math.isnan(found):
+            ratio = math.nan
+        if math.isnan(ratio):
             raise line.make_error(f"expected a number, not {line.value!r}")
-        return found if found <= 1 else default
+        return ratio if ratio <= 1 else default
 
-    def get_required_int(self, key: str, remedy: str) -> int:
-        """A number, 1 or more, that ZooKeeper requires."""
+    def get_required_int(self, key: str, hint: str) -> int:
+        """Return the positive value of ``key``; raise `ServerError`, quoting ``hint``, if it is unset."""
         if key not in self.properties:
-            raise ServerError(f"{self.path}: {key} is not set; {remedy}")
+            raise ServerError(f"{self.path}: {key} is not set; {hint}")
         return self.get_int(key, 1, minimum=1)
 
     def get_path(self, key: str) -> Path | None:
-        """A folder, where one is given."""
+        """Return the value of ``key`` as a path, or ``None`` if it is unset or empty."""
         return Path(self.get_string(key)) if self.get_string(key) else None
 
 
 @dataclass(frozen=True)
 class ServerConfiguration:
-    """The configuration of a server; times are milliseconds."""
+    """The parsed ``zoo.cfg`` of one server, standalone or replicated."""
 
     settings: SettingsReader
+    # Holds the snapshots and the epoch files.
     snap_dir: Path
-    """the folder of snapshots and epochs"""
     log_dir: Path
-    """the folder of transaction logs"""
     tick_ms: int
     clients: ClientSettings
+    # Approximate number of transactions between snapshots.
     snap_count: int
-    """transactions between two snapshots, about"""
+    # In bytes.
     prealloc_size: int
+    # Number of snapshots to keep after writing one; None disables purging.
     snap_retain_count: int | None
-    """snapshots to keep when a new one is written; ``None`` keeps all"""
+    # A learner is synchronized from the on-disk log if that is smaller than this fraction of a snapshot. A negative
+    # value disables synchronization from the on-disk log.
     snapshot_size_factor: float
-    """the log on disk is sent to a learner if it is smaller than this part of a snapshot; never if negative"""
+    # None for a standalone server (QuorumPeerConfig.isDistributed).
     ensemble: EnsembleConfig | None
-    """the other servers, unless this one is alone (``QuorumPeerConfig.isDistributed``)"""
 
 
 def read_configuration(path: Path) -> ServerConfiguration:
-    """The configuration of the server at ``path``, or a refusal that names the line."""
+    """Read a ``zoo.cfg`` file; raise `UsageError`, naming the line, if it is invalid."""
     return parse_configuration(path, load_properties(path))
 
 
 def parse_configuration(path: Path, properties: dict[str, JavaProperty]) -> ServerConfiguration:
-    """The configuration of a server with these lines, which need not be in the file yet."""
+    """Build a server's configuration from ``properties``. The file at ``path`` need not exist."""
     check_settings(properties)
     settings = SettingsReader(path, properties)
-    data = settings.get_path("dataDir")
-    if data is None:
+    data_dir = settings.get_path("dataDir")
+    if data_dir is None:
         raise ServerError(f"{path}: dataDir is not set; say where the server keeps its data")
-    tick = settings.get_int("tickTime", 3000)
-    snapshots = data / VERSION_DIR
-    logs = (settings.get_path("dataLogDir") or data) / VERSION_DIR
+    tick_ms = settings.get_int("tickTime", 3000)
+    snap_dir = data_dir / VERSION_DIR
+    log_dir = (settings.get_path("dataLogDir") or data_dir) / VERSION_DIR
     purge = properties.get(PURGE_INTERVAL_KEY)
     ensemble = _parse_ensemble_if_present(path, properties)
     return ServerConfiguration(
         settings=settings,
-        snap_dir=snapshots,
-        log_dir=logs,
-        tick_ms=tick,
-        clients=_parse_client_settings(settings, _find_own_server(ensemble, data), tick, snapshots, logs),
+        snap_dir=snap_dir,
+        log_dir=log_dir,
+        tick_ms=tick_ms,
+        clients=_parse_client_settings(
+            settings, _find_own_server(ensemble, data_dir), tick_ms, snap_dir, log_dir
+        ),
         snap_count=max(2, settings.get_int("snapCount", 100_000)),
         prealloc_size=settings.get_int("preAllocSize", DEFAULT_PREALLOC_SIZE // 1024) * 1024,
         snap_retain_count=max(3, settings.get_int("autopurge.snapRetainCount", 3))
@@ -132,54 +135,55 @@ def parse_configuration(path: Path, properties: dict[str, JavaProperty]) -> Serv
     )
 
 
-def _find_own_server(ensemble: EnsembleConfig | None, data: Path) -> QuorumServer | None:
-    """The line ``server.N`` of the server whose folder this is."""
-    sid = epoch_files.read_long_if_exists(data / epoch_files.MYID) if ensemble else None
+def _find_own_server(ensemble: EnsembleConfig | None, data_dir: Path) -> QuorumServer | None:
+    """Return the ``server.N`` entry that matches the ``myid`` file in ``data_dir``, if any."""
+    sid = epoch_files.read_long_if_exists(data_dir / epoch_files.MYID) if ensemble else None
     servers = (*ensemble.voters, *ensemble.observers) if ensemble else ()
     return next((server for server in servers if server.sid == sid), None)
 
 
 def _parse_client_settings(
-    settings: SettingsReader, own: QuorumServer | None, tick: int, snapshots: Path, logs: Path
+    settings: SettingsReader, own_server: QuorumServer | None, tick_ms: int, snap_dir: Path, log_dir: Path
 ) -> ClientSettings:
+    """Parse the client settings. A client address in the server's own ``server.N`` line takes precedence."""
     port, host = settings.get_int("clientPort", 0), settings.get_string("clientPortAddress")
-    if own and own.client:  # QuorumPeerConfig.setupClientPort
-        there = (own.client[0] or ANY_HOST, own.client[1])
-        if (port and port != there[1]) or host not in ("", ANY_HOST, there[0]):
+    if own_server and own_server.client:  # QuorumPeerConfig.setupClientPort
+        line_address = (own_server.client[0] or ANY_HOST, own_server.client[1])
+        if (port and port != line_address[1]) or host not in ("", ANY_HOST, line_address[0]):
             raise ServerError(
-                f"{settings.path}: clientPort and clientPortAddress are not those in server.{own.sid}; remove them"
+                f"{settings.path}: clientPort and clientPortAddress are not those in server.{own_server.sid}; remove them"
             )
-        host, port = own.client
+        host, port = own_server.client
     if not port:
         raise ServerError(f"{settings.path}: clientPort is not set; say where clients connect")
     if port > 65535:
         raise ServerError(f"{settings.path}: clientPort: there is no port {port}")
-    shortest = settings.get_int("minSessionTimeout", -1, minimum=-1)
-    longest = settings.get_int("maxSessionTimeout", -1, minimum=-1)
-    shortest = 2 * tick if shortest == -1 else shortest
-    longest = 20 * tick if longest == -1 else longest
-    if shortest > longest:
+    min_timeout = settings.get_int("minSessionTimeout", -1, minimum=-1)
+    max_timeout = settings.get_int("maxSessionTimeout", -1, minimum=-1)
+    min_timeout = 2 * tick_ms if min_timeout == -1 else min_timeout
+    max_timeout = 20 * tick_ms if max_timeout == -1 else max_timeout
+    if min_timeout > max_timeout:
         raise ServerError(f"{settings.path}: minSessionTimeout must not be larger than maxSessionTimeout")
-    most = settings.get_int("maxClientCnxns", 60)
-    words = settings.get_string("4lw.commands.whitelist", "srvr")
+    max_connections = settings.get_int("maxClientCnxns", 60)
+    whitelist = settings.get_string("4lw.commands.whitelist", "srvr")
     return ClientSettings(
         host=host or "127.0.0.1",
         port=port,
-        min_session_timeout=shortest,
-        max_session_timeout=longest,
-        max_client_connections=most,
+        min_session_timeout=min_timeout,
+        max_session_timeout=max_timeout,
+        max_client_connections=max_connections,
         max_frame_size=settings.get_int("jute.maxbuffer", DEFAULT_MAX_FRAME_SIZE, minimum=1),
         backlog=settings.get_int("clientPortListenBacklog", 512, minimum=1),
-        command_whitelist=frozenset(word.strip() for word in words.split(",")),
+        command_whitelist=frozenset(word.strip() for word in whitelist.split(",")),
         super_digest=settings.get_string("DigestAuthenticationProvider.superDigest"),
         conf_values={
             "clientPort": str(port),
-            "dataDir": str(snapshots),
-            "dataLogDir": str(logs),
-            "tickTime": str(tick),
-            "maxClientCnxns": str(most),
-            "minSessionTimeout": str(shortest),
-            "maxSessionTimeout": str(longest),
+            "dataDir": str(snap_dir),
+            "dataLogDir": str(log_dir),
+            "tickTime": str(tick_ms),
+            "maxClientCnxns": str(max_connections),
+            "minSessionTimeout": str(min_timeout),
+            "maxSessionTimeout": str(max_timeout),
         },
     )
 
@@ -191,6 +195,6 @@ def _parse_ensemble_if_present(path: Path, properties: dict[str, JavaProperty]) 
 
 
 def _is_standalone(ensemble: EnsembleConfig, properties: dict[str, JavaProperty]) -> bool:
-    """True if a server without others is no ensemble."""
-    alone = properties.get("standaloneEnabled")
-    return len(ensemble.voters) == 1 and (alone is None or alone.parse_bool())
+    """Return whether the configuration has a single voter and ``standaloneEnabled`` is not false."""
+    standalone_enabled = properties.get("standaloneEnabled")
+    return len(ensemble.voters) == 1 and (standalone_enabled is None or standalone_enabled.parse_bool())

@@ -1,4 +1,4 @@
-"""Errors: a server that cannot start or go on, and a request that is refused."""
+"""Fatal server errors and the error codes of client requests."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from zabcheck.checker import UsageError
 
 
 class ServerError(UsageError):
-    """A server does not start, or stops, and says why in one line."""
+    """A failure that prevents a server from starting or continuing. The message is a single line."""
 
 
 class ErrorCode(IntEnum):
-    """``KeeperException.Code``, as far as a server of ours answers with it."""
+    """The subset of ``KeeperException.Code`` that the reference server returns."""
 
     OK = 0
     RUNTIME_INCONSISTENCY = -2
@@ -36,7 +36,7 @@ class ErrorCode(IntEnum):
 
 
 class KeeperError(Exception):
-    """A request cannot be done (``KeeperException``); the client is told the code."""
+    """A rejected client request (``KeeperException``). ``code`` is sent to the client."""
 
     def __init__(self, code: ErrorCode) -> None:
         super().__init__(code.name)

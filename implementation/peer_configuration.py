@@ -1,4 +1,4 @@
-"""The configuration of a server as one of an ensemble: number, other servers, limits (``QuorumPeerConfig``)."""
+"""The configuration of a quorum peer: server id, membership and tick limits (``QuorumPeerConfig``)."""
 
 from __future__ import annotations
 
@@ -24,49 +24,48 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class PeerConfiguration:
-    """The settings of one server of an ensemble."""
+    """The settings of one member of an ensemble."""
 
     sid: int
+    # Holds the snapshots and the epoch files.
     snap_dir: Path
-    """the folder of snapshots and epochs"""
     log_dir: Path
-    """the folder of transaction logs"""
     members: RecordedEnsemble
     endpoints: dict[int, PeerAddress]
+    # The configuration string sent in votes and NEWLEADER.
     config_text: str = ""
-    """the ensemble, as servers tell it each other"""
     tick_seconds: float = 2.0
-    """in seconds"""
+    # Both limits are in ticks.
     init_limit: int = 10
     sync_limit: int = 5
-    """in ticks, as the other"""
+    # See ServerConfiguration for these four.
     snap_count: int = 100_000
     prealloc_size: int = 0
     snap_retain_count: int | None = None
     snapshot_size_factor: float = SNAPSHOT_SIZE_FACTOR
+    # The zoo.cfg that the server rewrites on reconfiguration; None unless reconfigEnabled is set.
     static_config_path: Path | None = None
-    """its zoo.cfg, which it rewrites, if the ensemble can change (``reconfigEnabled``)"""
 
     @property
     def trace_dir(self) -> Path:
-        """The folder of the server's own recording."""
+        """The directory to which the server writes its event trace."""
         return self.snap_dir.parent / "recording"
 
 
 def build_peer_configuration(
     configuration: ServerConfiguration, release: str = FIXED, bugs: Sequence[str] = ()
 ) -> PeerConfiguration:
-    """The settings of a server as one of an ensemble, from its whole configuration.
+    """Build the peer configuration of a replicated server, reading its id from ``myid``.
 
-    ``bugs`` are variants of the model that it has besides those of its release. Its recording names the release
-    alone, so that the bugs show as violations.
+    ``bugs`` names model variants to apply in addition to the bugs of ``release``. The server's trace declares only
+    the release, so validation reports the additional bugs as violations.
     """
     ensemble = configuration.ensemble
-    assert ensemble is not None  # noqa: S101 - the caller has looked
-    settings, remedy = configuration.settings, "say how many ticks it is"
-    identity = configuration.snap_dir.parent / epoch_files.MYID
-    if (sid := epoch_files.read_long_if_exists(identity)) is None:
-        raise ServerError(f"there is no file {identity}; write the number of this server into it")
+    assert ensemble is not None  # noqa: S101 - checked by the caller
+    settings, hint = configuration.settings, "say how many ticks it is"
+    myid_path = configuration.snap_dir.parent / epoch_files.MYID
+    if (sid := epoch_files.read_long_if_exists(myid_path)) is None:
+        raise ServerError(f"there is no file {myid_path}; write the number of this server into it")
     if sid not in ensemble.endpoints:
         raise ServerError(f"{settings.path}: there is no line server.{sid}, the number that is in myid")
     scope = build_recorded_ensemble(
@@ -77,18 +76,18 @@ def build_peer_configuration(
     )
     for bug in bugs:
         scope = model.variants[bug].apply(scope)
-    changes = settings.get_string("reconfigEnabled").lower() == "true"
+    reconfig_enabled = settings.get_string("reconfigEnabled").lower() == "true"
     return PeerConfiguration(
         sid=sid,
         snap_dir=configuration.snap_dir,
         log_dir=configuration.log_dir,
-        members=replace(scope, reconfigurations=UNBOUNDED) if changes else scope,
-        static_config_path=settings.path if changes else None,
+        members=replace(scope, reconfigurations=UNBOUNDED) if reconfig_enabled else scope,
+        static_config_path=settings.path if reconfig_enabled else None,
         endpoints=ensemble.endpoints,
         config_text=format_ensemble(ensemble),
         tick_seconds=configuration.tick_ms / 1000,
-        init_limit=settings.get_required_int("initLimit", remedy),
-        sync_limit=settings.get_required_int("syncLimit", remedy),
+        init_limit=settings.get_required_int("initLimit", hint),
+        sync_limit=settings.get_required_int("syncLimit", hint),
         snap_count=configuration.snap_count,
         prealloc_size=configuration.prealloc_size,
         snap_retain_count=configuration.snap_retain_count,

@@ -1,6 +1,6 @@
-"""A server of an ensemble, whole: the replicated peer, its database, and the port of its clients (``QuorumPeerMain``).
+"""The entry point of a replicated server, which connects the quorum peer, the database and the client port.
 
-The peer says when it serves; only then clients are connected.
+Client sessions are accepted only while the peer is serving.
 """
 
 from __future__ import annotations
@@ -25,36 +25,36 @@ if TYPE_CHECKING:
 
 
 class QuorumPeerMain:
-    """A process of an ensemble; `run` is its whole life."""
+    """One server process of an ensemble. Call `run` once."""
 
     def __init__(
         self, configuration: ServerConfiguration, release: str = FIXED, bugs: Sequence[str] = ()
     ) -> None:
         self.configuration = configuration
         self.database = Database(tick=configuration.tick_ms, ensemble=configuration.ensemble, release=release)
-        settings = build_peer_configuration(configuration, release, bugs)
+        peer_config = build_peer_configuration(configuration, release, bugs)
         try:
             self.peer = QuorumPeer(
-                settings, self.database, self._on_serving_changed, self.database.set_ensemble
+                peer_config, self.database, self._on_serving_changed, self.database.set_ensemble
             )
         except OSError as error:
-            place = error.filename or configuration.snap_dir.parent
-            raise ServerError(f"cannot use {place}: {error.strerror}") from error
-        if settings.static_config_path:
-            fewest = 1 if configuration.settings.get_string("standaloneEnabled").lower() == "false" else 2
-            self.database.prepare_reconfig = partial(prepare_reconfig, self.peer.me, fewest)
+            location = error.filename or configuration.snap_dir.parent
+            raise ServerError(f"cannot use {location}: {error.strerror}") from error
+        if peer_config.static_config_path:
+            min_voters = 1 if configuration.settings.get_string("standaloneEnabled").lower() == "false" else 2
+            self.database.prepare_reconfig = partial(prepare_reconfig, self.peer.me, min_voters)
         self._client_port = ClientPort(self.database, self.peer, configuration.clients)
         self._log: Callable[[str], None] = lambda _: None
         self._task: asyncio.Task[None] | None = None
 
     def stop(self) -> None:
-        """End `run`; to be called in its loop."""
+        """Make `run` return. Must be called on the event loop's thread."""
         if self._task is not None:
             self._task.cancel()
 
     async def run(self, log: Callable[[str], None] = lambda _: None) -> None:
-        """Start, take part until `stop`, and end; ``told`` hears each change of the server's role, and of its end."""
-        self._log = self._client_port.log = lambda what: log(f"server {self.peer.server_id}: {what}")
+        """Run the server until `stop` is called, passing a line to ``log`` on each role change and on exit."""
+        self._log = self._client_port.log = lambda message: log(f"server {self.peer.server_id}: {message}")
         self._task = asyncio.create_task(self.peer.run())
         try:
             with suppress(asyncio.CancelledError):
@@ -62,8 +62,8 @@ class QuorumPeerMain:
                 await self._client_port.start()
                 await self._task
         except OSError as error:
-            place = "" if error.filename else f": '{self.configuration.snap_dir.parent}'"
-            raise ServerError(f"the server stopped: {error}{place}") from error
+            location = "" if error.filename else f": '{self.configuration.snap_dir.parent}'"
+            raise ServerError(f"the server stopped: {error}{location}") from error
         finally:
             self._task.cancel()
             with suppress(asyncio.CancelledError, OSError, ServerError):
@@ -71,9 +71,9 @@ class QuorumPeerMain:
             await self._client_port.stop()
         self._log(f"stopped at zxid 0x{self.peer.zxid:x}")
 
-    def _on_serving_changed(self, now: bool) -> None:  # noqa: FBT001 - what the peer tells
-        """Let clients in, or send them to another server."""
-        if now:
+    def _on_serving_changed(self, is_serving: bool) -> None:  # noqa: FBT001 - callback signature
+        """Log the new role, and disconnect all clients if the peer has stopped serving."""
+        if is_serving:
             self._log(f"{self.peer.role} in epoch {self.peer.epoch}, zxid 0x{self.database.last_zxid:x}")
         else:
             self._client_port.close_connections()

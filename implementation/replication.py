@@ -1,8 +1,8 @@
-"""The border between clients and replication: a request goes in, a transaction comes out.
+"""The interface between the client side of a server and its replication side.
 
-On one side are the database and the client port, on the other a peer of an ensemble, or `standalone` alone, which
-brings requests into one order. Neither knows more of the other than is here. That keeps every decision of the protocol
-out of the side of the clients.
+The client port submits a `Request` to a `Replication` (a quorum peer or a standalone server), which orders it and
+applies the resulting `TxnEntry` to the `StateMachine` (the database). The two sides share only these types, which
+keeps protocol decisions out of the client code.
 """
 
 from __future__ import annotations
@@ -20,98 +20,99 @@ if TYPE_CHECKING:
 
 
 class Request(NamedTuple):
-    """A request of a client, as a REQUEST packet carries it to the leader.
+    """A client request, as forwarded to the leader in a REQUEST packet.
 
-    ``type`` is one of ``ZooDefs.OpCode``, ``body`` the record that came behind the header; to create a session it is
-    the time-out in four bytes, to close one it is empty.
+    ``type`` is a ``ZooDefs.OpCode`` and ``body`` is the jute record after the request header. The body of
+    ``createSession`` is the 4-byte timeout; that of ``closeSession`` is empty.
     """
 
     session: int
     cxid: int
     type: int
     body: bytes
+    # The client's (scheme, id) pairs.
     auth: tuple[tuple[str, str], ...] = ()
-    """the client's schemes and identities"""
+    # Id of the server that the client is connected to, if known (SessionTracker.checkSession).
     owner: int | None = None
-    """the server to which the client is connected, where that is known; for ``SessionTracker.checkSession``"""
 
 
 class TxnEntry(NamedTuple):
-    """A transaction that has no place in the order yet.
+    """A transaction without its zxid.
 
-    ``body`` is what stands behind ``TxnHeader`` in a record of the log, with the digest if the leader makes one.
+    ``body`` holds the bytes after ``TxnHeader`` in a log record, including the digest if the leader added one.
     """
 
     session: int
     cxid: int
+    # The leader's wall clock, in milliseconds.
     time: int
-    """the leader's clock, in milliseconds"""
     type: int
     body: bytes
 
     @property
     def configuration(self) -> Configuration | None:
-        """The members that a ``reconfig`` proposes; all that the model's functions ever ask of a transaction."""
+        """The configuration proposed by a ``reconfig``, else ``None``. The model reads no other part of an entry."""
         return decode_reconfig_body(self.body) if self.type == RECONFIG else None
 
 
 class StateMachine(Protocol):
-    """The replicated state: the database of a server.
+    """The replicated state (the database) as seen by the replication side.
 
-    `lead` and what follows it up to `forget_prepared` are for a leader alone; `apply` is called on every server, in the
-    one order.
+    The methods from `start_leading` through `stop_leading` are for the leader only. Every server calls `apply`, in
+    zxid order.
     """
 
     @property
     def last_zxid(self) -> int:
-        """The transaction that was applied last (``DataTree.lastProcessedZxid``)."""
+        """The zxid of the last applied transaction (``DataTree.lastProcessedZxid``)."""
 
     def start_leading(self, *, epoch_zxid: int) -> None:
-        """Decide on the sessions of all clients from now on, wherever they are connected.
+        """Start tracking the sessions of the whole ensemble and preparing requests.
 
-        ``begin`` is the zxid with which the epoch begins; it counts as applied (``Leader.startZkServer``).
+        ``epoch_zxid`` is the first zxid of the new epoch and counts as applied (``Leader.startZkServer``).
         """
 
     def touch_session(self, session: int, timeout: int) -> bool:
-        """Note that a client was heard of; false if its session has ended, or if this server does not lead."""
+        """Extend a session's deadline; return ``False`` if the session has ended or this server is not the leader."""
 
     def set_session_owner(self, session: int, server: int) -> None:
-        """Note that a client is connected to another server now."""
+        """Record that the session's client is now connected to ``server``."""
 
     def collect_expiry_requests(self) -> list[Request]:
-        """The requests that time brings: ends of sessions, and removals of empty containers."""
+        """Return the requests that close expired sessions and delete empty containers."""
 
     def prepare(self, request: Request) -> TxnEntry:
-        """Turn a request into a transaction, seen from behind all that was prepared and is not applied yet.
+        """Convert a request to a transaction, taking all prepared but unapplied transactions into account.
 
-        A client's mistake is no exception but a transaction of type -1, as in ``PrepRequestProcessor.pRequest``.
+        An invalid request does not raise: it yields an error transaction (type -1), as in
+        ``PrepRequestProcessor.pRequest``.
         """
 
     def stop_leading(self) -> None:
-        """Forget what was prepared and not applied: this server leads no more."""
+        """Discard the session tracker and all prepared but unapplied changes."""
 
     def apply(self, zxid: int, entry: TxnEntry) -> None:
-        """Change the tree (``DataTree.processTxn``), and answer the client of this server that waits for it."""
+        """Apply a transaction (``DataTree.processTxn``) and respond to the local client that requested it, if any."""
 
     def complete_sync(self, session: int, cxid: int) -> None:
-        """Answer the client of this learner that waits for a sync: all that was proposed before it is applied."""
+        """Respond to a ``sync`` on a learner. All transactions proposed before the ``sync`` must have been applied."""
 
     def serialize(self) -> Iterator[bytes]:
-        """The body of a snapshot, from the sessions to the path ``/``, in pieces.
+        """Return the body of a snapshot in chunks, from the session table to the terminating path ``/``.
 
-        It is of the moment of this call, whatever is applied while the pieces are taken.
+        The chunks reflect the state at the time of the call, even if transactions are applied during iteration.
         """
 
-    def deserialize(self, cursor: JuteReader, zxid: int) -> None:
-        """Become what `serialize` wrote, as of ``zxid``; moves the cursor right behind it."""
+    def deserialize(self, reader: JuteReader, zxid: int) -> None:
+        """Replace the state with a snapshot body taken at ``zxid``, leaving ``reader`` just after the body."""
 
 
 class Replication(Protocol):
-    """The way to the order of transactions, as the client port sees it, with facts for commands of four letters."""
+    """The replication side as seen by the client port: orders writes and reports the server's status."""
 
     @property
     def role(self) -> str:
-        """The mode that ``srvr`` shows: ``leader``, ``follower``, ``observer`` or ``standalone``."""
+        """The mode reported by ``srvr``: ``leader``, ``follower``, ``observer`` or ``standalone``."""
 
     @property
     def epoch(self) -> int:
@@ -119,23 +120,23 @@ class Replication(Protocol):
 
     @property
     def server_id(self) -> int:
-        """The id of this server, the highest byte of the sessions that it creates."""
+        """This server's id, which is also the high byte of the session ids that it creates."""
 
     @property
     def last_seen_zxid(self) -> int:
-        """The zxid of the last transaction that this server knows of, applied or not."""
+        """The highest zxid that this server has seen, whether applied or not."""
 
     def is_serving(self) -> bool:
-        """True while clients are served."""
+        """Return whether the server is serving clients."""
 
     def submit(self, request: Request) -> None:
-        """Bring a write, or a learner's sync, into the order; the answer is a later call of `StateMachine`."""
+        """Submit a write, or a ``sync`` on a learner. The result arrives as a later call to the `StateMachine`."""
 
     def touch_session(self, session: int, timeout: int) -> None:
-        """Tell the leader that a client was heard of; the time-out is in milliseconds."""
+        """Report client activity to the leader. ``timeout`` is in milliseconds."""
 
-    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
-        """Ask the leader whether a session is alive; it then belongs to this server.
+    def revalidate_session(self, session: int, timeout: int, on_result: Callable[[bool], None]) -> None:
+        """Ask the leader to validate a session and make this server its owner; pass the verdict to ``on_result``.
 
-        There is no answer if there is no leader any more: the server then has stopped to serve.
+        ``on_result`` is never called if the server loses its leader and stops serving first.
         """

@@ -1,7 +1,7 @@
-"""A server alone: what is prepared is written to disk, and then applied (``ZooKeeperServerMain``).
+"""A standalone server, which prepares, logs and applies each request (``ZooKeeperServerMain``).
 
-Nothing is agreed on here, so there is no decision of the protocol: the order of transactions is that in which
-requests come. One flush to the disk serves all transactions that came while the last one was under way.
+There is no consensus: transactions are ordered by arrival. A transaction is applied and acknowledged only after it
+is durable. All transactions that arrive during one fsync share the next one (group commit).
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 
 
 class StandaloneServer:
-    """The `replication.Replication` of a server without others; `run` is its whole life.
+    """A server without peers, which implements `Replication`. Call `run` once.
 
-    One task takes calls from a queue, as in a peer. It owns the order, and all that waits for the disk or for an
-    answer.
+    As in `QuorumPeer`, a single task runs callbacks from a queue. Only that task assigns zxids and modifies the
+    queue of transactions to be logged.
     """
 
     role = "standalone"
@@ -49,61 +49,61 @@ class StandaloneServer:
 
     @property
     def last_seen_zxid(self) -> int:
-        """The zxid of the last transaction, applied or not."""
+        """The last zxid assigned, whether applied or not."""
         return self._zxid
 
     def is_serving(self) -> bool:
-        """True while clients are served."""
         return self._serving
 
     def submit(self, request: Request) -> None:
-        """Ask for a write."""
+        """Queue a write request for processing."""
         self._inbox.put_nowait(partial(self._prepare_and_enqueue, request))
 
     def touch_session(self, session: int, timeout: int) -> None:
-        """Note that a client was heard of."""
+        """Extend a session's deadline."""
         self.database.touch_session(session, timeout)
 
-    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
-        """Answer whether a session is alive."""
-        answer(self.database.touch_session(session, timeout))
+    def revalidate_session(self, session: int, timeout: int, on_result: Callable[[bool], None]) -> None:
+        """Extend a session's deadline, and call ``on_result`` with whether the session is alive."""
+        on_result(self.database.touch_session(session, timeout))
 
     def stop(self) -> None:
-        """End `run`; to be called in its loop."""
+        """Make `run` return. Must be called on the event loop's thread."""
         self._stop.set()
 
     async def run(self, log: Callable[[str], None] = lambda _: None) -> None:
-        """Start, serve until `stop`, and end; ``told`` hears when clients may come, and of the end."""
-        thread = DiskThread(Storage(self.configuration, uses_epoch_marker=False), self.database)
+        """Load the database and serve until `stop` is called, passing a line to ``log`` on startup and on exit."""
+        disk_thread = DiskThread(Storage(self.configuration, uses_epoch_marker=False), self.database)
         try:
-            self._load_database(thread)
-            await self._serve(thread, log)
+            self._load_database(disk_thread)
+            await self._serve(disk_thread, log)
         finally:
-            thread.close()
+            disk_thread.close()
         log(f"stopped at zxid 0x{self.database.last_zxid:x}")
 
-    def _load_database(self, thread: DiskThread) -> None:
+    def _load_database(self, disk_thread: DiskThread) -> None:
         try:
-            thread.storage.restore(self.database, keep=1)
+            disk_thread.storage.restore(self.database, keep=1)
         except OSError as error:
             raise ServerError(f"cannot read {error.filename}: {error.strerror}") from error
         self._zxid = self.database.last_zxid
-        thread.txns_since_snapshot = thread.storage.replayed_count
+        disk_thread.txns_since_snapshot = disk_thread.storage.replayed_count
         self.database.start_leading()
 
-    async def _serve(self, thread: DiskThread, told: Callable[[str], None]) -> None:
+    async def _serve(self, disk_thread: DiskThread, log: Callable[[str], None]) -> None:
+        """Serve clients until `stop` is called; raise `ServerError` if request processing fails."""
         clients = self.configuration.clients
         port = ClientPort(self.database, self, clients)
-        port.log = told
+        port.log = log
         self._serving = True
-        number = await port.start()
+        port_number = await port.start()
         tasks = [
             asyncio.create_task(task)
-            for task in (self._process_requests(thread), self._run_expiry_loop(), self._stop.wait())
+            for task in (self._process_requests(disk_thread), self._run_expiry_loop(), self._stop.wait())
         ]
-        told(
-            f"serving clients on {clients.host}:{number}, standalone, zxid 0x{self._zxid:x}, "
-            f"{thread.storage.replayed_count} transactions replayed"
+        log(
+            f"serving clients on {clients.host}:{port_number}, standalone, zxid 0x{self._zxid:x}, "
+            f"{disk_thread.storage.replayed_count} transactions replayed"
         )
         try:
             done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
@@ -117,12 +117,12 @@ class StandaloneServer:
             if (failure := task.exception()) is not None:
                 raise ServerError(f"the server stopped: {failure}") from failure
 
-    async def _process_requests(self, thread: DiskThread) -> None:
-        """Let requests pass through Prep, Sync and Final."""
+    async def _process_requests(self, disk_thread: DiskThread) -> None:
+        """Run the Prep, Sync and Final request processor pipeline until cancelled."""
         sync = SyncRequestProcessor(
             lambda: self._to_log,
-            thread.append,
-            thread,
+            disk_thread.append,
+            disk_thread,
             self.configuration.snap_count,
             lambda txns: self._inbox.put_nowait(partial(sync.finish_flush, txns, self._apply_logged)),
         )
@@ -134,17 +134,18 @@ class StandaloneServer:
             sync.start_flush()
 
     def _prepare_and_enqueue(self, request: Request) -> None:
-        """Let a transaction be the next."""
+        """Convert a request to a transaction, assign the next zxid and queue it for logging."""
         entry = self.database.prepare(request)
         self._zxid += 1
         self._to_log.append(Txn(unpack_zxid(self._zxid), entry))
 
     def _apply_logged(self, txn: Txn) -> None:
-        """Apply the next transaction, and so answer (``FinalRequestProcessor``)."""
+        """Apply a durable transaction, which also responds to its client (``FinalRequestProcessor``)."""
         self._to_log.popleft()
         self.database.apply(pack_zxid(txn.zxid), txn.value)
 
     async def _run_expiry_loop(self) -> None:
+        """Once per tick, submit the requests that close expired sessions and delete empty containers."""
         while True:
             await asyncio.sleep(self.configuration.tick_ms / 1000)
             for request in self.database.collect_expiry_requests():

@@ -1,4 +1,4 @@
-"""Lines of ``zoo.cfg`` that our servers do without, so that nobody takes them for done."""
+"""Detects ``zoo.cfg`` settings that the reference server ignores, so that the user can be warned."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ SUPPORTED_KEYS = frozenset(
         "tickTime",
     }
 )
-"""The settings that our servers read."""
+# Settings that are not read, each with the value that matches the reference server's behavior.
 FIXED_VALUES = {
     "admin.enableServer": "false",
     "electionAlg": "3",
@@ -56,13 +56,12 @@ FIXED_VALUES = {
     "sslQuorum": "false",
     "syncEnabled": "true",
 }
-"""Other settings, with the value that says what our servers do anyway."""
+# Settings that duplicate the server.N lines or have no effect on a server.
 REDUNDANT_KEYS = ("peerType", "version")
-"""Settings that say again what the lines of the servers say, or nothing to a server."""
 
 
 def find_unsupported_settings(properties: Iterable[JavaProperty]) -> list[JavaProperty]:
-    """The lines whose effect a server of ours does not have."""
+    """Return the properties that ask for behavior which the reference server does not implement."""
     return [
         line
         for line in properties

@@ -1,6 +1,9 @@
-"""Clients: their port, sessions, the tree of nodes, and how requests become transactions.
+"""The client side of a server: the client port, sessions, watches, the data tree and request processing.
 
-A read is answered from the tree at once. A write goes through `prepare` on the server that leads, is agreed on, and
-comes back to `database` as a transaction. Nothing here knows other servers (`zabcheck.implementation.replication` is
-the border).
+Reads are served from the local tree. The leader converts a write to a transaction (`prepare`); once it is
+committed, every server applies it (`database`). This package reaches other servers only through
+`zabcheck.implementation.replication`.
+
+May import `zabcheck.implementation.errors`, `zabcheck.implementation.replication`, `zabcheck.formats` and
+`zabcheck.model`.
 """

@@ -1,7 +1,7 @@
-"""Permissions of nodes, and the schemes by which clients prove who they are.
+"""Access control lists and client authentication.
 
-As ``ZooKeeperServer.checkACL``, ``PrepRequestProcessor.fixupACL`` and the providers of the schemes ``world``,
-``ip`` and ``digest`` do it. Others need a set-up of their own and are refused as unknown schemes are.
+Follows ``ZooKeeperServer.checkACL``, ``PrepRequestProcessor.fixupACL`` and the providers of the ``world``, ``ip``
+and ``digest`` schemes. Other schemes need additional setup in ZooKeeper and are rejected as unknown.
 """
 
 from __future__ import annotations
@@ -18,73 +18,81 @@ from zabcheck.implementation.errors import ErrorCode, KeeperError
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+# A client's authenticated (scheme, id) pairs.
 Identities = tuple[tuple[str, str], ...]
-"""Schemes and identities of a client."""
 
 ANYONE = ("world", "anyone")
+# Grants all permissions to everyone (ZooDefs.Ids).
 OPEN_ACL_UNSAFE = (Acl(Permission.ALL, *ANYONE),)
-"""All permissions for everybody."""
 
+# Grants read permission to everyone.
 READ_ACL_UNSAFE = (Acl(Permission.READ, *ANYONE),)
-"""Permission to read for everybody."""
 
 
-def authenticate(scheme: str, secret: bytes | None, superuser: str = "") -> Identities:
-    """The identities that a client proves; none if the scheme is not known (``DigestAuthenticationProvider``).
+def authenticate(scheme: str, secret: bytes | None, super_digest: str = "") -> Identities:
+    """Return the identities established by an auth packet, or none on failure (``DigestAuthenticationProvider``).
 
-    ``superuser`` is the user and hash that may do everything; empty if there is none.
+    ``super_digest`` is the ``user:hash`` of the superuser, or empty if there is none.
     """
     if scheme != "digest" or secret is None:
         return ()
     user = secret.decode("utf-8", "replace").partition(":")[0]
     digest = f"{user}:{b64encode(sha1(secret, usedforsecurity=False).digest()).decode()}"
-    return (("super", ""), ("digest", digest)) if digest == superuser else (("digest", digest),)
+    return (("super", ""), ("digest", digest)) if digest == super_digest else (("digest", digest),)
 
 
-def is_allowed(acl: Iterable[Acl], wanted: Permission, identities: Identities) -> bool:
-    """True if one of ``identities`` has one of the ``wanted`` permissions, or if there are no entries."""
+def is_allowed(acl: Iterable[Acl], permissions: Permission, identities: Identities) -> bool:
+    """Return whether ``acl`` grants any of ``permissions`` to ``identities``.
+
+    An empty ACL allows everyone, and the superuser is always allowed.
+    """
     entries = tuple(acl)
     if not entries or any(scheme == "super" for scheme, _ in identities):
         return True
     return any(
-        entry.permissions & wanted
+        entry.permissions & permissions
         and (
             (entry.scheme, entry.identity) == ANYONE
             or any(
-                scheme == entry.scheme and _identity_matches(scheme, own, entry.identity)
-                for scheme, own in identities
+                scheme == entry.scheme and _identity_matches(scheme, client_id, entry.identity)
+                for scheme, client_id in identities
             )
         )
         for entry in entries
     )
 
 
-def check_acl(acl: Iterable[Acl], wanted: Permission, identities: Identities) -> None:
-    """Refuse identities that have none of the ``wanted`` permissions."""
-    if not is_allowed(acl, wanted, identities):
+def check_acl(acl: Iterable[Acl], permissions: Permission, identities: Identities) -> None:
+    """Raise `KeeperError` (``NO_AUTH``) unless ``acl`` grants any of ``permissions`` to ``identities``."""
+    if not is_allowed(acl, permissions, identities):
         raise KeeperError(ErrorCode.NO_AUTH)
 
 
 def fixup_acl(acl: Iterable[Acl], identities: Identities) -> tuple[Acl, ...]:
-    """The permissions that a client gives to a node: each once, ``auth`` replaced by its own identities."""
-    found: list[Acl] = []
+    """Validate a client-supplied ACL, remove duplicates and expand ``auth`` to the client's digest identities.
+
+    Raises `KeeperError` (``INVALID_ACL``) if the ACL is empty or has an invalid entry.
+    """
+    entries: list[Acl] = []
     for entry in dict.fromkeys(acl):
         if entry.scheme == "auth":
-            own = [Acl(entry.permissions, *identity) for identity in identities if identity[0] == "digest"]
-            if not own:
+            expanded = [
+                Acl(entry.permissions, *identity) for identity in identities if identity[0] == "digest"
+            ]
+            if not expanded:
                 raise KeeperError(ErrorCode.INVALID_ACL)
-            found += own
+            entries += expanded
         elif (entry.scheme, entry.identity) == ANYONE or _is_valid_identity(entry.scheme, entry.identity):
-            found.append(entry)
+            entries.append(entry)
         else:
             raise KeeperError(ErrorCode.INVALID_ACL)
-    if not found:
+    if not entries:
         raise KeeperError(ErrorCode.INVALID_ACL)
-    return tuple(found)
+    return tuple(entries)
 
 
 def redact_digests(acl: Iterable[Acl]) -> tuple[Acl, ...]:
-    """The permissions as readers are shown them: without hashes of passwords."""
+    """Return ``acl`` with password hashes replaced by ``x``, as shown to clients without ADMIN permission."""
     return tuple(
         Acl(entry.permissions, entry.scheme, entry.identity.partition(":")[0] + ":x")
         if entry.scheme == "digest" and ":" in entry.identity
@@ -93,16 +101,18 @@ def redact_digests(acl: Iterable[Acl]) -> tuple[Acl, ...]:
     )
 
 
-def _identity_matches(scheme: str, own: str, wanted: str) -> bool:
+def _identity_matches(scheme: str, client_id: str, acl_id: str) -> bool:
+    """Return whether a client's id matches the id in an ACL entry, which for ``ip`` may be a network."""
     if scheme != "ip":
-        return own == wanted
+        return client_id == acl_id
     try:
-        return ip_address(own) in ip_network(wanted, strict=False)
+        return ip_address(client_id) in ip_network(acl_id, strict=False)
     except ValueError:
         return False
 
 
 def _is_valid_identity(scheme: str, identity: str) -> bool:
+    """Return whether ``identity`` is a well-formed id of the ``digest`` or ``ip`` scheme."""
     if scheme == "digest":
         return identity.count(":") == 1
     if scheme != "ip":

@@ -1,7 +1,7 @@
-"""One connection of a client: frames in, frames out, and the order of the answers (``NIOServerCnxn``).
+"""A client connection: framing, the session handshake and response ordering (``NIOServerCnxn``).
 
-A client is answered in the order in which it asked, and a read sees the client's earlier writes: it waits until they
-are applied (``CommitProcessor``). Reads of other clients do not wait for them.
+Responses are sent in request order. A read waits until the same client's earlier writes are applied
+(``CommitProcessor``), but does not wait for the writes of other clients.
 """
 
 from __future__ import annotations
@@ -27,60 +27,60 @@ if TYPE_CHECKING:
     from zabcheck.implementation.clients.client_port import ClientPort
     from zabcheck.implementation.clients.results import TxnResult
 
+# RequestHeader: xid, type.
 _REQUEST_HEADER = Struct(">ii")
-"""``RequestHeader``: xid and type."""
 
+# Frame length, then ReplyHeader: xid, zxid, error code.
 _REPLY_HEADER = Struct(">iiqi")
-"""Length of the frame, then ``ReplyHeader``: xid, zxid, code."""
 
+# In these modes a sync is forwarded to the leader; otherwise it is served like a read (matchSyncs).
 LEARNER_MODES = ("follower", "observer")
-"""Roles in which a ``sync`` goes to the leader; elsewhere it is answered like a read (``matchSyncs``)."""
 
 _EVENT_XID = -1
+# KeeperState.SyncConnected.
 _SYNC_CONNECTED = 3
-"""``KeeperState.SyncConnected``"""
 
+# Reading from a client pauses when its pending requests reach either limit.
 MAX_PENDING_REQUESTS = 1000
-"""Requests of one client that wait for their turn; with more, nothing is read from it."""
 
 MAX_PENDING_BYTES = 2**23
-"""As `MOST_WAITING`, counted in bytes."""
 
+# A client that leaves more unread, for example after a flood of watch events, is disconnected.
 MAX_WRITE_BUFFER_BYTES = 2**24
-"""Bytes that a client may leave unread before it is cut off, as a flood of watches can make them."""
 
+# Responses are coalesced until the next event loop iteration or until they reach this size.
 FLUSH_THRESHOLD_BYTES = 2**16
-"""Bytes of answers that are sent at once; fewer wait for those that come in the same turn of the loop."""
 
+# Seconds within which a connection must establish a session (sessionlessCnxnTimeout).
 SESSIONLESS_TIMEOUT = 10.0
-"""Seconds that a connection may take to ask for a session (``sessionlessCnxnTimeout``)."""
 
 
+# Seconds that a closing connection may take to drain its write buffer before it is aborted.
 LINGER_TIMEOUT = 5.0
-"""Seconds that a client has to take what was sent to it before its connection is cut."""
 
 
 @dataclass(slots=True)
 class PendingRequest:
-    """A request that was not answered yet."""
+    """A client request that has not been responded to."""
 
     xid: int
     type: int
     body: bytes
+    # The client's identities when it sent the request.
     identities: Identities
-    """of the client when it asked"""
+    # True while the request awaits a result from the leader (CommitProcessor.needCommit).
     needs_commit: bool
-    """true until the leader's word on it is there, if it needs one (``CommitProcessor.needCommit``)"""
 
 
 class ClientConnection(asyncio.Protocol):
-    """A connection, from its first byte; it becomes that of a session, or answers a four-letter word."""
+    """One client's TCP connection, which either carries a session or executes a single four-letter command."""
 
     def __init__(self, port: ClientPort) -> None:
         self.port = port
         self.session = 0
+        # Last zxid in flight when an existing session was reopened on this connection; 0 for a new session.
         self.reopen_zxid = 0
-        """the zxid of the last transaction that was under way when the session came here"""
+        # Negotiated session timeout, in milliseconds.
         self.timeout = 0
         self.address = ""
         self.peer = ""
@@ -100,15 +100,15 @@ class ClientConnection(asyncio.Protocol):
 
     @property
     def outstanding(self) -> int:
-        """Requests that wait."""
+        """The number of requests that await a response."""
         return len(self._pending)
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """A client connects."""
-        assert isinstance(transport, asyncio.Transport)  # noqa: S101 - it is TCP
+        """Register with the client port, and start the timer for establishing a session."""
+        assert isinstance(transport, asyncio.Transport)  # noqa: S101 - always TCP
         self._transport = transport
-        name = transport.get_extra_info("peername") or ("unknown", 0)
-        self.address, self.peer = name[0], f"/{name[0]}:{name[1]}"
+        peer_name = transport.get_extra_info("peername") or ("unknown", 0)
+        self.address, self.peer = peer_name[0], f"/{peer_name[0]}:{peer_name[1]}"
         self._identities = (("ip", self.address),)
         if not self.port.try_register(self):
             self.close()
@@ -116,7 +116,7 @@ class ClientConnection(asyncio.Protocol):
         self._timer = asyncio.get_running_loop().call_later(SESSIONLESS_TIMEOUT, self.close)
 
     def connection_lost(self, _: Exception | None) -> None:
-        """The client is gone; its session lives on."""
+        """Drop pending requests and watches. The session stays alive until it expires."""
         self._transport = None
         self._pending.clear()
         self._buffer.clear()
@@ -126,22 +126,22 @@ class ClientConnection(asyncio.Protocol):
         self.port.unregister(self)
 
     def data_received(self, data: bytes) -> None:
-        """Some bytes, of any number of frames."""
+        """Buffer ``data`` and process all complete frames."""
         self._buffer += data
         self._process_frames()
 
     def pause_writing(self) -> None:
-        """The client does not read: do not read from it either."""
+        """Apply backpressure: stop reading requests while the client is not reading responses."""
         self._writing_paused = True
         self._update_flow_control()
 
     def resume_writing(self) -> None:
-        """The client reads again."""
+        """Lift the backpressure applied by `pause_writing`."""
         self._writing_paused = False
         self._update_flow_control()
 
     def close(self) -> None:
-        """End the connection when what was sent is delivered, or after `LINGER`."""
+        """Close the connection after flushing buffered responses, or abort it after `LINGER_TIMEOUT`."""
         self._pending.clear()
         if self._transport is None or self._transport.is_closing():
             return
@@ -152,10 +152,11 @@ class ClientConnection(asyncio.Protocol):
         self._timer = asyncio.get_running_loop().call_later(LINGER_TIMEOUT, self._transport.abort)
 
     def _process_frames(self) -> None:
-        at = 0
+        """Process complete frames until reading pauses. A malformed frame closes the connection."""
+        position = 0
         buffer = self._buffer
-        while not self._reading_paused and self._transport is not None and len(buffer) - at >= 4:
-            head = bytes(buffer[at : at + 4])
+        while not self._reading_paused and self._transport is not None and len(buffer) - position >= 4:
+            head = bytes(buffer[position : position + 4])
             if head in COMMANDS and not self.established and not self._connect_pending:
                 self._send(execute_command(head.decode(), self.port))
                 self.close()
@@ -164,18 +165,19 @@ class ClientConnection(asyncio.Protocol):
             if not 0 <= length <= self.port.settings.max_frame_size:
                 self.close()
                 return
-            if len(buffer) - at < 4 + length:
+            if len(buffer) - position < 4 + length:
                 break
-            frame = bytes(buffer[at + 4 : at + 4 + length])
-            at += 4 + length
+            frame = bytes(buffer[position + 4 : position + 4 + length])
+            position += 4 + length
             try:
                 self._process_frame(frame)
             except UnreadableError:
                 self.close()
                 return
-        del buffer[:at]
+        del buffer[:position]
 
     def _process_frame(self, frame: bytes) -> None:
+        """Process a frame as the connect request or, once the session is established, as a regular request."""
         self.received += 1
         self.port.received += 1
         if self._transport is None or self._transport.is_closing():
@@ -187,16 +189,16 @@ class ClientConnection(asyncio.Protocol):
             self._update_flow_control()
             self._process_connect_request(JuteReader("a connect request", frame))
 
-    def _process_connect_request(self, cursor: JuteReader) -> None:
-        """The first request, for a session (``ZooKeeperServer.processConnectRequest``)."""
-        cursor.read_int()
-        seen, timeout, session, password = (
-            cursor.read_long(),
-            cursor.read_int(),
-            cursor.read_long(),
-            cursor.read_buffer(),
+    def _process_connect_request(self, reader: JuteReader) -> None:
+        """Negotiate the timeout, then create or reopen a session (``ZooKeeperServer.processConnectRequest``)."""
+        reader.read_int()  # protocol version
+        last_zxid_seen, timeout, session, password = (
+            reader.read_long(),
+            reader.read_int(),
+            reader.read_long(),
+            reader.read_buffer(),
         )
-        if not self.port.can_serve_client(seen):
+        if not self.port.can_serve_client(last_zxid_seen):
             self.close()
             return
         settings = self.port.settings
@@ -207,7 +209,7 @@ class ClientConnection(asyncio.Protocol):
             self.port.create_session(self)
 
     def finish_session_init(self, password: bytes | None) -> None:
-        """Answer the request to connect; without a password the session is no more (``finishSessionInit``)."""
+        """Send the connect response. If ``password`` is ``None``, report an expired session and disconnect."""
         if self._transport is None:
             return
         valid = password is not None
@@ -229,40 +231,42 @@ class ClientConnection(asyncio.Protocol):
         self._update_flow_control()
 
     def _process_request(self, frame: bytes) -> None:
+        """Submit a write, or serve a read immediately unless it must wait behind earlier requests."""
         if len(frame) < _REQUEST_HEADER.size:
             self.close()
             return
-        xid, kind = _REQUEST_HEADER.unpack_from(frame)
+        xid, opcode = _REQUEST_HEADER.unpack_from(frame)
         body = frame[_REQUEST_HEADER.size :]
         self.port.replication.touch_session(self.session, self.timeout)
-        if kind not in self.port.database.supported_opcodes:
+        if opcode not in self.port.database.supported_opcodes:
             self._reply(xid, -1, ErrorCode.UNIMPLEMENTED)
             self.close()
             return
-        if kind == OpCode.AUTH:
+        if opcode == OpCode.AUTH:
             self._authenticate(xid, body)
             return
-        if kind == OpCode.SASL:  # as without a login configuration
+        if opcode == OpCode.SASL:  # ZooKeeper's response when SASL is not configured
             self._reply(xid, 0, ErrorCode.OK, jute.NULL)
             return
-        ordered = kind in WRITE_OPCODES or (
-            kind == OpCode.SYNC and self.port.replication.role in LEARNER_MODES
+        needs_commit = opcode in WRITE_OPCODES or (
+            opcode == OpCode.SYNC and self.port.replication.role in LEARNER_MODES
         )
-        waiting = PendingRequest(xid, kind, body, self._identities, ordered)
-        if ordered:
-            self._enqueue(waiting)
-            self.port.submit(self, waiting)
+        request = PendingRequest(xid, opcode, body, self._identities, needs_commit)
+        if needs_commit:
+            self._enqueue(request)
+            self.port.submit(self, request)
         elif not self._check_session():
             return
         elif self._pending or self.port.has_requests_from_old_connection(self):
-            self._enqueue(waiting)
+            self._enqueue(request)
         else:
-            self._serve_read(waiting)
+            self._serve_read(request)
 
     def _check_session(self) -> bool:
-        """True if the session is alive and here, as far as this server decides on that (``checkSession``).
+        """Return whether the session is alive and owned by this server; only a leader can tell (``checkSession``).
 
-        A request of a session that is closing is left unanswered: the connection ends with it.
+        If the session has moved, the connection is closed. If the session is closing, the request gets no response,
+        because the connection closes with the session.
         """
         try:
             self.port.database.check_session(self.session, self.port.replication.server_id)
@@ -272,9 +276,9 @@ class ClientConnection(asyncio.Protocol):
             return False
         return True
 
-    def _enqueue(self, waiting: PendingRequest) -> None:
-        self._pending.append(waiting)
-        self._pending_bytes += len(waiting.body)
+    def _enqueue(self, request: PendingRequest) -> None:
+        self._pending.append(request)
+        self._pending_bytes += len(request.body)
         self._update_flow_control()
 
     def _dequeue(self) -> PendingRequest:
@@ -282,32 +286,34 @@ class ClientConnection(asyncio.Protocol):
         return self._pending.popleft()
 
     def _authenticate(self, xid: int, body: bytes) -> None:
-        cursor = JuteReader("an auth packet", body)
-        cursor.read_int()
-        shown = authenticate(cursor.read_string(), cursor.read_buffer(), self.port.settings.super_digest)
-        if not shown:
+        """Handle an auth packet: add the new identities, or close the connection if authentication fails."""
+        reader = JuteReader("an auth packet", body)
+        reader.read_int()
+        identities = authenticate(reader.read_string(), reader.read_buffer(), self.port.settings.super_digest)
+        if not identities:
             self._reply(xid, 0, ErrorCode.AUTH_FAILED)
             self.close()
             return
-        self._identities = tuple(dict.fromkeys((*self._identities, *shown)))
+        self._identities = tuple(dict.fromkeys((*self._identities, *identities)))
         self._reply(xid, 0, ErrorCode.OK)
 
-    def _serve_read(self, waiting: PendingRequest) -> None:
+    def _serve_read(self, request: PendingRequest) -> None:
+        """Execute a read request against the local tree and send the response."""
         record, code = b"", 0
         try:
-            record = self._read_handler.handle(waiting.type, waiting.body, waiting.identities)
+            record = self._read_handler.handle(request.type, request.body, request.identities)
         except KeeperError as error:
             code = error.code
         except UnreadableError:
             code = ErrorCode.MARSHALLING_ERROR
-        self._reply(waiting.xid, self.port.database.last_zxid, code, record)
+        self._reply(request.xid, self.port.database.last_zxid, code, record)
 
     def on_txn_applied(self, zxid: int, result: TxnResult) -> None:
-        """Answer the first request that waits: its transaction is applied."""
+        """Respond to the oldest pending request, whose transaction was applied, and serve the reads behind it."""
         if not self._pending:
             return
         if result.code == ErrorCode.SESSION_MOVED:
-            self.close()  # the client connects anew, and goes on (ZOOKEEPER-710)
+            self.close()  # makes the client reconnect (ZOOKEEPER-710)
             return
         head = self._dequeue()
         self._reply(head.xid, zxid, 0 if result.multi_results else result.code, result.encode_response())
@@ -317,13 +323,13 @@ class ClientConnection(asyncio.Protocol):
         self.serve_unblocked_reads()
 
     def on_sync_completed(self) -> None:
-        """Answer the first request that waits, a ``sync``: all that was committed before it is applied."""
+        """Respond to the oldest pending request, a ``sync`` that the leader has acknowledged."""
         if self._pending:
             self._pending[0].needs_commit = False
             self.serve_unblocked_reads()
 
     def serve_unblocked_reads(self) -> None:
-        """Answer reads as far as nothing before them is under way."""
+        """Serve pending reads in order, up to the first request that must still wait for a commit."""
         while self._pending and not (
             self._pending[0].needs_commit or self.port.has_requests_from_old_connection(self)
         ):
@@ -331,11 +337,11 @@ class ClientConnection(asyncio.Protocol):
         self._update_flow_control()
 
     def notify(self, event: EventType, path: str, acl: tuple[Acl, ...], zxid: int = -1) -> None:
-        """Tell the client of a change at a node that it watches, if it may read it."""
-        answers = self.port.database.behavior
-        if not answers.events_need_read or is_allowed(acl, Permission.READ, self._identities):
+        """Send a watch event to the client, unless the release requires READ permission and ``acl`` denies it."""
+        behavior = self.port.database.behavior
+        if not behavior.events_need_read or is_allowed(acl, Permission.READ, self._identities):
             record = jute.encode_int(event) + jute.encode_int(_SYNC_CONNECTED) + jute.encode_string(path)
-            self._reply(_EVENT_XID, zxid if answers.events_have_zxid else -1, ErrorCode.OK, record)
+            self._reply(_EVENT_XID, zxid if behavior.events_have_zxid else -1, ErrorCode.OK, record)
 
     def _reply(self, xid: int, zxid: int, code: int, record: bytes = b"") -> None:
         self.sent += 1
@@ -343,6 +349,7 @@ class ClientConnection(asyncio.Protocol):
         self._send(_REPLY_HEADER.pack(16 + len(record), xid, zxid, code) + record)
 
     def _send(self, data: bytes) -> None:
+        """Buffer ``data``, scheduling a flush for the next event loop iteration."""
         if not self._unsent:
             asyncio.get_running_loop().call_soon(self._flush)
         self._unsent += data
@@ -350,6 +357,7 @@ class ClientConnection(asyncio.Protocol):
             self._flush()
 
     def _flush(self) -> None:
+        """Write buffered responses to the socket; abort the connection if the client has fallen too far behind."""
         unsent, self._unsent = self._unsent, bytearray()
         if not unsent or self._transport is None or self._transport.is_closing():
             return
@@ -358,9 +366,9 @@ class ClientConnection(asyncio.Protocol):
             self._transport.abort()
 
     def _update_flow_control(self) -> None:
-        """Pause or resume reading, by the requests that wait."""
-        many = len(self._pending) >= MAX_PENDING_REQUESTS or self._pending_bytes >= MAX_PENDING_BYTES
-        paused = self._writing_paused or self._connect_pending or many
+        """Pause reading during the handshake, under backpressure or with too many pending requests; else resume."""
+        is_backlogged = len(self._pending) >= MAX_PENDING_REQUESTS or self._pending_bytes >= MAX_PENDING_BYTES
+        paused = self._writing_paused or self._connect_pending or is_backlogged
         if paused == self._reading_paused or self._transport is None or self._transport.is_closing():
             return
         self._reading_paused = paused

@@ -1,4 +1,4 @@
-"""The replicated database of a server: tree and sessions, and the transactions that change them (``ZKDatabase``)."""
+"""The replicated database: the data tree, the session table, and the application of transactions (``ZKDatabase``)."""
 
 from __future__ import annotations
 
@@ -40,26 +40,27 @@ if TYPE_CHECKING:
     from zabcheck.implementation.replication import TxnEntry
 
 
+# How often to look for empty containers (znode.container.checkIntervalMs).
 CONTAINER_CHECK_INTERVAL_MS = 60_000
-"""Milliseconds between two looks for containers that are empty again (``znode.container.checkIntervalMs``)."""
 
 
 def read_wall_clock_ms() -> int:
-    """Milliseconds since 1970."""
+    """Return the milliseconds since the Unix epoch."""
     return time.time_ns() // 1_000_000
 
 
 def read_monotonic_ms() -> int:
-    """Milliseconds of a clock that nobody sets."""
     return time.monotonic_ns() // 1_000_000
 
 
 class Database:
-    """The `replication.StateMachine` of a server.
+    """The data tree and sessions of one server, which implement `StateMachine`.
 
-    ``listener`` and ``sync_listener`` are set by the port of the clients. Sessions end in steps of a ``tick``, in
-    milliseconds. A server of an ensemble has its configuration in the tree, whatever a snapshot says of others. Clients
-    are answered as ``release`` does.
+    Args:
+        clock: Returns the wall-clock time for transactions, in milliseconds.
+        tick: The granularity of session expiry, in milliseconds.
+        ensemble: The configuration to expose in ``/zookeeper/config``, overriding the contents of any snapshot.
+        release: The ZooKeeper release whose client-visible behavior to reproduce.
     """
 
     def __init__(
@@ -71,16 +72,17 @@ class Database:
     ) -> None:
         self.behavior = get_client_behavior(release)
         self.supported_opcodes = CLIENT_OPCODES - {OpCode[name] for name in self.behavior.unknown}
-        """types of requests that are known"""
         self.tree = DataTree(watches_keep_modes=self.behavior.watches_keep_modes)
+        # Timeout in milliseconds by session id.
         self.sessions: dict[int, int] = {}
-        """time-outs in milliseconds by session"""
+        # Set only while this server is the leader or standalone.
         self.tracker: SessionTracker | None = None
-        """only while this server decides on sessions"""
+        # Assigned by ClientPort, to respond to clients. Called with (zxid, entry, result) and (session, cxid).
         self.on_txn_applied: Callable[[int, TxnEntry, TxnResult], None] | None = None
         self.on_sync_completed: Callable[[int, int], None] | None = None
+        # Converts a reconfig request to the configuration string to propose. Assigned by QuorumPeerMain if
+        # reconfigEnabled is set, before the server starts leading.
         self.prepare_reconfig: Callable[[JuteReader], str] | None = None
-        """from a ``reconfig`` request to the configuration to propose, where the ensemble can change"""
         self._clock = clock
         self._tick = tick
         self._last_container_check = 0
@@ -91,11 +93,11 @@ class Database:
 
     @property
     def last_zxid(self) -> int:
-        """The transaction that was applied last."""
+        """The zxid of the last applied transaction."""
         return self._last_zxid
 
     def start_leading(self, tracker: SessionTracker | None = None, *, epoch_zxid: int = 0) -> None:
-        """Decide on sessions and prepare requests from now on; clients see that the epoch has begun."""
+        """Start tracking sessions and preparing requests, and advance `last_zxid` to ``epoch_zxid``."""
         self._last_zxid = max(self._last_zxid, epoch_zxid)
         self._last_container_check = now = read_monotonic_ms()
         self.tracker = tracker or SessionTracker(self._tick, now, self.sessions)
@@ -104,48 +106,48 @@ class Database:
         )
 
     def touch_session(self, session: int, timeout: int) -> bool:
-        """Note that a client was heard of; false if its session has ended, or if this server does not lead."""
+        """Extend a session's deadline; return ``False`` if the session has ended or this server is not the leader."""
         return self.tracker is not None and self.tracker.touch(session, timeout, read_monotonic_ms())
 
     def set_session_owner(self, session: int, server: int) -> None:
-        """Note that a client is connected to another server now."""
+        """Record that the session's client is now connected to ``server``."""
         if self.tracker is not None:
             self.tracker.set_owner(session, server)
 
     def check_session(self, session: int, server: int) -> None:
-        """Refuse a session that ended, or that moved to another server; only a server that leads knows."""
+        """On a leader, raise `KeeperError` if the session has ended or is not owned by ``server``."""
         if self.tracker is not None:
             self.tracker.check_session(session, server)
 
     def collect_expiry_requests(self) -> list[Request]:
-        """Ends of the sessions of clients that fell silent, and removals of empty containers (``ContainerManager``)."""
+        """Return the requests that close expired sessions and delete empty containers (``ContainerManager``)."""
         if self.tracker is None:
             return []
         now = read_monotonic_ms()
-        found = [
+        requests = [
             Request(session, 0, OpCode.CLOSE_SESSION, b"") for session in self.tracker.expire_sessions(now)
         ]
         if now - self._last_container_check >= CONTAINER_CHECK_INTERVAL_MS:
             self._last_container_check = now
-            found += [
+            requests += [
                 Request(0, 0, OpCode.DELETE_CONTAINER, jute.encode_string(path))
                 for path in self.find_emptied_containers()
             ]
-        return found
+        return requests
 
     def prepare(self, request: Request) -> TxnEntry:
-        """Turn a request into a transaction."""
+        """Convert a request to a transaction, calling `start_leading` first if necessary."""
         if self._prep_processor is None:
             self.start_leading()
-        assert self._prep_processor is not None  # noqa: S101 - set by `lead`
+        assert self._prep_processor is not None  # noqa: S101 - set by start_leading
         return self._prep_processor.prepare(request, read_monotonic_ms())
 
     def stop_leading(self) -> None:
-        """Lead no more."""
+        """Discard the session tracker and all prepared but unapplied changes."""
         self.tracker = self._prep_processor = None
 
     def apply(self, zxid: int, entry: TxnEntry) -> None:
-        """Make a transaction part of the tree, and tell the listener."""
+        """Apply a transaction and pass its result to ``on_txn_applied``."""
         result = self._process_txn(zxid, entry)
         self._last_zxid = max(self._last_zxid, zxid)
         if self._prep_processor is not None:
@@ -154,12 +156,12 @@ class Database:
             self.on_txn_applied(zxid, entry, result)
 
     def complete_sync(self, session: int, cxid: int) -> None:
-        """Tell the listener of a ``sync`` that all committed before it is applied."""
+        """Report a completed ``sync`` to ``on_sync_completed``."""
         if self.on_sync_completed is not None:
             self.on_sync_completed(session, cxid)
 
     def find_emptied_containers(self) -> list[str]:
-        """Containers that had children and have none now."""
+        """Return the paths of the containers that once had children and now have none."""
         nodes = self.tree.nodes
         return [
             path
@@ -168,19 +170,19 @@ class Database:
         ]
 
     def serialize(self) -> Iterator[bytes]:
-        """The body of a snapshot, of this moment."""
+        """Return the body of a snapshot of the current state, in chunks."""
         return chain([snapshot.encode_sessions(self.sessions)], self.tree.serialize())
 
-    def deserialize(self, cursor: JuteReader, zxid: int) -> None:
-        """Become what a snapshot says; watches stay."""
+    def deserialize(self, reader: JuteReader, zxid: int) -> None:
+        """Replace the sessions and the tree with a snapshot body taken at ``zxid``. Watches are kept."""
         self.stop_leading()
-        self.sessions = dict(snapshot.read_sessions(cursor))
-        self.tree.deserialize(cursor)
+        self.sessions = dict(snapshot.read_sessions(reader))
+        self.tree.deserialize(reader)
         self._update_config_node()
         self._last_zxid = zxid
 
     def set_ensemble(self, ensemble: EnsembleConfig) -> None:
-        """Show clients the configuration that the server goes by from now on."""
+        """Expose a newly committed configuration in ``/zookeeper/config``."""
         self._ensemble = ensemble
         self._update_config_node()
 
@@ -189,6 +191,7 @@ class Database:
             self.tree.set_config(format_ensemble(self._ensemble), self._ensemble.version, self._clock())
 
     def _process_txn(self, zxid: int, entry: TxnEntry) -> TxnResult:
+        """Apply a transaction to the session table and the tree, and return its result."""
         body = decode_body(entry.type, entry.body)
         if isinstance(body, CreateSessionTxn):
             self.sessions[entry.session] = body.timeout
@@ -204,51 +207,63 @@ class Database:
         return self._process_operation(zxid, entry, entry.type, body)
 
     def _process_multi(self, zxid: int, entry: TxnEntry, multi: MultiTxn) -> TxnResult:
-        """Do all parts or none: in a refused multi, parts before the culprit say 0, later ones that another failed."""
+        """Apply all operations of a multi, or none if one failed.
+
+        In a failed multi, operations before the failure report ``OK`` and later ones ``RUNTIME_INCONSISTENCY``.
+        """
         if not any(isinstance(part, ErrorTxn) for _, part in multi.operations):
-            parts = [self._process_operation(zxid, entry, kind, part) for kind, part in multi.operations]
+            results = [
+                self._process_operation(zxid, entry, opcode, part) for opcode, part in multi.operations
+            ]
         else:
-            parts, other = [], ErrorCode.OK
+            results, default_code = [], ErrorCode.OK
             for _, part in multi.operations:
                 if isinstance(part, ErrorTxn):
-                    other = ErrorCode.RUNTIME_INCONSISTENCY
-                parts.append(TxnResult(OpCode.ERROR, part.error if isinstance(part, ErrorTxn) else other))
-        code = next((part.code for part in parts if part.code), 0)
-        return TxnResult(OpCode.MULTI, code, multi_results=tuple(parts))
+                    default_code = ErrorCode.RUNTIME_INCONSISTENCY
+                results.append(
+                    TxnResult(OpCode.ERROR, part.error if isinstance(part, ErrorTxn) else default_code)
+                )
+        code = next((part.code for part in results if part.code), 0)
+        return TxnResult(OpCode.MULTI, code, multi_results=tuple(results))
 
-    def _process_operation(self, zxid: int, entry: TxnEntry, kind: int, body: TxnBody) -> TxnResult:
-        """Do what one transaction or part says (``DataTree.processTxn``)."""
+    def _process_operation(self, zxid: int, entry: TxnEntry, opcode: int, body: TxnBody) -> TxnResult:
+        """Apply a single operation to the tree (``DataTree.processTxn``), reporting a failure in the result."""
         tree, path = self.tree, getattr(body, "path", "")
         try:
             match body:
                 case CreateTxn():
-                    owner = _get_ephemeral_owner(kind, entry.session, body)
+                    owner = _get_ephemeral_owner(opcode, entry.session, body)
                     node = tree.create(
                         path, body.data, body.acl, owner, body.parent_cversion, zxid, entry.time
                     )
-                    return TxnResult(kind, path=path, stat=node.encode_stat())
+                    return TxnResult(opcode, path=path, stat=node.encode_stat())
                 case DeleteTxn():
                     tree.delete(path, zxid)
                 case SetDataTxn():
                     node = tree.set_data(path, body.data, body.version, zxid, entry.time)
-                    return TxnResult(kind, path=path, stat=node.encode_stat(), data=body.data)
+                    return TxnResult(opcode, path=path, stat=node.encode_stat(), data=body.data)
                 case SetAclTxn():
                     node = tree.set_acl(path, body.acl, body.version)
-                    return TxnResult(kind, path=path, stat=node.encode_stat())
+                    return TxnResult(opcode, path=path, stat=node.encode_stat())
                 case CheckVersionTxn():
-                    found = tree.nodes.get(path)
-                    return TxnResult(kind, path=path, stat=found.encode_stat() if found else b"")
+                    checked = tree.nodes.get(path)
+                    return TxnResult(opcode, path=path, stat=checked.encode_stat() if checked else b"")
                 case ErrorTxn():
-                    return TxnResult(kind, body.error)
+                    return TxnResult(opcode, body.error)
         except KeeperError as error:
-            if kind == OpCode.CREATE and error.code == ErrorCode.NODE_EXISTS and isinstance(body, CreateTxn):
+            if (
+                opcode == OpCode.CREATE
+                and error.code == ErrorCode.NODE_EXISTS
+                and isinstance(body, CreateTxn)
+            ):
                 tree.replay_child_creation(path, body.parent_cversion, zxid)
-            return TxnResult(kind, error.code, path)
-        return TxnResult(kind, path=path)
+            return TxnResult(opcode, error.code, path)
+        return TxnResult(opcode, path=path)
 
 
-def _get_ephemeral_owner(kind: int, session: int, body: CreateTxn) -> int:
-    if kind == OpCode.CREATE_CONTAINER:
+def _get_ephemeral_owner(opcode: int, session: int, body: CreateTxn) -> int:
+    """Return the ``ephemeralOwner`` of a new znode: a container or TTL marker, the session id, or 0."""
+    if opcode == OpCode.CREATE_CONTAINER:
         return CONTAINER_OWNER
     if body.time_to_live is not None:
         return TTL_OWNER | body.time_to_live

@@ -1,4 +1,4 @@
-"""Commands of four letters, for operators and their tools (``org.apache.zookeeper.server.command``)."""
+"""The four-letter administrative commands (``org.apache.zookeeper.server.command``)."""
 
 from __future__ import annotations
 
@@ -14,16 +14,16 @@ if TYPE_CHECKING:
 
     from zabcheck.implementation.clients.client_port import ClientPort
 
+# Monitoring tools parse this: the ZooKeeper release whose protocol is implemented, then zabcheck's version.
 VERSION = f"3.8.0-zabcheck-{__version__}"
-"""The version that tools read: that of Apache's release whose protocol this is, then ours."""
 
 _FD_DIRECTORY = Path("/proc/self/fd")
 
 
 def execute_command(word: str, port: ClientPort) -> bytes:
-    """The answer to a word that is one of `WORDS`."""
-    allowed = port.settings.command_whitelist
-    if "*" not in allowed and word not in allowed:
+    """Return the response to ``word``, which must be in `COMMANDS`, or a refusal if it is not whitelisted."""
+    whitelist = port.settings.command_whitelist
+    if "*" not in whitelist and word not in whitelist:
         return f"{word} is not executed because it is not in the whitelist.\n".encode()
     if word in ("srvr", "stat", "mntr") and not port.replication.is_serving():
         return b"This ZooKeeper instance is not currently serving requests\n"
@@ -31,13 +31,15 @@ def execute_command(word: str, port: ClientPort) -> bytes:
 
 
 def _run_srvr(port: ClientPort) -> str:
+    """Return the output of ``srvr``: the version and server statistics."""
     return _format_version_line() + _format_server_stats(port)
 
 
 def _run_stat(port: ClientPort) -> str:
+    """Return the output of ``stat``: that of ``srvr`` plus one line per connection."""
     clients = [
-        f" {one.peer}[{int(one.established)}](queued={one.outstanding},recved={one.received},sent={one.sent})\n"
-        for one in port.connections
+        f" {client.peer}[{int(client.established)}](queued={client.outstanding},recved={client.received},sent={client.sent})\n"
+        for client in port.connections
     ]
     return _format_version_line() + "Clients:\n" + "".join(clients) + "\n" + _format_server_stats(port)
 
@@ -55,13 +57,15 @@ def _format_server_stats(port: ClientPort) -> str:
 
 
 def _count_outstanding(port: ClientPort) -> int:
-    return sum(one.outstanding for one in port.connections)
+    """Return the number of client requests that await a response."""
+    return sum(connection.outstanding for connection in port.connections)
 
 
 def _run_mntr(port: ClientPort) -> str:
+    """Return the output of ``mntr``: one tab-separated metric per line."""
     tree = port.database.tree
-    files = len(list(_FD_DIRECTORY.iterdir())) if _FD_DIRECTORY.is_dir() else -1
-    figures = {
+    open_files = len(list(_FD_DIRECTORY.iterdir())) if _FD_DIRECTORY.is_dir() else -1
+    metrics = {
         "version": VERSION,
         "server_state": port.replication.role,
         "packets_received": port.received,
@@ -73,18 +77,20 @@ def _run_mntr(port: ClientPort) -> str:
         "ephemerals_count": sum(map(len, tree.ephemerals.values())),
         "approximate_data_size": tree.approximate_size,
         "global_sessions": len(port.database.sessions),
-        "open_file_descriptor_count": files,
+        "open_file_descriptor_count": open_files,
         "max_file_descriptor_count": resource.getrlimit(resource.RLIMIT_NOFILE)[0],
     }
-    return "".join(f"zk_{name}\t{value}\n" for name, value in figures.items())
+    return "".join(f"zk_{name}\t{value}\n" for name, value in metrics.items())
 
 
 def _run_conf(port: ClientPort) -> str:
-    shown = {**port.settings.conf_values, "serverId": port.replication.server_id}
-    return "".join(f"{name}={value}\n" for name, value in shown.items())
+    """Return the output of ``conf``: the server's settings."""
+    values = {**port.settings.conf_values, "serverId": port.replication.server_id}
+    return "".join(f"{name}={value}\n" for name, value in values.items())
 
 
 def _run_envi(_: ClientPort) -> str:
+    """Return the output of ``envi``: the host and runtime environment."""
     return (
         f"Environment:\nzookeeper.version={VERSION}\nhost.name={platform.node()}\n"
         f"python.version={platform.python_version()}\nos.name={platform.system()}\nos.arch={platform.machine()}\n"
@@ -93,6 +99,7 @@ def _run_envi(_: ClientPort) -> str:
 
 
 def _run_isro(port: ClientPort) -> str:
+    """Return the output of ``isro``. Read-only mode is not implemented, so it is never ``ro``."""
     return "rw" if port.replication.is_serving() else "null"
 
 

@@ -1,4 +1,4 @@
-"""The numbers of the client protocol (``ZooDefs.OpCode``, ``CreateMode``, ``ZooDefs.Perms``, ``Watcher.Event``)."""
+"""Constants of the client protocol: opcodes, create modes, permissions and event types."""
 
 from __future__ import annotations
 
@@ -43,11 +43,11 @@ class OpCode(IntEnum):
 
 
 CREATE_OPCODES = frozenset({OpCode.CREATE, OpCode.CREATE_2, OpCode.CREATE_CONTAINER, OpCode.CREATE_TTL})
-"""The ways to make a node."""
 
+# The response to these includes the new znode's Stat.
 CREATE_WITH_STAT_OPCODES = CREATE_OPCODES - {OpCode.CREATE}
-"""Creations whose answer has the new node's `Stat`."""
 
+# Requests that become transactions. createSession is not listed, because it results from the connect request.
 WRITE_OPCODES = CREATE_OPCODES | {
     OpCode.DELETE,
     OpCode.SET_DATA,
@@ -58,14 +58,13 @@ WRITE_OPCODES = CREATE_OPCODES | {
     OpCode.DELETE_CONTAINER,
     OpCode.CLOSE_SESSION,
 }
-"""Requests that become transactions; a session is created by connecting."""
 
+# Opcodes that a client may send. A check is valid only inside a multi (ZOOKEEPER-2623).
 CLIENT_OPCODES = frozenset(OpCode) - {OpCode.CHECK, OpCode.ERROR, OpCode.CREATE_SESSION}
-"""Types that a client may ask for; a check outside of a multi is none (ZOOKEEPER-2623)."""
 
 
 class CreateMode(IntEnum):
-    """The kind of a new node; above 3 it needs a request of its own type."""
+    """The kind of znode to create. Container and TTL modes need their own opcodes."""
 
     PERSISTENT = 0
     EPHEMERAL = 1
@@ -77,7 +76,7 @@ class CreateMode(IntEnum):
 
 
 class Permission(IntFlag):
-    """The bits of a permission (``ZooDefs.Perms``)."""
+    """ACL permission bits (``ZooDefs.Perms``)."""
 
     READ = 1
     WRITE = 2
@@ -88,7 +87,7 @@ class Permission(IntFlag):
 
 
 class EventType(IntEnum):
-    """The news of a watch (``Watcher.Event.EventType``)."""
+    """The type of a watch event (``Watcher.Event.EventType``)."""
 
     CREATED = 1
     DELETED = 2
@@ -96,8 +95,8 @@ class EventType(IntEnum):
     CHILDREN_CHANGED = 4
 
 
+# The ephemeralOwner of a container (EphemeralType.CONTAINER_EPHEMERAL_OWNER).
 CONTAINER_OWNER = -(2**63)
-"""The owner of a container (``EphemeralType.CONTAINER_EPHEMERAL_OWNER``)."""
 
+# The ephemeralOwner of a TTL node is this marker with the TTL in its low bits.
 TTL_OWNER = -(2**56)
-"""With the time in its lower bits, the owner of a node with a time to live."""

@@ -1,4 +1,4 @@
-"""The names of nodes (``PathUtils``)."""
+"""Parsing and validation of znode paths (``PathUtils``)."""
 
 from __future__ import annotations
 
@@ -10,39 +10,42 @@ from zabcheck.implementation.errors import ErrorCode, KeeperError
 if TYPE_CHECKING:
     from zabcheck.formats.jute import JuteReader
 
+# Znodes that cannot be deleted (DataTree.isSpecialPath).
 SPECIAL_PATHS = frozenset({"/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"})
-"""Nodes that are always there (``DataTree.isSpecialPath``)."""
 
+# Matches a forbidden character, an empty component, a trailing slash, or a "." or ".." component.
 _INVALID_PATH = re.compile("[\0-\x1f\x7f-\x9f\ud800-\uf8ff\ufff0-\uffff]|//|/$|/\\.\\.?(?:/|$)")
 
 
-def read_path(cursor: JuteReader) -> str:
-    """The path in a request; an `UnreadableError` if it is null, of which ZooKeeper's servers make no sense either."""
-    if (path := cursor.read_buffer()) is None:
-        raise cursor.make_error("no path", back=4)
+def read_path(reader: JuteReader) -> str:
+    """Read the path of a request; raise `UnreadableError` if it is null, which ZooKeeper cannot process either."""
+    if (path := reader.read_buffer()) is None:
+        raise reader.make_error("no path", back=4)
     return path.decode("utf-8", "replace")
 
 
 def validate_path(path: str) -> None:
-    """Refuse a text that is no path (``PathUtils.validatePath``)."""
+    """Raise `KeeperError` (``BAD_ARGUMENTS``) unless ``path`` is a valid znode path (``PathUtils.validatePath``)."""
     if path != "/" and (not path.startswith("/") or _INVALID_PATH.search(path)):
         raise KeeperError(ErrorCode.BAD_ARGUMENTS)
 
 
 def get_parent_path(path: str) -> str:
-    """The path of the parent."""
     return path.rpartition("/")[0] or "/"
 
 
 def get_parent_for_create(path: str) -> str:
-    """The parent of a node to be made, whose name may not be complete yet (``validatePathForCreate``)."""
+    """Return the parent of a path to create, after the checks of ``validatePathForCreate``.
+
+    The path cannot be fully validated yet, because a sequence number may still be appended.
+    """
     if "/" not in path or "\0" in path:
         raise KeeperError(ErrorCode.BAD_ARGUMENTS)
     return get_parent_path(path)
 
 
 def get_parent_for_delete(path: str) -> str:
-    """The parent of a node to be removed (``getParentPathAndValidate``)."""
+    """Return the parent of a path to delete, rejecting special and malformed paths (``getParentPathAndValidate``)."""
     if path in SPECIAL_PATHS:
         raise KeeperError(ErrorCode.BAD_ARGUMENTS)
     return get_parent_for_create(path)

@@ -1,7 +1,8 @@
-"""Requests turned into transactions, on the server that leads (``PrepRequestProcessor``).
+"""Converts client requests to transactions on the leader (``PrepRequestProcessor``).
 
-A request is judged by all that is ordered before it, applied or not. So beside the tree there are the outstanding
-changes: each node as it will be once all that was prepared is applied.
+A request must be validated against all transactions ordered before it, including those not yet applied. The
+processor therefore overlays the tree with the *outstanding changes*: the state that each affected znode will have
+once all prepared transactions are applied.
 """
 
 from __future__ import annotations
@@ -54,7 +55,7 @@ if TYPE_CHECKING:
 
 
 class ChangeRecord(NamedTuple):
-    """A node as it will be (``ChangeRecord``)."""
+    """A znode's metadata after all prepared transactions are applied (``ZooKeeperServer.ChangeRecord``)."""
 
     version: int
     cversion: int
@@ -64,47 +65,52 @@ class ChangeRecord(NamedTuple):
     acl: tuple[Acl, ...]
 
 
+# The changes made by one request, by path; None marks a deleted znode.
 Changes = dict[str, ChangeRecord | None]
-"""By path; ``None`` is a node that will be gone."""
 
 
 class PrepRequestProcessor:
-    """The first step of a request on the server that leads, until it leads no more."""
+    """Validates requests and converts them to transactions, for the duration of one leadership."""
 
     def __init__(
         self,
         tree: DataTree,
         sessions: SessionTracker,
         clock: Callable[[], int],
-        answers: Answers,
-        reconfigure: Callable[[JuteReader], str] | None,
+        behavior: Answers,
+        prepare_reconfig: Callable[[JuteReader], str] | None,
     ) -> None:
-        self._prepare_reconfig_text = reconfigure
+        self._prepare_reconfig_text = prepare_reconfig
         self._tree = tree
-        self._behavior = answers
+        self._behavior = behavior
         self._sessions = sessions
         self._clock = clock
+        # Prepared but unapplied transactions, in order, each with the paths that it changes.
         self._outstanding: deque[tuple[TxnEntry, Iterable[str]]] = deque()
+        # The latest outstanding change to each path, with the transaction that made it.
         self._outstanding_by_path: dict[str, tuple[TxnEntry, ChangeRecord | None]] = {}
 
     def prepare(self, request: Request, now: int) -> TxnEntry:
-        """The transaction of a request; ``now`` is the tracker's time."""
+        """Return the transaction for ``request``, an error transaction if it is invalid, and record its changes.
+
+        ``now`` is the time on the session tracker's clock, in milliseconds.
+        """
         changes: Changes = {}
-        kind = request.type
+        opcode = request.type
         try:
             body = self._prepare_body(request, changes, now)
         except KeeperError as error:
-            kind, body, changes = OpCode.ERROR, ErrorTxn(error.code), {}
+            opcode, body, changes = OpCode.ERROR, ErrorTxn(error.code), {}
         except UnreadableError:
-            kind, body, changes = OpCode.ERROR, ErrorTxn(ErrorCode.MARSHALLING_ERROR), {}
-        entry = TxnEntry(request.session, request.cxid, self._clock(), kind, encode_body(kind, body))
+            opcode, body, changes = OpCode.ERROR, ErrorTxn(ErrorCode.MARSHALLING_ERROR), {}
+        entry = TxnEntry(request.session, request.cxid, self._clock(), opcode, encode_body(opcode, body))
         self._outstanding.append((entry, tuple(changes)))
         for path, change in changes.items():
             self._outstanding_by_path[path] = (entry, change)
         return entry
 
     def on_txn_applied(self, entry: TxnEntry) -> None:
-        """Forget the changes of a transaction that is part of the tree now."""
+        """Drop the outstanding changes of ``entry``, which the tree now reflects."""
         if self._outstanding and self._outstanding[0][0] == entry:
             prepared, paths = self._outstanding.popleft()
             for path in paths:
@@ -112,78 +118,82 @@ class PrepRequestProcessor:
                     del self._outstanding_by_path[path]
 
     def _prepare_body(self, request: Request, changes: Changes, now: int) -> TxnBody:
+        """Validate ``request``, add its effects to ``changes`` and return the transaction body; raise if invalid."""
         if request.type == OpCode.MULTI:
             return self._prepare_multi(request, changes)
-        cursor = JuteReader("a request", request.body)
+        reader = JuteReader("a request", request.body)
         if request.type == OpCode.CREATE_SESSION:
-            timeout = cursor.read_int()
+            timeout = reader.read_int()
             self._sessions.track(request.session, timeout, now)
             self._sessions.set_owner(request.session, request.owner)
             return CreateSessionTxn(timeout)
         if request.type == OpCode.CLOSE_SESSION:
             return self._prepare_close_session(request.session, changes)
         if request.type == OpCode.RECONFIG:
-            return self._prepare_reconfig(request, cursor, changes)
-        return self._prepare_operation(request, request.type, read_operation(request.type, cursor), changes)
+            return self._prepare_reconfig(request, reader, changes)
+        return self._prepare_operation(request, request.type, read_operation(request.type, reader), changes)
 
-    def _prepare_reconfig(self, request: Request, cursor: JuteReader, changes: Changes) -> SetDataTxn:
+    def _prepare_reconfig(self, request: Request, reader: JuteReader, changes: Changes) -> SetDataTxn:
+        """Convert a ``reconfig`` request to a write of the new configuration string to ``/zookeeper/config``."""
         if self._prepare_reconfig_text is None:
             raise KeeperError(ErrorCode.RECONFIG_DISABLED)
         self._sessions.check_session(request.session, request.owner)
-        text, node = self._prepare_reconfig_text(cursor), self._get_record(CONFIG_NODE, changes)
+        text, node = self._prepare_reconfig_text(reader), self._get_record(CONFIG_NODE, changes)
         check_acl(node.acl, Permission.WRITE, request.auth)
         changes[CONFIG_NODE] = node._replace(version=-1)
         return SetDataTxn(CONFIG_NODE, text.encode(), -1)
 
     def _prepare_multi(self, request: Request, changes: Changes) -> MultiTxn:
-        """The operations, or for each the reason that none is done."""
-        found: list[tuple[int, TxnBody]] = []
+        """Prepare each operation of a multi. On a failure, discard all changes and mark the rest as failed."""
+        bodies: list[tuple[int, TxnBody]] = []
         failure: ErrorCode | None = None
         operations = read_multi(JuteReader("a request", request.body), MULTI_OPCODES)
-        for kind, part in operations:
-            if kind == OpCode.CREATE_2 and not self._behavior.multi_creates_with_stat:
-                kind = OpCode.CREATE  # noqa: PLW2901 - what the client asked for is forgotten there too
+        for opcode, operation in operations:
+            if opcode == OpCode.CREATE_2 and not self._behavior.multi_creates_with_stat:
+                opcode = OpCode.CREATE  # noqa: PLW2901 - these releases also downgrade the opcode
             if failure is None:
                 try:
-                    found.append((kind, self._prepare_operation(request, kind, part, changes)))
+                    bodies.append((opcode, self._prepare_operation(request, opcode, operation, changes)))
                     continue
                 except KeeperError as error:
                     failure = code = error.code
                     changes.clear()
             else:
                 code = ErrorCode.RUNTIME_INCONSISTENCY
-            found.append((OpCode.ERROR, ErrorTxn(code)))
-        return MultiTxn(tuple(found))
+            bodies.append((OpCode.ERROR, ErrorTxn(code)))
+        return MultiTxn(tuple(bodies))
 
-    def _prepare_operation(self, request: Request, kind: int, part: Operation, changes: Changes) -> TxnBody:
-        if kind != OpCode.DELETE_CONTAINER:
+    def _prepare_operation(
+        self, request: Request, opcode: int, operation: Operation, changes: Changes
+    ) -> TxnBody:
+        """Check the session, then prepare one znode operation, either standalone or part of a multi."""
+        if opcode != OpCode.DELETE_CONTAINER:
             self._sessions.check_session(request.session, request.owner)
-        match part:
+        match operation:
             case CreateRequest():
-                return self._prepare_create(request, kind, part, changes)
+                return self._prepare_create(request, opcode, operation, changes)
             case SetDataTxn():
-                return self._prepare_set_data(request, part, changes)
+                return self._prepare_set_data(request, operation, changes)
             case SetAclTxn():
-                return self._prepare_set_acl(request, part, changes)
-            case CheckVersionTxn() if kind == OpCode.CHECK:
-                return self._prepare_check(request, part, changes)
+                return self._prepare_set_acl(request, operation, changes)
+            case CheckVersionTxn() if opcode == OpCode.CHECK:
+                return self._prepare_check(request, operation, changes)
             case CheckVersionTxn():
-                return self._prepare_delete(request, kind, part, changes)
+                return self._prepare_delete(request, opcode, operation, changes)
         raise KeeperError(ErrorCode.UNIMPLEMENTED)
 
     def _prepare_create(
-        self, request: Request, kind: int, part: CreateRequest, changes: Changes
+        self, request: Request, opcode: int, operation: CreateRequest, changes: Changes
     ) -> CreateTxn:
-        mode = part.mode
-        if kind == OpCode.CREATE_TTL or mode > CreateMode.CONTAINER:
-            raise KeeperError(
-                ErrorCode.UNIMPLEMENTED
-            )  # unless ``extendedTypesEnabled``, which is off by default
-        parent_path = get_parent_for_create(part.path)
-        acl = fixup_acl(part.acl, request.auth)
+        """Validate a create, appending the parent's ``cversion`` to the path of a sequential znode."""
+        mode = operation.mode
+        if opcode == OpCode.CREATE_TTL or mode > CreateMode.CONTAINER:
+            raise KeeperError(ErrorCode.UNIMPLEMENTED)  # needs extendedTypesEnabled, which is off by default
+        parent_path = get_parent_for_create(operation.path)
+        acl = fixup_acl(operation.acl, request.auth)
         parent = self._get_record(parent_path, changes)
         check_acl(parent.acl, Permission.CREATE, request.auth)
-        path = part.path
+        path = operation.path
         if mode in (CreateMode.PERSISTENT_SEQUENTIAL, CreateMode.EPHEMERAL_SEQUENTIAL):
             path += f"{parent.cversion:010d}"
         validate_path(path)
@@ -193,54 +203,59 @@ class PrepRequestProcessor:
             raise KeeperError(ErrorCode.NO_CHILDREN_FOR_EPHEMERALS)
         cversion = wrap_int32(parent.cversion + 1)
         ephemeral = mode in (CreateMode.EPHEMERAL, CreateMode.EPHEMERAL_SEQUENTIAL)
-        container = kind == OpCode.CREATE_CONTAINER
+        container = opcode == OpCode.CREATE_CONTAINER
         owner = CONTAINER_OWNER if container else request.session if ephemeral else 0
         changes[parent_path] = parent._replace(cversion=cversion, child_count=parent.child_count + 1)
         changes[path] = ChangeRecord(0, 0, 0, owner, 0, acl)
-        return CreateTxn(path, part.data, acl, ephemeral, cversion)
+        return CreateTxn(path, operation.data, acl, ephemeral, cversion)
 
     def _prepare_delete(
-        self, request: Request, kind: int, part: CheckVersionTxn, changes: Changes
+        self, request: Request, opcode: int, operation: CheckVersionTxn, changes: Changes
     ) -> DeleteTxn:
-        parent_path = get_parent_for_delete(part.path)
+        parent_path = get_parent_for_delete(operation.path)
         parent = self._get_record(parent_path, changes)
-        if kind == OpCode.DELETE:
+        if opcode == OpCode.DELETE:
             check_acl(parent.acl, Permission.DELETE, request.auth)
-        node = self._get_record(part.path, changes)
-        self._check_and_increment_version(node.version, part.version)
+        node = self._get_record(operation.path, changes)
+        self._check_and_increment_version(node.version, operation.version)
         if node.child_count:
             raise KeeperError(ErrorCode.NOT_EMPTY)
-        if kind == OpCode.DELETE_CONTAINER and is_session_id(node.ephemeral_owner):
+        if opcode == OpCode.DELETE_CONTAINER and is_session_id(node.ephemeral_owner):
             raise KeeperError(ErrorCode.BAD_VERSION)
         changes[parent_path] = parent._replace(child_count=parent.child_count - 1)
-        changes[part.path] = None
-        return DeleteTxn(part.path)
+        changes[operation.path] = None
+        return DeleteTxn(operation.path)
 
-    def _prepare_set_data(self, request: Request, part: SetDataTxn, changes: Changes) -> SetDataTxn:
-        validate_path(part.path)
-        node = self._get_record(part.path, changes)
+    def _prepare_set_data(self, request: Request, operation: SetDataTxn, changes: Changes) -> SetDataTxn:
+        validate_path(operation.path)
+        node = self._get_record(operation.path, changes)
         check_acl(node.acl, Permission.WRITE, request.auth)
-        version = self._check_and_increment_version(node.version, part.version)
-        changes[part.path] = node._replace(version=version)
-        return SetDataTxn(part.path, part.data, version)
+        version = self._check_and_increment_version(node.version, operation.version)
+        changes[operation.path] = node._replace(version=version)
+        return SetDataTxn(operation.path, operation.data, version)
 
-    def _prepare_set_acl(self, request: Request, part: SetAclTxn, changes: Changes) -> SetAclTxn:
-        validate_path(part.path)
-        acl = fixup_acl(part.acl, request.auth)
-        node = self._get_record(part.path, changes)
+    def _prepare_set_acl(self, request: Request, operation: SetAclTxn, changes: Changes) -> SetAclTxn:
+        validate_path(operation.path)
+        acl = fixup_acl(operation.acl, request.auth)
+        node = self._get_record(operation.path, changes)
         check_acl(node.acl, Permission.ADMIN, request.auth)
-        version = self._check_and_increment_version(node.aversion, part.version)
-        # Until this is applied, requests are judged by the former permissions, as there.
-        changes[part.path] = node._replace(aversion=version)
-        return SetAclTxn(part.path, acl, version)
+        version = self._check_and_increment_version(node.aversion, operation.version)
+        # As in ZooKeeper, later requests are checked against the old ACL until this transaction is applied.
+        changes[operation.path] = node._replace(aversion=version)
+        return SetAclTxn(operation.path, acl, version)
 
-    def _prepare_check(self, request: Request, part: CheckVersionTxn, changes: Changes) -> CheckVersionTxn:
-        validate_path(part.path)
-        node = self._get_record(part.path, changes)
+    def _prepare_check(
+        self, request: Request, operation: CheckVersionTxn, changes: Changes
+    ) -> CheckVersionTxn:
+        validate_path(operation.path)
+        node = self._get_record(operation.path, changes)
         check_acl(node.acl, Permission.READ, request.auth)
-        return CheckVersionTxn(part.path, self._check_and_increment_version(node.version, part.version))
+        return CheckVersionTxn(
+            operation.path, self._check_and_increment_version(node.version, operation.version)
+        )
 
     def _prepare_close_session(self, session: int, changes: Changes) -> CloseSessionTxn:
+        """Mark the session as closing and delete its ephemeral znodes, including those with outstanding creates."""
         paths = dict(self._tree.ephemerals.get(session, {}))
         for path, (_, change) in self._outstanding_by_path.items():
             if change is not None and change.ephemeral_owner == session:
@@ -256,7 +271,7 @@ class PrepRequestProcessor:
         return CloseSessionTxn(tuple(paths))
 
     def _find_record(self, path: str, changes: Changes) -> ChangeRecord | None:
-        """The node as it will be, seen from behind all that comes before."""
+        """Look ``path`` up in ``changes``, the outstanding changes and then the tree; return ``None`` if absent."""
         if path in changes:
             return changes[path]
         if path in self._outstanding_by_path:
@@ -269,13 +284,14 @@ class PrepRequestProcessor:
         )
 
     def _get_record(self, path: str, changes: Changes) -> ChangeRecord:
-        if (found := self._find_record(path, changes)) is None:
+        """Return the `_find_record` result for ``path``; raise `KeeperError` (``NO_NODE``) if there is none."""
+        if (record := self._find_record(path, changes)) is None:
             raise KeeperError(ErrorCode.NO_NODE)
-        return found
+        return record
 
     def _check_and_increment_version(self, current: int, expected: int) -> int:
-        """The version after a change (``checkAndIncVersion``)."""
+        """Return the next version; raise `KeeperError` (``BAD_VERSION``) unless ``expected`` is ``current`` or -1."""
         if expected not in (-1, current):
             raise KeeperError(ErrorCode.BAD_VERSION)
-        following = wrap_int32(current + 1)
-        return 0 if following == -1 and self._behavior.versions_skip_minus_one else following
+        next_version = wrap_int32(current + 1)
+        return 0 if next_version == -1 and self._behavior.versions_skip_minus_one else next_version

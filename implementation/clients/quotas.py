@@ -1,6 +1,6 @@
-"""Nodes and bytes at and below those that have a quota: counted, as ZooKeeper does, and not limited.
+"""Tracks the node and byte counts of subtrees that have a quota.
 
-ZooKeeper limits them only if ``enforceQuota`` is set.
+Quotas are not enforced. ZooKeeper enforces them only if ``enforceQuota`` is set.
 """
 
 from __future__ import annotations
@@ -18,12 +18,15 @@ if TYPE_CHECKING:
 QUOTA_ROOT = "/zookeeper/quota"
 LIMITS_NODE = "/zookeeper_limits"
 STATS_NODE = "/zookeeper_stats"
+# The format of StatsTrack.
 _STATS_PATTERN = re.compile(rb"count=(-?\d+),bytes=(-?\d+)")
-"""``StatsTrack``"""
 
 
 class QuotaTracker:
-    """The quotas of a tree: for that of ``/a``, two nodes in ``/zookeeper/quota/a`` have its limits and its counts."""
+    """Keeps the usage statistics of a tree's quotas up to date.
+
+    The quota of ``/a`` is stored in two children of ``/zookeeper/quota/a``: one for limits and one for statistics.
+    """
 
     def __init__(self, nodes: Mapping[str, Znode]) -> None:
         self._nodes = nodes
@@ -36,7 +39,7 @@ class QuotaTracker:
             self._recount_subtree(path)
 
     def on_node_created(self, path: str) -> None:
-        """Note a node that was made: it counts, or it is part of a quota."""
+        """Account for a new znode, which may itself define a quota."""
         if path.startswith(f"{QUOTA_ROOT}/"):
             if path.endswith(LIMITS_NODE):
                 self._quota_paths.add(path[len(QUOTA_ROOT) : -len(LIMITS_NODE)])
@@ -44,28 +47,30 @@ class QuotaTracker:
                 self._recount_subtree(path[len(QUOTA_ROOT) : -len(STATS_NODE)])
         self.update_stats(path, 1, len(self._nodes[path].data or b""))
 
-    def on_node_deleted(self, path: str, length: int) -> None:
-        """Note a node that is gone, with its number of bytes."""
+    def on_node_deleted(self, path: str, data_size: int) -> None:
+        """Account for a deleted znode that held ``data_size`` bytes, and may itself have defined a quota."""
         if path.startswith(f"{QUOTA_ROOT}/") and path.endswith(LIMITS_NODE):
             self._quota_paths.discard(path[len(QUOTA_ROOT) : -len(LIMITS_NODE)])
-        self.update_stats(path, -1, -length)
+        self.update_stats(path, -1, -data_size)
 
-    def update_stats(self, path: str, nodes: int, length: int) -> None:
-        """Add to the counts of the nearest quota, that of a node or of one above it (``updateQuotaStat``)."""
+    def update_stats(self, path: str, count_delta: int, bytes_delta: int) -> None:
+        """Add the deltas to the statistics of the nearest quota at or above ``path`` (``updateQuotaStat``)."""
         if not self._quota_paths:
             return
         while path != "/" and path not in self._quota_paths:
             path = get_parent_path(path)
-        counts = self._nodes.get(f"{QUOTA_ROOT}{path}{STATS_NODE}")
-        if counts is not None and (before := _STATS_PATTERN.match(counts.data or b"")):
-            counts.data = _encode_stats(int(before[1]) + nodes, int(before[2]) + length)
+        stats_node = self._nodes.get(f"{QUOTA_ROOT}{path}{STATS_NODE}")
+        if stats_node is not None and (current := _STATS_PATTERN.match(stats_node.data or b"")):
+            stats_node.data = _encode_stats(int(current[1]) + count_delta, int(current[2]) + bytes_delta)
 
     def _recount_subtree(self, path: str) -> None:
-        """Count everything at and below a node (``updateQuotaForPath``)."""
-        if (counts := self._nodes.get(f"{QUOTA_ROOT}{path}{STATS_NODE}")) is not None:
-            found = [node for at, node in self._nodes.items() if at == path or at.startswith(f"{path}/")]
-            counts.data = _encode_stats(len(found), sum(len(node.data or b"") for node in found))
+        """Recompute the statistics of the quota on ``path`` from its subtree (``updateQuotaForPath``)."""
+        if (stats_node := self._nodes.get(f"{QUOTA_ROOT}{path}{STATS_NODE}")) is not None:
+            subtree = [
+                node for other, node in self._nodes.items() if other == path or other.startswith(f"{path}/")
+            ]
+            stats_node.data = _encode_stats(len(subtree), sum(len(node.data or b"") for node in subtree))
 
 
-def _encode_stats(nodes: int, length: int) -> bytes:
-    return b"count=%d,bytes=%d" % (nodes, length)
+def _encode_stats(node_count: int, byte_count: int) -> bytes:
+    return b"count=%d,bytes=%d" % (node_count, byte_count)

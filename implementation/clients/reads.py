@@ -1,6 +1,6 @@
-"""Answers to requests that change nothing, from the tree of the server that the client is connected to.
+"""Serves read and watch requests from the local data tree.
 
-The half of ``FinalRequestProcessor.processRequest`` that is not about transactions.
+This is the part of ``FinalRequestProcessor.processRequest`` that does not involve transactions.
 """
 
 from __future__ import annotations
@@ -22,10 +22,11 @@ if TYPE_CHECKING:
     from zabcheck.implementation.clients.tree import DataTree, Znode
     from zabcheck.model.zookeeper.catalog.client_behavior import Answers
 
+# ZooDefs.AddWatchModes.
 _ADD_WATCH_MODES = {0: WatchMode.PERSISTENT, 1: WatchMode.RECURSIVE}
-"""``ZooDefs.AddWatchModes``"""
 
 _NO_MODE = WatchMode(0)
+# Maps each Watcher.WatcherType to the (data watch, child watch) modes that it selects.
 _MODES_BY_WATCHER_TYPE = {
     1: (_NO_MODE, WatchMode.STANDARD),
     2: (WatchMode.STANDARD, _NO_MODE),
@@ -33,36 +34,40 @@ _MODES_BY_WATCHER_TYPE = {
     4: (WatchMode.PERSISTENT, WatchMode.PERSISTENT),
     5: (WatchMode.RECURSIVE, _NO_MODE),
 }
-"""The modes of watches for data and for children that each ``Watcher.WatcherType`` names."""
 _FIRST_PERSISTENT_WATCHER_TYPE = 4
 
 
 class ReadRequestHandler:
-    """The reads of one client."""
+    """Executes the read and watch requests of one client connection.
 
-    def __init__(self, tree: DataTree, watcher: Watcher, answers: Answers) -> None:
+    Each handler parses a request body from a `JuteReader` and returns the encoded response body.
+    """
+
+    def __init__(self, tree: DataTree, watcher: Watcher, behavior: Answers) -> None:
         self._tree = tree
-        self._behavior = answers
+        self._behavior = behavior
         self._watcher = watcher
+        # Assigned by the connection once its session is established.
         self.session = 0
+        # The identities of the request being handled.
         self.identities: Identities = ()
-        """those that the request was sent with"""
 
-    def handle(self, kind: int, body: bytes, identities: Identities) -> bytes:
-        """The record of the answer; a `RefusedError` or `UnreadableError` if there is only a code."""
+    def handle(self, opcode: int, body: bytes, identities: Identities) -> bytes:
+        """Execute a request and return the response body; raise `KeeperError` or `UnreadableError` if it fails."""
         self.identities = identities
-        if kind not in _HANDLERS:
+        if opcode not in _HANDLERS:
             raise KeeperError(ErrorCode.UNIMPLEMENTED)
-        return _HANDLERS[kind](self, JuteReader("a request", body))
+        return _HANDLERS[opcode](self, JuteReader("a request", body))
 
     def _get_readable_node(self, path: str) -> Znode:
+        """Return the znode at ``path``; raise `KeeperError` if it is missing or the client may not read it."""
         node = self._tree.get(path)
         check_acl(node.acl, Permission.READ, self.identities)
         return node
 
-    def exists(self, cursor: JuteReader) -> bytes:
-        """The ``Stat`` of a node; a watch may wait for it to appear."""
-        path, watch = read_path(cursor), cursor.read_bool()
+    def exists(self, reader: JuteReader) -> bytes:
+        """Return a znode's ``Stat``. A requested watch is set even if the znode does not exist."""
+        path, watch = read_path(reader), reader.read_bool()
         if "\0" in path:
             raise KeeperError(ErrorCode.BAD_ARGUMENTS)
         node = self._tree.nodes.get(path or "/")
@@ -72,56 +77,56 @@ class ReadRequestHandler:
             self._tree.data_watches.add(path, self._watcher)
         return self._tree.get(path).encode_stat()
 
-    def get_data(self, cursor: JuteReader) -> bytes:
-        """Data and ``Stat``."""
-        path, watch = read_path(cursor), cursor.read_bool()
+    def get_data(self, reader: JuteReader) -> bytes:
+        """Return a znode's data and ``Stat``, setting a data watch if requested."""
+        path, watch = read_path(reader), reader.read_bool()
         node = self._get_readable_node(path)
         if watch:
             self._tree.data_watches.add(path, self._watcher)
         return jute.encode_buffer(node.data) + node.encode_stat()
 
-    def get_children(self, cursor: JuteReader) -> bytes:
-        """The names of the children."""
-        path, watch = read_path(cursor), cursor.read_bool()
+    def get_children(self, reader: JuteReader) -> bytes:
+        """Return the names of a znode's children, setting a child watch if requested."""
+        path, watch = read_path(reader), reader.read_bool()
         node = self._get_readable_node(path)
         if watch:
             self._tree.child_watches.add(path, self._watcher)
         return jute.encode_strings(node.children)
 
-    def get_children_with_stat(self, cursor: JuteReader) -> bytes:
-        """The names of the children, and the ``Stat``."""
-        at = cursor.at
-        path = read_path(cursor)
-        cursor.at = at
-        return self.get_children(cursor) + self._tree.get(path).encode_stat()
+    def get_children_with_stat(self, reader: JuteReader) -> bytes:
+        """Return the `get_children` response followed by the znode's ``Stat`` (``getChildren2``)."""
+        start = reader.position
+        path = read_path(reader)
+        reader.position = start
+        return self.get_children(reader) + self._tree.get(path).encode_stat()
 
-    def get_all_children_number(self, cursor: JuteReader) -> bytes:
-        """The number of nodes below one."""
-        path = read_path(cursor)
+    def get_all_children_number(self, reader: JuteReader) -> bytes:
+        """Return the number of descendants of a znode."""
+        path = read_path(reader)
         self._get_readable_node(path)
         if path == "/":
             return jute.encode_int(len(self._tree.nodes) - 1)
         return jute.encode_int(sum(name.startswith(f"{path}/") for name in self._tree.nodes))
 
-    def get_acl(self, cursor: JuteReader) -> bytes:
-        """Permissions and ``Stat``."""
-        node = self._tree.get(read_path(cursor))
+    def get_acl(self, reader: JuteReader) -> bytes:
+        """Return a znode's ACL and ``Stat``. Password hashes are redacted unless the client has ADMIN permission."""
+        node = self._tree.get(read_path(reader))
         check_acl(node.acl, Permission.READ | Permission.ADMIN, self.identities)
-        shown = (
+        acl = (
             node.acl if is_allowed(node.acl, Permission.ADMIN, self.identities) else redact_digests(node.acl)
         )
-        return jute.encode_acl(shown) + node.encode_stat()
+        return jute.encode_acl(acl) + node.encode_stat()
 
-    def get_ephemerals(self, cursor: JuteReader) -> bytes:
-        """The client's own ephemeral nodes below a path."""
-        prefix = cursor.read_string()
-        own = self._tree.ephemerals.get(self.session, {})
+    def get_ephemerals(self, reader: JuteReader) -> bytes:
+        """Return the session's ephemeral paths that start with the requested prefix."""
+        prefix = reader.read_string()
+        owned = self._tree.ephemerals.get(self.session, {})
         return jute.encode_strings(
-            [path for path in own if prefix.strip() in ("", "/") or path.startswith(prefix)]
+            [path for path in owned if prefix.strip() in ("", "/") or path.startswith(prefix)]
         )
 
     def who_am_i(self, _: JuteReader) -> bytes:
-        """The client's identities, without secrets (``AuthUtil.getClientInfos``)."""
+        """Return the client's identities without password hashes (``AuthUtil.getClientInfos``)."""
         return jute.encode_vector(
             [
                 jute.encode_string(scheme)
@@ -130,33 +135,34 @@ class ReadRequestHandler:
             ]
         )
 
-    def multi_read(self, cursor: JuteReader) -> bytes:
-        """Several reads at once, each with its own success."""
-        found = []
-        for kind, part in read_multi(cursor, MULTI_READ_OPCODES):
+    def multi_read(self, reader: JuteReader) -> bytes:
+        """Execute a batch of reads, each of which succeeds or fails independently."""
+        results = []
+        for opcode, operation in read_multi(reader, MULTI_READ_OPCODES):
             try:
-                found.append(encode_multi_header(kind) + self._read_operation(kind, part))
+                results.append(encode_multi_header(opcode) + self._read_operation(opcode, operation))
             except KeeperError as error:
-                found.append(encode_error_result(error.code))
-        return b"".join(found) + END_OF_RESULTS
+                results.append(encode_error_result(error.code))
+        return b"".join(results) + END_OF_RESULTS
 
-    def _read_operation(self, kind: int, part: Operation) -> bytes:
-        if not isinstance(part, ReadOperation):
+    def _read_operation(self, opcode: int, operation: Operation) -> bytes:
+        """Execute one ``getData`` or ``getChildren`` operation of a ``multiRead``."""
+        if not isinstance(operation, ReadOperation):
             raise KeeperError(ErrorCode.BAD_ARGUMENTS)
-        node = self._get_readable_node(part.path)
-        if kind == OpCode.GET_CHILDREN:
+        node = self._get_readable_node(operation.path)
+        if opcode == OpCode.GET_CHILDREN:
             return jute.encode_strings(node.children)
         return jute.encode_buffer(node.data) + node.encode_stat()
 
-    def set_watches(self, cursor: JuteReader) -> bytes:
-        """Go on watching after a change of the server; what was missed is told (``DataTree.setWatches``)."""
-        self._restore_watches(cursor.read_long(), *(_read_strings(cursor) for _ in range(3)))
+    def set_watches(self, reader: JuteReader) -> bytes:
+        """Re-register a client's watches after it reconnects (``DataTree.setWatches``)."""
+        self._restore_watches(reader.read_long(), *(_read_strings(reader) for _ in range(3)))
         return b""
 
-    def set_watches2(self, cursor: JuteReader) -> bytes:
-        """Go on watching like `set_watches`, with persistent watches too."""
-        zxid = cursor.read_long()
-        *lists, persistent, recursive = (_read_strings(cursor) for _ in range(5))
+    def set_watches2(self, reader: JuteReader) -> bytes:
+        """Re-register watches as `set_watches` does, including persistent and recursive ones."""
+        zxid = reader.read_long()
+        *lists, persistent, recursive = (_read_strings(reader) for _ in range(5))
         self._restore_watches(zxid, *lists)
         for path in persistent:
             self._add_persistent_watch(path, WatchMode.PERSISTENT)
@@ -169,21 +175,24 @@ class ReadRequestHandler:
         if mode is WatchMode.PERSISTENT or not self._behavior.watches_keep_modes:
             self._tree.child_watches.add(path, self._watcher, mode)
 
-    def _restore_watches(self, zxid: int, data: list[str], exist: list[str], child: list[str]) -> None:
+    def _restore_watches(
+        self, zxid: int, data_paths: list[str], exist_paths: list[str], child_paths: list[str]
+    ) -> None:
+        """Re-register one-shot watches, firing instead those whose znode has changed since ``zxid``."""
         tree, nodes = self._tree, self._tree.nodes
-        for path in data:
+        for path in data_paths:
             if (node := nodes.get(path or "/")) is None:
                 self._watcher.notify(EventType.DELETED, path, ())
             elif node.stat.mzxid > zxid:
                 self._watcher.notify(EventType.DATA_CHANGED, path, ())
             else:
                 tree.data_watches.add(path, self._watcher)
-        for path in exist:
+        for path in exist_paths:
             if (node := nodes.get(path or "/")) is not None:
                 self._watcher.notify(EventType.CREATED, path, ())
             else:
                 tree.data_watches.add(path, self._watcher)
-        for path in child:
+        for path in child_paths:
             if (node := nodes.get(path or "/")) is None:
                 self._watcher.notify(EventType.DELETED, path, ())
             elif node.stat.pzxid > zxid:
@@ -191,65 +200,66 @@ class ReadRequestHandler:
             else:
                 tree.child_watches.add(path, self._watcher)
 
-    def add_watch(self, cursor: JuteReader) -> bytes:
-        """Watch until told otherwise."""
-        path, mode = read_path(cursor), _ADD_WATCH_MODES.get(cursor.read_int())
+    def add_watch(self, reader: JuteReader) -> bytes:
+        """Add a persistent or persistent recursive watch."""
+        path, mode = read_path(reader), _ADD_WATCH_MODES.get(reader.read_int())
         if mode is None:
-            raise cursor.make_error("no such mode of a watch", back=4)
+            raise reader.make_error("no such mode of a watch", back=4)
         self._add_persistent_watch(path, mode)
         return jute.encode_int(ErrorCode.OK)
 
-    def remove_watches(self, cursor: JuteReader) -> bytes:
-        """Watch no more."""
-        path, data, child = self._read_watch_selector(cursor)
-        removed = self._tree.data_watches.remove(path, self._watcher, data)
-        if not self._tree.child_watches.remove(path, self._watcher, child) and not removed:
+    def remove_watches(self, reader: JuteReader) -> bytes:
+        """Remove the selected watches; raise `KeeperError` (``NO_WATCHER``) if there are none."""
+        path, data_modes, child_modes = self._read_watch_selector(reader)
+        removed = self._tree.data_watches.remove(path, self._watcher, data_modes)
+        if not self._tree.child_watches.remove(path, self._watcher, child_modes) and not removed:
             raise KeeperError(ErrorCode.NO_WATCHER)
         return b""
 
-    def check_watches(self, cursor: JuteReader) -> bytes:
-        """Refuse if there is no such watch."""
-        path, data, child = self._read_watch_selector(cursor)
-        has = self._tree.data_watches.contains(path, self._watcher, data)
-        if not has and not self._tree.child_watches.contains(path, self._watcher, child):
+    def check_watches(self, reader: JuteReader) -> bytes:
+        """Raise `KeeperError` (``NO_WATCHER``) unless one of the selected watches exists."""
+        path, data_modes, child_modes = self._read_watch_selector(reader)
+        has_data_watch = self._tree.data_watches.contains(path, self._watcher, data_modes)
+        if not has_data_watch and not self._tree.child_watches.contains(path, self._watcher, child_modes):
             raise KeeperError(ErrorCode.NO_WATCHER)
         return b""
 
-    def _read_watch_selector(self, cursor: JuteReader) -> tuple[str, WatchMode, WatchMode]:
-        path, kind = read_path(cursor), cursor.read_int()
-        if kind not in _MODES_BY_WATCHER_TYPE or (
-            kind >= _FIRST_PERSISTENT_WATCHER_TYPE and not self._behavior.watches_keep_modes
+    def _read_watch_selector(self, reader: JuteReader) -> tuple[str, WatchMode, WatchMode]:
+        """Read a path and ``WatcherType``; return the path with the selected data and child watch modes."""
+        path, watcher_type = read_path(reader), reader.read_int()
+        if watcher_type not in _MODES_BY_WATCHER_TYPE or (
+            watcher_type >= _FIRST_PERSISTENT_WATCHER_TYPE and not self._behavior.watches_keep_modes
         ):
-            raise cursor.make_error("no such kind of watch", back=4)
-        return path, *_MODES_BY_WATCHER_TYPE[kind]
+            raise reader.make_error("no such kind of watch", back=4)
+        return path, *_MODES_BY_WATCHER_TYPE[watcher_type]
 
     def remove_all_watches(self) -> None:
-        """Remove the watches of a connection that is gone."""
+        """Remove all watches of this connection."""
         self._tree.data_watches.remove_watcher(self._watcher)
         self._tree.child_watches.remove_watcher(self._watcher)
 
 
+# The MultiHeader that terminates a multi response.
 END_OF_RESULTS = jute.encode_int(-1) + jute.encode_bool(True) + jute.encode_int(-1)
-"""``MultiHeader`` behind the last result of a multi."""
 
 
-def encode_multi_header(kind: int, code: int = 0) -> bytes:
-    """``MultiHeader`` in front of a result."""
-    return jute.encode_int(kind) + jute.encode_bool(False) + jute.encode_int(code)
+def encode_multi_header(opcode: int, code: int = 0) -> bytes:
+    """Encode the ``MultiHeader`` that precedes each result in a multi response."""
+    return jute.encode_int(opcode) + jute.encode_bool(False) + jute.encode_int(code)
 
 
 def encode_error_result(code: int) -> bytes:
-    """The result of a part that was not done."""
+    """Encode the result of a failed operation in a multi response."""
     return encode_multi_header(OpCode.ERROR, code) + jute.encode_int(code)
 
 
-def _read_strings(cursor: JuteReader) -> list[str]:
-    return [cursor.read_string() for _ in range(cursor.read_vector_length())]
+def _read_strings(reader: JuteReader) -> list[str]:
+    return [reader.read_string() for _ in range(reader.read_vector_length())]
 
 
 _HANDLERS: dict[int, Callable[[ReadRequestHandler, JuteReader], bytes]] = {
-    OpCode.PING: lambda _reader, _cursor: b"",
-    OpCode.SYNC: lambda _reader, cursor: jute.encode_string(cursor.read_string()),
+    OpCode.PING: lambda _handler, _reader: b"",
+    OpCode.SYNC: lambda _handler, reader: jute.encode_string(reader.read_string()),
     OpCode.EXISTS: ReadRequestHandler.exists,
     OpCode.GET_DATA: ReadRequestHandler.get_data,
     OpCode.GET_ACL: ReadRequestHandler.get_acl,

@@ -1,7 +1,8 @@
-"""The records of requests that change something, as clients send them (``zookeeper.jute``, module ``proto``).
+"""Parses the bodies of write and multi requests (module ``proto`` in ``zookeeper.jute``).
 
-Most have the fields of the transaction that they become. Their ``version`` is the one that the client expects, or -1
-for any; that of the transaction is the new one.
+Most requests have the same fields as their transaction and reuse its class; a delete is parsed as a
+`CheckVersionTxn`. In a request, ``version`` is the expected version, or -1 for any. In a transaction it is the new
+version.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class CreateRequest:
-    """A request to make a node."""
+    """A request to create a znode."""
 
     path: str
     data: bytes | None
@@ -32,7 +33,7 @@ class CreateRequest:
 
     @property
     def mode(self) -> CreateMode:
-        """The kind of the new node, if there is such a mode."""
+        """The mode encoded by ``flags``; raises `KeeperError` (``BAD_ARGUMENTS``) if they are invalid."""
         if self.flags not in CreateMode.__members__.values():
             raise KeeperError(ErrorCode.BAD_ARGUMENTS)
         return CreateMode(self.flags)
@@ -40,7 +41,7 @@ class CreateRequest:
 
 @dataclass(frozen=True, slots=True)
 class ReadOperation:
-    """A part of a read of several nodes."""
+    """A ``getData`` or ``getChildren`` operation inside a ``multiRead``."""
 
     path: str
 
@@ -48,47 +49,47 @@ class ReadOperation:
 Operation = CreateRequest | CheckVersionTxn | SetDataTxn | SetAclTxn | ReadOperation
 
 
-def read_operation(kind: int, cursor: JuteReader) -> Operation:
-    """The record of an operation of this type."""
-    if kind not in _READERS:
-        raise cursor.make_error(f"no operation of type {kind}")
-    return _READERS[kind](cursor)
+def read_operation(opcode: int, reader: JuteReader) -> Operation:
+    """Read the request body for ``opcode``; raise `UnreadableError` if the opcode is unknown."""
+    if opcode not in _READERS:
+        raise reader.make_error(f"no operation of type {opcode}")
+    return _READERS[opcode](reader)
 
 
-def read_multi(cursor: JuteReader, allowed: frozenset[int]) -> list[tuple[int, Operation]]:
-    """The operations of a multi with their types (``MultiOperationRecord``)."""
-    found: list[tuple[int, Operation]] = []
+def read_multi(reader: JuteReader, allowed: frozenset[int]) -> list[tuple[int, Operation]]:
+    """Read the (opcode, operation) pairs of a ``MultiOperationRecord``, whose opcodes must be in ``allowed``."""
+    operations: list[tuple[int, Operation]] = []
     while True:
-        kind, done = cursor.read_int(), cursor.read_bool()
-        cursor.read_int()
+        opcode, done = reader.read_int(), reader.read_bool()
+        reader.read_int()  # error code, unused in requests
         if done:
-            return found
-        if kind not in allowed:
-            raise cursor.make_error(f"no operation of type {kind} inside of a multi")
-        found.append((kind, read_operation(kind, cursor)))
+            return operations
+        if opcode not in allowed:
+            raise reader.make_error(f"no operation of type {opcode} inside of a multi")
+        operations.append((opcode, read_operation(opcode, reader)))
 
 
 MULTI_OPCODES = frozenset({*CREATE_OPCODES, OpCode.DELETE, OpCode.SET_DATA, OpCode.CHECK})
 MULTI_READ_OPCODES = frozenset({OpCode.GET_DATA, OpCode.GET_CHILDREN})
 
 
-def _read_create(cursor: JuteReader) -> CreateRequest:
-    return CreateRequest(read_path(cursor), cursor.read_buffer(), cursor.read_acl(), cursor.read_int())
+def _read_create(reader: JuteReader) -> CreateRequest:
+    return CreateRequest(read_path(reader), reader.read_buffer(), reader.read_acl(), reader.read_int())
 
 
-def _read_create_ttl(cursor: JuteReader) -> CreateRequest:
+def _read_create_ttl(reader: JuteReader) -> CreateRequest:
     return CreateRequest(
-        read_path(cursor), cursor.read_buffer(), cursor.read_acl(), cursor.read_int(), cursor.read_long()
+        read_path(reader), reader.read_buffer(), reader.read_acl(), reader.read_int(), reader.read_long()
     )
 
 
-def _read_path_and_version(cursor: JuteReader) -> CheckVersionTxn:
-    return CheckVersionTxn(read_path(cursor), cursor.read_int())
+def _read_path_and_version(reader: JuteReader) -> CheckVersionTxn:
+    return CheckVersionTxn(read_path(reader), reader.read_int())
 
 
-def _read_path_and_watch(cursor: JuteReader) -> ReadOperation:
-    path = read_path(cursor)
-    cursor.read_bool()  # a watch, which has no effect inside of a multi
+def _read_path_and_watch(reader: JuteReader) -> ReadOperation:
+    path = read_path(reader)
+    reader.read_bool()  # the watch flag, which is ignored inside a multi
     return ReadOperation(path)
 
 
@@ -99,9 +100,9 @@ _READERS: dict[int, Callable[[JuteReader], Operation]] = {
     OpCode.CREATE_TTL: _read_create_ttl,
     OpCode.DELETE: _read_path_and_version,
     OpCode.CHECK: _read_path_and_version,
-    OpCode.SET_DATA: lambda cursor: SetDataTxn(read_path(cursor), cursor.read_buffer(), cursor.read_int()),
-    OpCode.SET_ACL: lambda cursor: SetAclTxn(read_path(cursor), cursor.read_acl(), cursor.read_int()),
-    OpCode.DELETE_CONTAINER: lambda cursor: CheckVersionTxn(read_path(cursor), -1),
+    OpCode.SET_DATA: lambda reader: SetDataTxn(read_path(reader), reader.read_buffer(), reader.read_int()),
+    OpCode.SET_ACL: lambda reader: SetAclTxn(read_path(reader), reader.read_acl(), reader.read_int()),
+    OpCode.DELETE_CONTAINER: lambda reader: CheckVersionTxn(read_path(reader), -1),
     OpCode.GET_DATA: _read_path_and_watch,
     OpCode.GET_CHILDREN: _read_path_and_watch,
 }

@@ -1,4 +1,4 @@
-"""Outcomes of transactions, and what the clients that asked for them are answered (``FinalRequestProcessor``)."""
+"""The results of applied transactions and their encoding as client responses (``FinalRequestProcessor``)."""
 
 from __future__ import annotations
 
@@ -11,22 +11,22 @@ from zabcheck.implementation.clients.reads import END_OF_RESULTS, encode_error_r
 
 @dataclass(frozen=True, slots=True)
 class TxnResult:
-    """The outcome of a transaction (``ProcessTxnResult``)."""
+    """The result of applying a transaction (``DataTree.ProcessTxnResult``)."""
 
     type: int
     code: int = 0
     path: str = ""
+    # The znode's encoded Stat immediately after the operation.
     stat: bytes = b""
-    """of the node as it was right after, as clients are shown it"""
+    # One result per operation of a multi, each with its own code. The reply header then has code 0.
     multi_results: tuple[TxnResult, ...] = ()
-    """those of a multi, each with its own code: the answer's header then has 0"""
+    # The data written, which the response to reconfig includes.
     data: bytes | None = None
-    """that was written; the answer to ``reconfig`` repeats it"""
 
     def encode_response(self) -> bytes:
-        """The record behind the header of the answer; nothing if the request was refused."""
+        """Encode the response body that follows the reply header. It is empty for an error, except in a multi."""
         if self.type == OpCode.MULTI:
-            return b"".join(part.encode_multi_result() for part in self.multi_results) + END_OF_RESULTS
+            return b"".join(result.encode_multi_result() for result in self.multi_results) + END_OF_RESULTS
         if self.code:
             return b""
         if self.type == OpCode.CREATE:
@@ -38,10 +38,10 @@ class TxnResult:
         return self.stat if self.type in (OpCode.SET_DATA, OpCode.SET_ACL) else b""
 
     def encode_multi_result(self) -> bytes:
-        """The answer to a part of a multi."""
+        """Encode this result as one element of a multi response."""
         if self.type == OpCode.ERROR:
             return encode_error_result(self.code)
-        kind = (
+        opcode = (
             OpCode.CREATE_2 if self.type in CREATE_WITH_STAT_OPCODES else self.type
-        )  # all are a ``CreateResult``
-        return encode_multi_header(kind) + self.encode_response()
+        )  # all are sent as a CreateResult
+        return encode_multi_header(opcode) + self.encode_response()

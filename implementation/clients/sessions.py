@@ -1,6 +1,6 @@
-"""Sessions of clients: their ids and passwords, and when they end (``SessionTrackerImpl``).
+"""Session ids, passwords and expiry (``SessionTrackerImpl``).
 
-The leader decides on a session's end, by a transaction. Learners only collect which clients were heard of.
+Only the leader expires sessions, by proposing ``closeSession``. Learners just report client activity to it.
 """
 
 from __future__ import annotations
@@ -12,46 +12,52 @@ from zabcheck.implementation.errors import ErrorCode, KeeperError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+# Must equal ZooKeeperServer.superSecret, so that sessions can move to and from Apache ZooKeeper servers.
 _SUPER_SECRET = 0xB3415C00
-"""``ZooKeeperServer.superSecret``, so that a client can go on at a server of Apache's, and come from one."""
 
+# The linear congruential generator of java.util.Random.
 _MULTIPLIER, _ADDEND, _MASK = 0x5DEECE66D, 0xB, 2**48 - 1
 
 
 def generate_password(session: int) -> bytes:
-    """The password of a session (``generatePasswd``): 16 bytes of ``java.util.Random`` seeded with its id.
+    """Return a session's password: 16 bytes from ``java.util.Random`` seeded with its id (``generatePasswd``).
 
-    It keeps honest clients apart and is no secret to anybody else, here as there.
+    As in ZooKeeper, anyone can compute it from the session id, so it protects only against accidents.
     """
     seed = ((session ^ _SUPER_SECRET) ^ _MULTIPLIER) & _MASK
-    found = b""
+    password_bytes = b""
     for _ in range(4):
         seed = (seed * _MULTIPLIER + _ADDEND) & _MASK
-        found += (seed >> 16).to_bytes(4, "little")
-    return found
+        password_bytes += (seed >> 16).to_bytes(4, "little")
+    return password_bytes
 
 
-def generate_session_ids(server: int, milliseconds: int) -> Iterator[int]:
-    """Ids for new sessions: the server in the top byte, then the time of its start (``initializeNextSessionId``)."""
-    number = (((milliseconds << 24) & (2**64 - 1)) >> 8) | (server & 0xFF) << 56
-    if number == 2**63:
-        number += 1
+def generate_session_ids(server: int, start_time_ms: int) -> Iterator[int]:
+    """Yield session ids, starting with the server id in the high byte and the time below it.
+
+    Follows ``SessionTrackerImpl.initializeNextSessionId``. Ids are signed 64-bit values.
+    """
+    session_id = (((start_time_ms << 24) & (2**64 - 1)) >> 8) | (server & 0xFF) << 56
+    # This value is reserved as the ephemeralOwner of containers.
+    if session_id == 2**63:
+        session_id += 1
     while True:
-        yield number - 2**64 if number >= 2**63 else number
-        number = (number + 1) % 2**64
+        yield session_id - 2**64 if session_id >= 2**63 else session_id
+        session_id = (session_id + 1) % 2**64
 
 
 class SessionTracker:
-    """The end of each session if nothing is heard of its client; kept by a leader, and by a server alone.
+    """The deadlines and owners of all sessions, kept by a leader or standalone server.
 
-    Ends come in steps of a tick, so that sessions end together (``ExpiryQueue``). Times are milliseconds that the
-    caller gives, and need no beginning in particular.
+    Deadlines are rounded up to a multiple of ``tick``, so sessions expire in batches (``ExpiryQueue``). The caller
+    supplies all times, in milliseconds from an arbitrary origin.
     """
 
     def __init__(self, tick: int, now: int, sessions: dict[int, int] | None = None) -> None:
         self._tick = tick
         self._timeouts: dict[int, int] = {}
         self._deadlines: dict[int, int] = {}
+        # Session ids by deadline.
         self._buckets: dict[int, set[int]] = {}
         self._owners: dict[int, int] = {}
         self._closing: set[int] = set()
@@ -59,60 +65,65 @@ class SessionTracker:
             self.track(session, timeout, now)
 
     def __contains__(self, session: int) -> bool:
+        """Return whether the session is tracked and not closing."""
         return session in self._timeouts and session not in self._closing
 
     def track(self, session: int, timeout: int, now: int) -> None:
-        """Begin to look after a session."""
+        """Start tracking a session."""
         self._timeouts[session] = timeout
         self.touch(session, timeout, now)
 
     def touch(self, session: int, timeout: int, now: int) -> bool:
-        """Note that the client was heard of; false if the session is over."""
+        """Extend a session's deadline; return ``False`` if the session is unknown or closing."""
         if session not in self:
             return False
-        end = (now + timeout) // self._tick * self._tick + self._tick
-        if self._deadlines.get(session) != end:
+        deadline = (now + timeout) // self._tick * self._tick + self._tick
+        if self._deadlines.get(session) != deadline:
             self._remove_from_bucket(session)
-            self._deadlines[session] = end
-            self._buckets.setdefault(end, set()).add(session)
+            self._deadlines[session] = deadline
+            self._buckets.setdefault(deadline, set()).add(session)
         return True
 
     def expire_sessions(self, now: int) -> list[int]:
-        """Sessions whose time is over; each is closing from now on, and is told only once."""
-        found = []
-        for end in sorted(end for end in self._buckets if end <= now):
-            for session in sorted(self._buckets[end]):
+        """Mark the sessions whose deadline has passed as closing, and return them. Each is returned only once."""
+        expired_sessions = []
+        for deadline in sorted(deadline for deadline in self._buckets if deadline <= now):
+            for session in sorted(self._buckets[deadline]):
                 self.set_closing(session)
-                found.append(session)
-        return found
+                expired_sessions.append(session)
+        return expired_sessions
 
     def set_closing(self, session: int) -> None:
-        """Accept no more requests of a session (``setSessionClosing``)."""
+        """Reject further requests from a session and stop its expiry timer (``setSessionClosing``)."""
         if session in self._timeouts:
             self._closing.add(session)
             self._remove_from_bucket(session)
 
     def remove(self, session: int) -> None:
-        """Forget a session that has ended."""
+        """Stop tracking a session."""
         self._remove_from_bucket(session)
         self._timeouts.pop(session, None)
         self._owners.pop(session, None)
         self._closing.discard(session)
 
     def set_owner(self, session: int, owner: int | None) -> None:
-        """Note the server that the client is connected to."""
+        """Record the id of the server that the session's client is connected to."""
         if owner is not None and session in self:
             self._owners[session] = owner
 
     def check_session(self, session: int, owner: int | None = None) -> None:
-        """Refuse a request of a session that ended, or that moved to another server (``checkSession``)."""
+        """Raise `KeeperError` if the session has ended or is owned by a server other than ``owner``.
+
+        A session without an owner is assigned to ``owner``.
+        """
         if session not in self:
             raise KeeperError(ErrorCode.SESSION_EXPIRED)
         if owner is not None and self._owners.setdefault(session, owner) != owner:
             raise KeeperError(ErrorCode.SESSION_MOVED)
 
     def _remove_from_bucket(self, session: int) -> None:
-        if (end := self._deadlines.pop(session, None)) is not None:
-            self._buckets[end].discard(session)
-            if not self._buckets[end]:
-                del self._buckets[end]
+        """Clear the session's deadline and remove it from the expiry bucket."""
+        if (deadline := self._deadlines.pop(session, None)) is not None:
+            self._buckets[deadline].discard(session)
+            if not self._buckets[deadline]:
+                del self._buckets[deadline]

@@ -1,7 +1,7 @@
-"""The tree of nodes, as transactions change it (``DataTree``).
+"""The tree of znodes and the operations that transactions perform on it (``DataTree``).
 
-Applying a transaction never fails in a way that would make servers differ: what cannot be done, because a snapshot
-already contains later changes or because the leader recorded a failure, is left out everywhere alike.
+Operations can fail when a log is replayed over a fuzzy snapshot that already contains later changes. They fail
+deterministically, so replicas do not diverge.
 """
 
 from __future__ import annotations
@@ -26,18 +26,21 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.jute import Acl, JuteReader
 
+# The key of OPEN_ACL_UNSAFE, which snapshots do not store (ReferenceCountedACLCache.OPEN_UNSAFE_ACL_ID).
 _OPEN_ACL_KEY = -1
-"""The key of `OPEN`, which is in no table (``ReferenceCountedACLCache.OPEN_UNSAFE_ACL_ID``)."""
 
 _CLIENT_STAT = Struct(">qqqqiiiqiiq")
+# The Stat of the built-in znodes.
 INITIAL_STAT = StatPersisted(0, 0, 0, 0, 0, 0, 0, 0, 0)
-"""The numbers of a node that was there from the beginning."""
 _CONFIG_STAT = INITIAL_STAT._replace(aversion=-1)
 
 
 @dataclass(slots=True)
 class Znode:
-    """A node. Its fields are replaced and never changed, so a copy of them is a picture of one moment."""
+    """A node of the data tree.
+
+    ``data``, ``acl`` and ``stat`` are immutable values, so a shallow copy of them is a consistent snapshot.
+    """
 
     data: bytes | None
     acl: tuple[Acl, ...]
@@ -45,7 +48,7 @@ class Znode:
     children: set[str] = field(default_factory=set)
 
     def encode_stat(self) -> bytes:
-        """The ``Stat`` that clients are shown (``DataNode.copyStat``)."""
+        """Encode the client-visible ``Stat`` (``DataNode.copyStat``)."""
         stat, count = self.stat, len(self.children)
         return _CLIENT_STAT.pack(
             stat.czxid,
@@ -53,6 +56,7 @@ class Znode:
             stat.ctime,
             stat.mtime,
             stat.version,
+            # The stored cversion counts creations; clients see creations plus deletions.
             wrap_int32(stat.cversion * 2 - count),
             stat.aversion,
             stat.ephemeral_owner if is_session_id(stat.ephemeral_owner) else 0,
@@ -63,17 +67,17 @@ class Znode:
 
 
 def wrap_int32(number: int) -> int:
-    """A number as Java has it after an overflow."""
+    """Wrap ``number`` to a signed 32-bit value, as Java's ``int`` arithmetic does."""
     return (number + 2**31) % 2**32 - 2**31
 
 
 def is_session_id(owner: int) -> bool:
-    """True if an owner is a session (``EphemeralType.get``)."""
+    """Return whether an ``ephemeralOwner`` is a session id, not 0 or a container or TTL marker (``EphemeralType``)."""
     return owner not in (0, CONTAINER_OWNER) and not TTL_OWNER <= owner < 0
 
 
 class DataTree:
-    """The nodes by their paths; parents come before their children."""
+    """All znodes by path, with their watches and quotas. In ``nodes``, parents always precede their children."""
 
     def __init__(self, *, watches_keep_modes: bool = True) -> None:
         self.nodes: dict[str, Znode] = {
@@ -82,16 +86,17 @@ class DataTree:
             "/zookeeper/quota": Znode(b"", OPEN_ACL_UNSAFE, INITIAL_STAT),
             CONFIG_NODE: Znode(b"", READ_ACL_UNSAFE, _CONFIG_STAT),
         }
+        # Paths by owning session. The inner dicts, like `containers`, serve as ordered sets.
         self.ephemerals: dict[int, dict[str, None]] = {}
         self.containers: dict[str, None] = {}
         self.data_watches = WatchManager(keeps_modes=watches_keep_modes)
         self.child_watches = WatchManager(keeps_modes=watches_keep_modes)
+        # Total length of all paths and data, excluding the root.
         self.approximate_size = sum(map(len, self.nodes)) - 1
-        """bytes of data and paths, without the root's"""
         self._quotas = QuotaTracker(self.nodes)
 
     def get(self, path: str) -> Znode:
-        """The node at a path, or a refusal; the root has the empty one too."""
+        """Return the znode at ``path``, where an empty path is the root; raise `KeeperError` if it is missing."""
         if (node := self.nodes.get(path or "/")) is None:
             raise KeeperError(ErrorCode.NO_NODE)
         return node
@@ -106,7 +111,7 @@ class DataTree:
         zxid: int,
         time: int,
     ) -> Znode:
-        """Make a node; ``cversion`` is the parent's afterwards, -1 in what old servers wrote."""
+        """Create a znode and trigger watches. ``cversion`` is the parent's new value, or -1 in old logs."""
         parent_path = get_parent_path(path)
         parent = self.get(parent_path)
         if path in self.nodes:
@@ -122,11 +127,11 @@ class DataTree:
         return node
 
     def replay_child_creation(self, path: str, cversion: int, zxid: int) -> None:
-        """Count a creation that a snapshot already has, but perhaps not the parent in it."""
+        """Update the parent for a replayed create: a fuzzy snapshot may contain the child but an older parent."""
         _set_cversion_pzxid(self.get(get_parent_path(path)), cversion, zxid)
 
     def delete(self, path: str, zxid: int) -> None:
-        """Remove a node; the parent learns of it even when the node is gone already."""
+        """Delete a znode and trigger watches. The parent's ``pzxid`` advances even if the znode is already gone."""
         parent_path = get_parent_path(path)
         parent = self.get(parent_path)
         parent.children.discard(path[path.rindex("/") + 1 :])
@@ -141,26 +146,26 @@ class DataTree:
             owned.pop(path, None)
             if not owned:
                 del self.ephemerals[node.stat.ephemeral_owner]
-        told = self.data_watches.trigger(path, EventType.DELETED, node.acl, zxid)
-        self.child_watches.trigger(path, EventType.DELETED, node.acl, zxid, told)
+        notified = self.data_watches.trigger(path, EventType.DELETED, node.acl, zxid)
+        self.child_watches.trigger(path, EventType.DELETED, node.acl, zxid, notified)
         self.child_watches.trigger(parent_path, EventType.CHILDREN_CHANGED, parent.acl, zxid)
 
     def set_data(self, path: str, data: bytes | None, version: int, zxid: int, time: int) -> Znode:
-        """Give a node other data."""
+        """Replace a znode's data and trigger its data watches."""
         node = self.get(path)
-        added = len(data or b"") - len(node.data or b"")
-        self.approximate_size += added
-        self._quotas.update_stats(path, 0, added)
+        size_delta = len(data or b"") - len(node.data or b"")
+        self.approximate_size += size_delta
+        self._quotas.update_stats(path, 0, size_delta)
         node.data = data
         node.stat = node.stat._replace(mtime=time, mzxid=zxid, version=version)
         self.data_watches.trigger(path, EventType.DATA_CHANGED, node.acl, zxid)
         return node
 
     def set_config(self, text: str, version: int, time: int) -> None:
-        """Fill the node of the configuration, of which each server has its own (``initConfigInZKDatabase``).
+        """Write the configuration string to ``/zookeeper/config`` (``initConfigInZKDatabase``).
 
-        No transaction says so, and like all below ``/zookeeper`` it is in no digest. Servers before 3.5 had no such
-        node, so a snapshot may lack it.
+        The write is local to this server: it is not a transaction and, like everything under ``/zookeeper``, is
+        excluded from the digest. The znode is created if necessary, because snapshots from before 3.5 lack it.
         """
         if CONFIG_NODE not in self.nodes:
             self.get(get_parent_path(CONFIG_NODE)).children.add("config")
@@ -168,14 +173,14 @@ class DataTree:
         self.set_data(CONFIG_NODE, text.encode(), -1, version, time)
 
     def set_acl(self, path: str, acl: tuple[Acl, ...], version: int) -> Znode:
-        """Give a node other permissions; no watch is told."""
+        """Replace a znode's ACL. No watches are triggered."""
         node = self.get(path)
         node.acl = acl
         node.stat = node.stat._replace(aversion=version)
         return node
 
     def kill_session(self, session: int, paths: Iterable[str], zxid: int) -> None:
-        """Remove the nodes of a session: those that the transaction names, and what else it has."""
+        """Delete the znodes in ``paths`` and any other ephemeral znodes of ``session``."""
         for path in dict.fromkeys((*paths, *self.ephemerals.get(session, ()))):
             try:
                 self.delete(path, zxid)
@@ -184,6 +189,7 @@ class DataTree:
         self.ephemerals.pop(session, None)
 
     def _add_node(self, path: str, node: Znode) -> None:
+        """Insert a znode and update the size and the ephemeral and container indexes, but not its parent."""
         self.nodes[path] = node
         self.approximate_size += len(path) + len(node.data or b"")
         owner = node.stat.ephemeral_owner
@@ -193,37 +199,43 @@ class DataTree:
             self.ephemerals.setdefault(owner, {})[path] = None
 
     def serialize(self) -> Iterator[bytes]:
-        """The table of permissions and the nodes, as they are now (``DataTree.serialize``)."""
-        keys: dict[tuple[Acl, ...], int] = {OPEN_ACL_UNSAFE: _OPEN_ACL_KEY}
+        """Return the ACL cache and the nodes in snapshot format, as of this call (``DataTree.serialize``)."""
+        acl_keys: dict[tuple[Acl, ...], int] = {OPEN_ACL_UNSAFE: _OPEN_ACL_KEY}
         nodes = [
             SnapshotNode(
-                "" if path == "/" else path, node.data, keys.setdefault(node.acl, len(keys)), node.stat
+                "" if path == "/" else path,
+                node.data,
+                acl_keys.setdefault(node.acl, len(acl_keys)),
+                node.stat,
             )
             for path, node in self.nodes.items()
         ]
-        return _encode_tree(keys, nodes)
+        return _encode_tree(acl_keys, nodes)
 
-    def deserialize(self, cursor: JuteReader) -> None:
-        """Become what a snapshot says. Permissions that it lacks come with a later transaction."""
-        table = {_OPEN_ACL_KEY: OPEN_ACL_UNSAFE, **dict(snapshot.read_acl_cache(cursor))}
+    def deserialize(self, reader: JuteReader) -> None:
+        """Replace the tree with a snapshot's ACL cache and nodes.
+
+        A node whose ACL is missing from a fuzzy snapshot gets an empty one, until log replay restores it.
+        """
+        acls_by_key = {_OPEN_ACL_KEY: OPEN_ACL_UNSAFE, **dict(snapshot.read_acl_cache(reader))}
         self.nodes, self.ephemerals, self.containers, self.approximate_size = {}, {}, {}, 0
-        for path, data, key, stat in snapshot.read_nodes(cursor):
-            node = Znode(data, table.get(key, ()), stat)
+        for path, data, key, stat in snapshot.read_nodes(reader):
+            node = Znode(data, acls_by_key.get(key, ()), stat)
             if not path:
                 self.nodes["/"] = node
                 continue
             parent = self.nodes.get(get_parent_path(path)) if path.startswith("/") else None
             if parent is None:
-                raise cursor.make_error(f"the node {path} has no parent")
+                raise reader.make_error(f"the node {path} has no parent")
             parent.children.add(path[path.rindex("/") + 1 :])
             self._add_node(path, node)
         if "/" not in self.nodes:
-            raise cursor.make_error("there is no root")
+            raise reader.make_error("there is no root")
         self._quotas = QuotaTracker(self.nodes)
 
 
 def _set_cversion_pzxid(parent: Znode, cversion: int, zxid: int) -> None:
-    """Count a creation below a node, unless a later one is counted (``DataTree.setCversionPzxid``)."""
+    """Record a child's creation in ``parent``, unless it reflects a later one (``DataTree.setCversionPzxid``)."""
     stat = parent.stat
     if cversion == -1:
         cversion = stat.cversion + 1
@@ -231,9 +243,10 @@ def _set_cversion_pzxid(parent: Znode, cversion: int, zxid: int) -> None:
         parent.stat = stat._replace(cversion=cversion, pzxid=zxid)
 
 
-def _encode_tree(keys: dict[tuple[Acl, ...], int], nodes: list[SnapshotNode]) -> Iterator[bytes]:
-    yield jute.encode_int(len(keys) - 1)
-    for acl, key in keys.items():
+def _encode_tree(acl_keys: dict[tuple[Acl, ...], int], nodes: list[SnapshotNode]) -> Iterator[bytes]:
+    """Yield the encoded ACL cache, the nodes and the terminator."""
+    yield jute.encode_int(len(acl_keys) - 1)
+    for acl, key in acl_keys.items():
         if key != _OPEN_ACL_KEY:
             yield snapshot.encode_acl_entry(key, acl)
     yield from map(snapshot.encode_node, nodes)

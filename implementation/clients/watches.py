@@ -1,6 +1,6 @@
-"""Watches of nodes (``WatchManager``); one of these is for data, another for children.
+"""Watch registration and triggering (``WatchManager``).
 
-A watch is spent when it was told, unless it is persistent; a recursive one is also told of what happens below.
+A standard watch fires once. A persistent watch stays registered, and a recursive one also fires for descendants.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
 
 
 class Watcher(Protocol):
-    """A connection of a client."""
+    """A recipient of watch events, normally a client connection."""
 
     def notify(self, event: EventType, path: str, acl: tuple[Acl, ...], zxid: int = -1) -> None:
-        """Tell the client of a change, if the permissions of the node let it know."""
+        """Deliver a watch event, subject to the znode's ``acl``."""
 
 
 class WatchMode(IntFlag):
-    """The behaviour of a watch; a watcher may have several at one path."""
+    """The kinds of watch. A watcher may hold several on the same path."""
 
     STANDARD = 1
     PERSISTENT = 2
@@ -35,22 +35,23 @@ class WatchMode(IntFlag):
 
 
 class WatchManager:
-    """The watches of one kind.
+    """A table of watches. A data tree has one for data watches and one for child watches.
 
-    Unless ``keeps_modes``, a new watch takes the place of one of another mode at the same node, and goes with it.
+    Without ``keeps_modes``, which models older releases, a watcher holds only one mode per path: a new watch
+    replaces the old one, and removing any mode removes the watch.
     """
 
     def __init__(self, *, keeps_modes: bool = True) -> None:
         self._keeps_modes = keeps_modes
         self._by_path: dict[str, dict[Watcher, WatchMode]] = {}
         self._by_watcher: dict[Watcher, set[str]] = {}
+        # Lets trigger() skip the walk over ancestors when there are no recursive watches.
         self._recursive_count = 0
 
     def __len__(self) -> int:
         return sum(map(len, self._by_path.values()))
 
     def add(self, path: str, watcher: Watcher, mode: WatchMode = WatchMode.STANDARD) -> None:
-        """Add a watch."""
         modes = self._by_path.setdefault(path, {})
         old = modes.get(watcher, WatchMode(0))
         new = old | mode if self._keeps_modes else mode
@@ -59,15 +60,15 @@ class WatchManager:
         self._by_watcher.setdefault(watcher, set()).add(path)
 
     def remove(self, path: str, watcher: Watcher, modes: WatchMode = WatchMode.ALL) -> bool:
-        """Remove a watch; false if there was none."""
+        """Remove the watcher's watches of the given ``modes`` on ``path``; return whether there were any."""
         old = self._by_path.get(path, {}).get(watcher, WatchMode(0))
         if modes and not self._keeps_modes:
             modes = WatchMode.ALL
         if not old & modes:
             return False
         self._recursive_count -= bool(old & modes & WatchMode.RECURSIVE)
-        if left := old & ~modes:
-            self._by_path[path][watcher] = left
+        if remaining := old & ~modes:
+            self._by_path[path][watcher] = remaining
             return True
         del self._by_path[path][watcher]
         if not self._by_path[path]:
@@ -78,13 +79,16 @@ class WatchManager:
         return True
 
     def contains(self, path: str, watcher: Watcher, modes: WatchMode = WatchMode.ALL) -> bool:
-        """True if there is such a watch; of anybody, where modes are not kept (``containsWatcher``)."""
+        """Return whether ``watcher`` holds one of ``modes`` on ``path`` (``containsWatcher``).
+
+        Without ``keeps_modes``, any watcher's watch on the path counts, as in older releases.
+        """
         if not self._keeps_modes:
             return bool(modes) and path in self._by_path
         return bool(self._by_path.get(path, {}).get(watcher, WatchMode(0)) & modes)
 
     def remove_watcher(self, watcher: Watcher) -> None:
-        """Remove all watches of a connection that is gone."""
+        """Remove all watches of ``watcher``."""
         for path in tuple(self._by_watcher.get(watcher, ())):
             self.remove(path, watcher)
 
@@ -94,26 +98,29 @@ class WatchManager:
         event: EventType,
         acl: tuple[Acl, ...],
         zxid: int,
-        told: AbstractSet[Watcher] = frozenset(),
+        suppress: AbstractSet[Watcher] = frozenset(),
     ) -> AbstractSet[Watcher]:
-        """Tell the watchers of a node, except those already ``told``; returns those that know now."""
+        """Fire the watches that match ``path``, remove the one-shot ones, and return the matching watchers.
+
+        Watchers in ``suppress`` have already received this event and are not notified again.
+        """
         if not self._by_path:
             return frozenset()
-        found: dict[Watcher, None] = {}
-        for place in self._iter_path_and_ancestors(path) if self._recursive_count else (path,):
-            for watcher, mode in tuple(self._by_path.get(place, {}).items()):
+        triggered: dict[Watcher, None] = {}
+        for watched_path in self._iter_path_and_ancestors(path) if self._recursive_count else (path,):
+            for watcher, mode in tuple(self._by_path.get(watched_path, {}).items()):
                 if mode is WatchMode.RECURSIVE and event is EventType.CHILDREN_CHANGED:
-                    continue  # it is told of the child itself
-                if place == path:
-                    found[watcher] = None
+                    continue  # a recursive watch gets the child's own event instead
+                if watched_path == path:
+                    triggered[watcher] = None
                     if mode & WatchMode.STANDARD:
                         self.remove(path, watcher, WatchMode.STANDARD)
                 elif mode & WatchMode.RECURSIVE:
-                    found[watcher] = None
-        for watcher in found:
-            if watcher not in told:
+                    triggered[watcher] = None
+        for watcher in triggered:
+            if watcher not in suppress:
                 watcher.notify(event, path, acl, zxid)
-        return found.keys()
+        return triggered.keys()
 
     @staticmethod
     def _iter_path_and_ancestors(path: str) -> Iterator[str]:

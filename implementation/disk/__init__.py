@@ -1,4 +1,9 @@
-"""The folder of one server: transaction log, snapshots and epochs, durable when a call returns.
+"""Durable storage of one server: the transaction log, snapshots and epoch files.
 
-`storage` is the whole of it, `disk_thread` the one thread that writes. Nothing here decides what is kept or cut.
+`storage.Storage` is the blocking interface to the files. `disk_thread.DiskThread` runs its writes in order, off the
+event loop. A write is *durable* once the file and, for a new file, its directory have been fsynced. The protocol
+decides when to append or truncate; this package only carries that out.
+
+May import the modules ``configuration``, ``peer_configuration``, ``errors`` and ``replication`` of
+`zabcheck.implementation`, and `zabcheck.formats` and `zabcheck.model`.
 """

@@ -1,4 +1,4 @@
-"""Folders on the disk: names in them survive a crash, and one server alone uses each."""
+"""Directory operations: fsync, atomic file replacement and locking."""
 
 from __future__ import annotations
 
@@ -12,39 +12,41 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def fsync_directory(folder: Path) -> None:
-    """Make the names in a folder durable: without that a new file may be gone after a power failure."""
-    number = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+def fsync_directory(directory: Path) -> None:
+    """Fsync a directory, so that files created, renamed or deleted in it stay so after a power failure."""
+    fd = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        os.fsync(number)
+        os.fsync(fd)
     finally:
-        os.close(number)
+        os.close(fd)
 
 
 def replace_file(path: Path, content: bytes) -> None:
-    """Replace a file whole or not at all (``AtomicFileOutputStream``); on return it is on the disk."""
+    """Replace a file atomically and durably (``AtomicFileOutputStream``)."""
     temporary = path.with_name(f"{path.name}.tmp")
     with temporary.open("wb") as file:
         file.write(content)
         file.flush()
+        # The contents must be durable before the rename, or a crash could leave an empty file under the final name.
         os.fsync(file.fileno())
     temporary.replace(path)
     fsync_directory(path.parent)
 
 
-def lock_directory(folder: Path) -> int:
-    """Make a folder if it is missing, and keep other servers of ours out of it until the number is closed.
+def lock_directory(directory: Path) -> int:
+    """Create ``directory`` if needed and lock it exclusively; return the descriptor that holds the lock.
 
-    ZooKeeper does not: there two servers in one folder destroy each other's files.
+    The lock is advisory and lasts until the descriptor is closed. Apache ZooKeeper takes no such lock, so two of
+    its servers that share a directory corrupt each other's files.
     """
     try:
-        folder.mkdir(parents=True, exist_ok=True)
-        number = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
+        directory.mkdir(parents=True, exist_ok=True)
+        fd = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     except OSError as error:
-        raise ServerError(f"cannot use {folder}: {error.strerror}") from error
+        raise ServerError(f"cannot use {directory}: {error.strerror}") from error
     try:
-        fcntl.flock(number, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
-        os.close(number)
-        raise ServerError(f"{folder} is used by another server") from error
-    return number
+        os.close(fd)
+        raise ServerError(f"{directory} is used by another server") from error
+    return fd

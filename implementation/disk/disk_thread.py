@@ -1,4 +1,4 @@
-"""The thread that writes a server's files, and the batches of transactions that it is given."""
+"""Runs disk writes off the event loop, and batches log writes for group commit."""
 
 from __future__ import annotations
 
@@ -20,27 +20,30 @@ P = ParamSpec("P")
 
 
 class DiskThread:
-    """The owner of a storage. Once it has failed it writes nothing more; a second thread writes snapshots beside it."""
+    """Executes the writes to a `Storage` on one thread, in submission order.
+
+    After a write fails, every later one fails with the same error, so the log never has a gap. Background snapshots
+    are written by a second thread.
+    """
 
     def __init__(self, storage: Storage, machine: StateMachine) -> None:
         self.storage = storage
         self.txns_since_snapshot = 0
-        """transactions that were handed over since the last snapshot"""
         self._machine = machine
         self._write_pool = ThreadPoolExecutor(1, "disk")
         self._snapshot_pool = ThreadPoolExecutor(1, "snapshot")
+        # The most recent background snapshot.
         self._last_snapshot: Future[None] | None = None
-        """the last one that was begun beside all else"""
         self._failure: Exception | None = None
 
-    def submit(self, do: Callable[P, None], *args: P.args, **options: P.kwargs) -> Future[None]:
-        """Let the thread do something, unless anything before has failed: then this fails too."""
+    def submit(self, function: Callable[P, None], *args: P.args, **kwargs: P.kwargs) -> Future[None]:
+        """Schedule ``function`` on the disk thread. The future fails if this or any earlier write fails."""
 
         def job() -> None:
             if self._failure is not None:
                 raise self._failure
             try:
-                do(*args, **options)
+                function(*args, **kwargs)
             except Exception as error:
                 self._failure = error
                 raise
@@ -48,90 +51,105 @@ class DiskThread:
         return self._write_pool.submit(job)
 
     def append(self, txns: tuple[Txn, ...]) -> Future[None]:
-        """Let it write records."""
+        """Schedule an append to the log. The future completes when the transactions are durable."""
         self.txns_since_snapshot += len(txns)
         return self.submit(self.storage.append, txns)
 
     def raise_if_failed(self) -> None:
-        """Raise what went wrong, if something did."""
+        """Re-raise the first write error, if there was one."""
         if self._failure is not None:
             raise self._failure
 
-    def write_snapshot(self, at: Zxid) -> None:
-        """Write a snapshot of the database of now; it is there on return."""
-        self.submit(self.storage.write_snapshot, pack_zxid(at), self._machine.serialize()).result()
+    def write_snapshot(self, zxid: Zxid) -> None:
+        """Write a snapshot of the current database and roll the log, blocking until both are durable."""
+        self.submit(self.storage.write_snapshot, pack_zxid(zxid), self._machine.serialize()).result()
         self.submit(self.storage.roll_log).result()
         self.txns_since_snapshot = 0
 
-    def start_background_snapshot(self, at: Zxid) -> bool:
-        """Write the same beside all else; ``False`` if one is still being written."""
+    def start_background_snapshot(self, zxid: Zxid) -> bool:
+        """Roll the log and start writing a snapshot; return ``False`` if the previous one is still in progress."""
         if self._last_snapshot is not None:
             if not self._last_snapshot.done():
                 return False
-            self._last_snapshot.result()  # it failed: better no server than one whose log grows for ever
+            self._last_snapshot.result()  # re-raise a failure: without snapshots the log grows without bound
         self.submit(self.storage.roll_log)
         self._last_snapshot = self._snapshot_pool.submit(
-            self.storage.write_snapshot, pack_zxid(at), self._machine.serialize()
+            self.storage.write_snapshot, pack_zxid(zxid), self._machine.serialize()
         )
         self.txns_since_snapshot = 0
         return True
 
     def wait(self) -> None:
-        """Wait until all is written."""
+        """Block until all submitted writes and the background snapshot have finished; raise if one failed."""
         self.submit(lambda: None).result()
         if self._last_snapshot is not None:
             self._last_snapshot.result()
 
     def close(self) -> None:
-        """Write all that was handed over, and end the threads."""
+        """Finish all submitted writes, stop the threads and close the storage."""
         self._write_pool.shutdown()
         self._snapshot_pool.shutdown()
         self.storage.close()
 
 
 class SyncRequestProcessor:
-    """The log thread: it writes all that waits for it at once, and now and then has a snapshot taken.
+    """Writes queued transactions to the log in batches (group commit), and triggers periodic snapshots.
 
-    It owns the one write that may be under way. The caller owns what waits, and takes from it what is handed on.
-    ``flushed`` is called in the loop when a write is over.
+    At most one batch is in flight. The caller owns the queue, and removes each transaction when it is reported
+    durable.
+
+    Args:
+        get_queued: Returns the transactions that wait to be logged, oldest first.
+        write: Starts writing a batch; the future completes after the fsync.
+        thread: The disk thread that ``write`` uses.
+        snap_count: The approximate number of transactions between snapshots.
+        on_flushed: Called on the event loop when a write ends, even in failure. It must arrange a call to
+            `finish_flush`.
     """
 
     def __init__(
         self,
-        waiting: Callable[[], Sequence[Txn]],
+        get_queued: Callable[[], Sequence[Txn]],
         write: Callable[[tuple[Txn, ...]], Future[None]],
         thread: DiskThread,
-        snapshot_after: int,
-        flushed: Callable[[tuple[Txn, ...]], None],
+        snap_count: int,
+        on_flushed: Callable[[tuple[Txn, ...]], None],
     ) -> None:
-        self._get_queued = waiting
+        self._get_queued = get_queued
         self._write = write
         self._thread = thread
-        self._snap_count = snapshot_after
-        self._snapshot_threshold = pick_snapshot_threshold(snapshot_after)
-        self._on_flushed = flushed
+        self._snap_count = snap_count
+        self._snapshot_threshold = pick_snapshot_threshold(snap_count)
+        self._on_flushed = on_flushed
         self._is_flushing = False
 
     def start_flush(self) -> None:
-        """Begin to write what waits."""
+        """Start writing all queued transactions as one batch, unless a batch is already in flight."""
         if not self._is_flushing and (batch := tuple(self._get_queued())):
             self._is_flushing = True
             loop = asyncio.get_running_loop()
             self._write(batch).add_done_callback(lambda _: loop.call_soon_threadsafe(self._on_flushed, batch))
 
-    def finish_flush(self, txns: tuple[Txn, ...], following: Callable[[Txn], None]) -> None:
-        """Hand on the transactions that are on disk now and still wait for that."""
+    def finish_flush(self, txns: tuple[Txn, ...], on_durable: Callable[[Txn], None]) -> None:
+        """Call ``on_durable`` for each transaction of a written batch that is still at the head of the queue.
+
+        Raises the write error if the batch failed, so that it is never acknowledged. The queue may have changed
+        during the write, for example after a role change.
+        """
         self._is_flushing = False
         self._thread.raise_if_failed()
         for txn in txns:
-            if (waiting := self._get_queued()) and waiting[0] is txn:
-                following(txn)
+            if (queued := self._get_queued()) and queued[0] is txn:
+                on_durable(txn)
 
-    def maybe_start_snapshot(self, at: Zxid) -> bool:
-        """Take a snapshot now and then, so that a start is quick (``snapCount``); no matter of the protocol."""
+    def maybe_start_snapshot(self, zxid: Zxid) -> bool:
+        """Start a background snapshot if enough transactions have been logged (``snapCount``); return whether it did.
+
+        These snapshots only shorten recovery; the protocol does not depend on them.
+        """
         if (
             self._thread.txns_since_snapshot < self._snapshot_threshold
-            or not self._thread.start_background_snapshot(at)
+            or not self._thread.start_background_snapshot(zxid)
         ):
             return False
         self._snapshot_threshold = pick_snapshot_threshold(self._snap_count)

@@ -1,4 +1,4 @@
-"""Transactions of the model as bytes, which are the same in the log and in a PROPOSAL; their value is an `Entry`."""
+"""Converts between the model's `Txn`, whose value is a `TxnEntry`, and the bytes of a log record or PROPOSAL."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from zabcheck.model.transaction import Txn
 
 
 def encode_entry(txn: Txn) -> bytes:
-    """A transaction as ZooKeeper writes it."""
+    """Serialize a transaction as its ``TxnHeader`` followed by its body."""
     entry: TxnEntry = txn.value
     return (
         TXN_HEADER.pack(entry.session % 2**64, entry.cxid, pack_zxid(txn.zxid), entry.time, entry.type)
@@ -19,9 +19,11 @@ def encode_entry(txn: Txn) -> bytes:
 
 
 def decode_entry(payload: bytes) -> Txn:
-    """The transaction in these bytes; its body is not looked at."""
+    """Parse the header of a serialized transaction, leaving the body undecoded."""
     if len(payload) < TXN_HEADER.size:
         raise DecodeError(f"a transaction of {len(payload)} bytes has no header")
-    session, cxid, at, time, kind = TXN_HEADER.unpack_from(payload)
-    signed = session - 2**64 if session >= 2**63 else session
-    return Txn(unpack_zxid(at), TxnEntry(signed, cxid, time, kind, payload[TXN_HEADER.size :]))
+    session, cxid, packed_zxid, time, txn_type = TXN_HEADER.unpack_from(payload)
+    signed_session = session - 2**64 if session >= 2**63 else session
+    return Txn(
+        unpack_zxid(packed_zxid), TxnEntry(signed_session, cxid, time, txn_type, payload[TXN_HEADER.size :])
+    )

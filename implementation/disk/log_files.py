@@ -1,8 +1,8 @@
-"""The transaction log of a server: it is written, cut, and read again after a start (``FileTxnLog``).
+"""Appends to, reads and truncates a server's transaction log (``FileTxnLog``).
 
-The format is read by `zabcheck.formats.disk.transaction_log` and by ZooKeeper's own tools. A record is durable when
-`TransactionLog.commit` has returned, and not before. A log file is never continued after a restart: what is appended
-then goes to a file of its own, so a torn record stays the last of its file.
+The files are compatible with ZooKeeper's; `zabcheck.formats.disk.transaction_log` defines the format. A record is
+durable only once `TransactionLog.commit` returns. After a restart, appends go to a new file, so a torn record is
+always the last one in its file.
 """
 
 from __future__ import annotations
@@ -24,72 +24,73 @@ if TYPE_CHECKING:
 
     from zabcheck.model.transaction import Txn
 
+# A file is extended when fewer bytes than this remain (FilePadding.calculateFileSizeWithPadding).
 MIN_PADDING = 4096
-"""A file grows when less than this is left in it (``FilePadding.calculateFileSizeWithPadding``)."""
 
 
 class TransactionLog:
-    """The files ``log.<zxid>`` of one folder.
+    """The ``log.<zxid>`` files in one directory. Not thread-safe.
 
-    Not to be used from two threads at once. ``preallocation`` is the number of bytes by which a file grows in front of
-    what is written. After an `OSError` nothing can be said of what is on the disk, and the server must end.
+    Files are extended in steps of ``prealloc_size`` bytes, unless that is 0. After an `OSError` the contents of the
+    disk are unknown, and the server must stop.
     """
 
-    def __init__(self, folder: Path, preallocation: int = 0) -> None:
-        self.log_dir = folder
-        self.prealloc_size = preallocation
+    def __init__(self, log_dir: Path, prealloc_size: int = 0) -> None:
+        self.log_dir = log_dir
+        self.prealloc_size = prealloc_size
+        # (zxid, record) pairs appended since the last commit.
         self._buffered: list[tuple[int, bytes]] = []
         self._fd: int | None = None
         self._position = 0
         self._file_size = 0
 
     def append(self, txn: Txn) -> None:
-        """Add a transaction, in memory as yet."""
+        """Buffer a transaction in memory until the next `commit`."""
         self._buffered.append((pack_zxid(txn.zxid), transaction_log.encode_record(encode_entry(txn))))
 
     def commit(self) -> None:
-        """Write what was appended, and return when it is on the disk."""
-        waiting, self._buffered = self._buffered, []
-        if not waiting:
+        """Write the buffered transactions and fdatasync the file, making them durable."""
+        buffered, self._buffered = self._buffered, []
+        if not buffered:
             return
         try:
             if self._fd is None:
-                self._create_file(waiting[0][0])
-            self._write(b"".join(record for _, record in waiting))
+                self._create_file(buffered[0][0])
+            self._write(b"".join(record for _, record in buffered))
             os.fdatasync(self._require_fd())
         except OSError as error:
             raise OSError(error.errno, error.strerror, error.filename or str(self.log_dir)) from error
 
     def roll(self) -> None:
-        """Let the next record begin a new file, as after a snapshot (``FileTxnLog.rollLog``)."""
+        """Commit and close the current file, so that the next record starts a new one (``FileTxnLog.rollLog``)."""
         self.commit()
         self.close()
 
     def close(self) -> None:
-        """Leave the file; what was appended and not committed is forgotten."""
+        """Close the current file and discard uncommitted transactions."""
         self._buffered = []
         if self._fd is not None:
             os.close(self._fd)
             self._fd = None
 
     def list_files(self, after: int = -1) -> list[Path]:
-        """The files in the order of their records, from the last on that begins at ``after`` or before."""
+        """Return the log files in zxid order, from the last one that starts at or before the zxid ``after``."""
         files = list_files_by_zxid(self.log_dir, "log")
-        begin = max((place for place, (first, _) in enumerate(files) if first <= after), default=0)
-        return [path for _, path in files[begin:]]
+        start = max((index for index, (first_zxid, _) in enumerate(files) if first_zxid <= after), default=0)
+        return [path for _, path in files[start:]]
 
     def read(self, after: int = -1) -> Iterator[Txn]:
-        """The transactions behind a zxid; damage is an `UnreadableError` (``FileTxnLog.read``)."""
+        """Yield the transactions with a zxid above ``after``; raise `UnreadableError` on corruption."""
         return (decode_entry(payload) for zxid, payload in self.iter_records(after) if zxid > after)
 
     def iter_records(self, after: int = -1) -> Iterator[tuple[int, bytes]]:
-        """Zxids and transactions as they are written, from the beginning of the file that has ``after`` in it."""
+        """Yield (zxid, payload) for every record, from the start of the file that contains the zxid ``after``."""
         for path in self.list_files(after):
             for _, payload in self._iter_file_records(path):
                 yield TXN_HEADER.unpack_from(payload)[2], payload
 
     def read_last_zxid(self) -> int:
-        """The zxid of the last whole record, 0 if there is none (``FileTxnLog.getLastLoggedZxid``)."""
+        """Return the zxid of the last complete record, or 0 if there is none (``FileTxnLog.getLastLoggedZxid``)."""
         for path in reversed(self.list_files()):
             last = 0
             for _, payload in self._iter_file_records(path):
@@ -99,17 +100,18 @@ class TransactionLog:
         return 0
 
     def truncate(self, zxid: int) -> None:
-        """Cut all behind a transaction off the log; the file ends right there (``FileTxnLog.truncate``)."""
+        """Durably remove all records with a zxid above ``zxid``, and the padding (``FileTxnLog.truncate``)."""
         self.close()
-        kept = False
+        has_kept_record = False
+        # Remove the newest files first, so that an interrupted truncation leaves a prefix of the log.
         for path in reversed(self.list_files()):
             end = transaction_log.FILE_HEADER.size
             for offset, payload in self._iter_file_records(path):
                 if TXN_HEADER.unpack_from(payload)[2] > zxid:
                     break
-                kept = True
+                has_kept_record = True
                 end = offset + transaction_log.RECORD_PREFIX.size + len(payload) + 1
-            if kept:
+            if has_kept_record:
                 with path.open("r+b") as file:
                     file.truncate(end)
                     os.fsync(file.fileno())
@@ -118,13 +120,14 @@ class TransactionLog:
         fsync_directory(self.log_dir)
 
     def remove_headerless_file(self) -> None:
-        """Remove the last file if it was not given a whole header before a crash (ZOOKEEPER-2332)."""
+        """Delete the last file if a crash left it without a complete header (ZOOKEEPER-2332)."""
         files = self.list_files()
         if files and files[-1].stat().st_size < transaction_log.FILE_HEADER.size:
             files[-1].unlink()
             fsync_directory(self.log_dir)
 
     def _iter_file_records(self, path: Path) -> Iterator[tuple[int, bytes]]:
+        """Yield (offset, payload) for each record in one file."""
         for offset, _, payload in transaction_log.TxnLogReader(source_from_file(path)):
             if len(payload) < TXN_HEADER.size:
                 raise ServerError(f"{path} at byte {offset}: a record of {len(payload)} bytes has no header")
@@ -136,6 +139,7 @@ class TransactionLog:
         return self._fd
 
     def _create_file(self, zxid: int) -> None:
+        """Create and open ``log.<zxid>``, and make its header and directory entry durable."""
         path = self.log_dir / f"log.{zxid:x}"
         self._fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
         self._position = self._file_size = 0
@@ -144,17 +148,18 @@ class TransactionLog:
         fsync_directory(self.log_dir)
 
     def _write(self, data: bytes) -> None:
-        file = self._require_fd()
-        self._preallocate(file, self._position + len(data))
+        """Write all of ``data`` at the current position, without syncing."""
+        fd = self._require_fd()
+        self._preallocate(fd, self._position + len(data))
         view = memoryview(data)
         while view:
-            count = os.pwrite(file, view, self._position)
+            count = os.pwrite(fd, view, self._position)
             self._position += count
             view = view[count:]
 
-    def _preallocate(self, file: int, end: int) -> None:
-        """Let zeros follow what is written, so that a record does not also change the length of the file."""
+    def _preallocate(self, fd: int, end: int) -> None:
+        """Pad the file with zeros beyond ``end``, so that most syncs need not update the file size."""
         if not self.prealloc_size or end + MIN_PADDING < self._file_size:
             return
         self._file_size = (end + MIN_PADDING) // self.prealloc_size * self.prealloc_size + self.prealloc_size
-        os.ftruncate(file, self._file_size)
+        os.ftruncate(fd, self._file_size)

@@ -1,7 +1,7 @@
-"""Snapshots of the database on disk, ``snapshot.<zxid>`` (``FileSnap``).
+"""Writes, loads and purges ``snapshot.<zxid>`` files (``FileSnap``).
 
-The body comes from the database; here are the header, the seal, and a file that appears under its name only when it
-is complete and durable. No digest is written: without one the format has a single seal.
+The database serializes the body; this module adds the header and the seal. No digest is written, so a snapshot has
+a single seal.
 """
 
 from __future__ import annotations
@@ -26,73 +26,74 @@ if TYPE_CHECKING:
     from zabcheck.implementation.replication import StateMachine
 
 
-def write_snapshot(folder: Path, zxid: int, body: Iterator[bytes]) -> Path:
-    """Write a snapshot of the state at ``zxid``; may run in a thread of its own.
+def write_snapshot(snap_dir: Path, zxid: int, body: Iterator[bytes]) -> Path:
+    """Atomically and durably write a snapshot for ``zxid`` and return its path. May run on a background thread.
 
-    ZooKeeper writes to the file's own name unless told otherwise, and a crash leaves half of one. Ours is written
-    beside it, so that the newest file with that name is whole.
+    By default ZooKeeper writes directly to the final name, so a crash leaves a partial snapshot. This function
+    writes a temporary file, fsyncs it and then renames it.
     """
-    path = folder / f"snapshot.{zxid:x}"
-    unfinished = folder / f"{path.name.replace('.', '-')}.tmp"
-    with unfinished.open("wb") as file:
+    path = snap_dir / f"snapshot.{zxid:x}"
+    temporary = snap_dir / f"{path.name.replace('.', '-')}.tmp"
+    with temporary.open("wb") as file:
         checksum = 1
-        for piece in chain([HEADER_BYTES], body):
-            checksum = adler32(piece, checksum)
-            file.write(piece)
+        for chunk in chain([HEADER_BYTES], body):
+            checksum = adler32(chunk, checksum)
+            file.write(chunk)
         file.write(encode_seal(checksum))
         file.flush()
         os.fsync(file.fileno())
-    unfinished.rename(path)
-    fsync_directory(folder)
+    temporary.rename(path)
+    fsync_directory(snap_dir)
     return path
 
 
-def pick_snapshot_threshold(count: int) -> int:
-    """The number of transactions until the next snapshot.
+def pick_snapshot_threshold(snap_count: int) -> int:
+    """Return the number of transactions until the next snapshot, at random in the upper half of ``snap_count``.
 
-    At random between half and the whole of what is configured, so that servers do not all write at once
-    (``SyncRequestProcessor.resetSnapshotStats``).
+    The jitter keeps servers from taking snapshots at the same time (``SyncRequestProcessor.resetSnapshotStats``).
     """
-    return count // 2 + random.randint(1, max(count // 2, 1))
+    return snap_count // 2 + random.randint(1, max(snap_count // 2, 1))
 
 
-def list_snapshots(folder: Path) -> list[tuple[int, Path]]:
-    """All snapshots of a folder with their zxids, the newest first."""
-    return list_files_by_zxid(folder, "snapshot")[::-1]
+def list_snapshots(snap_dir: Path) -> list[tuple[int, Path]]:
+    """Return (zxid, path) for each snapshot, newest first."""
+    return list_files_by_zxid(snap_dir, "snapshot")[::-1]
 
 
-def load_newest_snapshot(folder: Path, database: StateMachine) -> int | None:
-    """Load the newest snapshot that is valid; its zxid, or ``None`` if there is none.
+def load_newest_snapshot(snap_dir: Path, database: StateMachine) -> int | None:
+    """Load the newest valid snapshot into ``database`` and return its zxid, or ``None`` if none is valid.
 
-    Of more than a hundred, the older ones are not tried (``FileSnap.deserialize``).
+    Only the 100 newest are tried (``FileSnap.deserialize``).
     """
-    for zxid, path in list_snapshots(folder)[:100]:
+    for zxid, path in list_snapshots(snap_dir)[:100]:
         source = source_from_file(path)
         try:
             with source.open() as stream:
-                cursor = JuteReader(source.name, stream=stream)
-                check_header(cursor)
-                database.deserialize(cursor, zxid)
-                read_trailer(cursor)
+                reader = JuteReader(source.name, stream=stream)
+                check_header(reader)
+                database.deserialize(reader, zxid)
+                read_trailer(reader)
         except UnreadableError:
             continue
         return zxid
     return None
 
 
-def purge_old_files(folder: Path, log_folder: Path, keep: int) -> list[Path]:
-    """Remove all snapshots but the newest ``keep``, and the logs that none of those needs (``PurgeTxnLog``).
+def purge_old_files(snap_dir: Path, log_dir: Path, keep: int) -> list[Path]:
+    """Delete all but the newest ``keep`` snapshots and the logs that those do not need; return the deleted paths.
 
-    The log file that holds the first transaction behind the oldest kept snapshot may begin before it, so the last
-    file that begins at or before it stays.
+    As in ``PurgeTxnLog``, the last log file that starts at or before the oldest kept snapshot is retained, because
+    it may contain later transactions.
     """
-    found = list_snapshots(folder)
-    if len(found) <= keep:
+    newest_first = list_snapshots(snap_dir)
+    if len(newest_first) <= keep:
         return []
-    oldest = found[keep - 1][0]
-    logs = list_files_by_zxid(log_folder, "log")
-    needed = max((zxid for zxid, _ in logs if zxid <= oldest), default=0)
-    removed = [path for _, path in found[keep:]] + [path for zxid, path in logs if zxid < needed]
+    oldest_kept = newest_first[keep - 1][0]
+    logs = list_files_by_zxid(log_dir, "log")
+    first_needed_log = max((zxid for zxid, _ in logs if zxid <= oldest_kept), default=0)
+    removed = [path for _, path in newest_first[keep:]] + [
+        path for zxid, path in logs if zxid < first_needed_log
+    ]
     for path in removed:
         path.unlink(missing_ok=True)
     return removed

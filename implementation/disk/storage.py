@@ -1,6 +1,6 @@
-"""The files of a server: snapshots, a transaction log and two epochs, in ZooKeeper's formats (``FileTxnSnapLog``).
+"""A server's snapshots, transaction log and epoch files, in ZooKeeper's formats (``FileTxnSnapLog``).
 
-Nothing here decides anything: files are read, extended and cut when told. On return from a call its effect is on disk.
+All methods block. Appends, truncations, snapshots and epoch updates are durable when the call returns.
 """
 
 from __future__ import annotations
@@ -29,40 +29,44 @@ if TYPE_CHECKING:
     from zabcheck.implementation.replication import StateMachine
 
 
-def read_epoch_files(folder: Path) -> tuple[int | None, int | None]:
-    """Accepted and current epoch in a folder, where there is a file."""
+def read_epoch_files(directory: Path) -> tuple[int | None, int | None]:
+    """Return the accepted and current epochs, each ``None`` if its file does not exist."""
     return epoch_files.read_long_if_exists(
-        folder / epoch_files.ACCEPTED_EPOCH
-    ), epoch_files.read_long_if_exists(folder / epoch_files.CURRENT_EPOCH)
+        directory / epoch_files.ACCEPTED_EPOCH
+    ), epoch_files.read_long_if_exists(directory / epoch_files.CURRENT_EPOCH)
 
 
 class Storage:
-    """The files of one server; no other server of ours can use them meanwhile."""
+    """The data files of one server. Their directories stay locked until `close` is called."""
 
     def __init__(
         self, configuration: ServerConfiguration | PeerConfiguration, *, uses_epoch_marker: bool
     ) -> None:
         self.snap_dir = configuration.snap_dir
+        # Number of transactions that the last restore() replayed from the log.
         self.replayed_count = 0
-        """transactions that the last `restore` took from the log"""
+        # Zxid of the snapshot that the database is based on. After it, the log holds exactly the database's
+        # transactions.
         self.base_zxid = 0
-        """the zxid behind which the log has all that the database has, and no more"""
         self._snap_retain_count = configuration.snap_retain_count
         self._snapshot_size_factor = configuration.snapshot_size_factor
         self._uses_epoch_marker = uses_epoch_marker
         self._lock_fds: list[int] = []
         try:
-            for folder in dict.fromkeys((configuration.snap_dir, configuration.log_dir)):
-                self._lock_fds.append(lock_directory(folder))
+            for directory in dict.fromkeys((configuration.snap_dir, configuration.log_dir)):
+                self._lock_fds.append(lock_directory(directory))
         except ServerError:
             self._unlock()
             raise
         self._log = TransactionLog(configuration.log_dir, configuration.prealloc_size)
 
-    # epochs
+    # Epoch files
 
     def write_epochs(self, accepted: int | None, current: int | None) -> None:
-        """Replace the files of those that are given, the accepted one first."""
+        """Durably replace each epoch file whose value is not ``None``.
+
+        ``acceptedEpoch`` is written first, so that it is never below ``currentEpoch`` after a crash.
+        """
         if accepted is not None:
             replace_file(self.snap_dir / epoch_files.ACCEPTED_EPOCH, epoch_files.encode_long(accepted))
         if current is not None:
@@ -70,38 +74,38 @@ class Storage:
             (self.snap_dir / epoch_files.UPDATING_EPOCH).unlink(missing_ok=True)
 
     def write_epoch_marker(self) -> None:
-        """Leave word that the current epoch is about to be written, as releases do that heed it (ZOOKEEPER-2307)."""
+        """Create the ``updatingEpoch`` marker, if the emulated release uses one (see ZOOKEEPER-2307)."""
         if self._uses_epoch_marker:
             (self.snap_dir / epoch_files.UPDATING_EPOCH).touch()
             fsync_directory(self.snap_dir)
 
-    # database
+    # Snapshots and transaction log
 
     def restore(self, machine: StateMachine, keep: int) -> Stored:
-        """Load the database: the newest whole snapshot, then all later records (``FileTxnSnapLog.restore``).
+        """Load the newest valid snapshot into ``machine`` and replay the log after it (``FileTxnSnapLog.restore``).
 
-        Returns the last ``keep`` transactions, and what is before them as a number.
+        Returns a history with the last ``keep`` transactions; earlier ones are represented by their last zxid.
         """
         base = self.base_zxid = self._load_snapshot(machine)
         self.replayed_count = 0
-        last: deque[Txn] = deque(maxlen=keep)
-        floor = at = base
+        recent: deque[Txn] = deque(maxlen=keep)
+        evicted_zxid = applied_zxid = base
         for txn in self._log.read(base):
-            if pack_zxid(txn.zxid) <= at:
-                continue  # ZooKeeper may have logged it twice
-            at = pack_zxid(txn.zxid)
-            machine.apply(at, txn.value)
+            if pack_zxid(txn.zxid) <= applied_zxid:
+                continue  # ZooKeeper can log a transaction twice
+            applied_zxid = pack_zxid(txn.zxid)
+            machine.apply(applied_zxid, txn.value)
             self.replayed_count += 1
-            if len(last) == keep:
-                floor = pack_zxid(last[0].zxid)
-            last.append(txn)
-        log = Log(last=Txn(unpack_zxid(floor), None) if floor else None).extend(tuple(last))
-        return Stored(log, unpack_zxid(at))
+            if len(recent) == keep:
+                evicted_zxid = pack_zxid(recent[0].zxid)
+            recent.append(txn)
+        log = Log(last=Txn(unpack_zxid(evicted_zxid), None) if evicted_zxid else None).extend(tuple(recent))
+        return Stored(log, unpack_zxid(applied_zxid))
 
     def _load_snapshot(self, machine: StateMachine) -> int:
-        """Load the newest snapshot; its zxid.
+        """Load the newest valid snapshot into ``machine`` and return its zxid.
 
-        A new server writes its first snapshot, so that a folder with a log and no snapshot is always one that lost it.
+        A new server writes an empty snapshot, so a log without a snapshot always means that the snapshot was lost.
         """
         self._log.remove_headerless_file()
         if (start := snapshot_files.load_newest_snapshot(self.snap_dir, machine)) is not None:
@@ -117,71 +121,72 @@ class Storage:
         snapshot_files.write_snapshot(self.snap_dir, 0, machine.serialize())
         return 0
 
-    def log_contains(self, wanted: int) -> bool:
-        """True if the log has this transaction."""
-        return any(pack_zxid(txn.zxid) == wanted for txn in self._log.read(wanted - 1))
+    def log_contains(self, target_zxid: int) -> bool:
+        """Return whether the on-disk log has a record with this zxid."""
+        return any(pack_zxid(txn.zxid) == target_zxid for txn in self._log.read(target_zxid - 1))
 
-    def read_sync_records(self, peer: int, until: int) -> tuple[Txn, ...]:
-        """The records that decide how a learner is sent the log; none if that is damaged, or large beside a snapshot.
+    def read_sync_records(self, peer_zxid: int, until_zxid: int) -> tuple[Txn, ...]:
+        """Return the `find_sync_records` result for a learner, or nothing if the log is too large or unreadable.
 
-        The file in which it begins does not count (``ZKDatabase.calculateTxnLogSizeLimit``,
-        ``FileTxnIterator.getStorageSize``), and with a limit of 0 nothing is too large.
+        The size limit is ``snapshotSizeFactor`` times the size of the newest snapshot, and a limit of 0 means
+        unlimited (``ZKDatabase.calculateTxnLogSizeLimit``). The first log file does not count towards the size
+        (``FileTxnIterator.getStorageSize``).
         """
         if self._snapshot_size_factor < 0:
             return ()
         newest = snapshot_files.list_snapshots(self.snap_dir)[:1]
         try:
             limit = int(sum(path.stat().st_size for _, path in newest) * self._snapshot_size_factor)
-            size = sum(path.stat().st_size for path in self._log.list_files(peer - 1)[1:])
-            return () if 0 < limit < size else find_sync_records(self._log, peer, until)
+            size = sum(path.stat().st_size for path in self._log.list_files(peer_zxid - 1)[1:])
+            return () if 0 < limit < size else find_sync_records(self._log, peer_zxid, until_zxid)
         except (OSError, UnreadableError):
             return ()
 
-    def is_log_complete_after(self, first: int) -> bool:
-        """True if the log has all that the database has behind a record, and no more.
+    def is_log_complete_after(self, start_zxid: int) -> bool:
+        """Return whether the log is known to hold exactly the database's transactions after ``start_zxid``.
 
-        In front of the snapshot with which the database began there may be a hole. The numbers of one epoch show it,
-        between two epochs nothing does.
+        The log may have a gap before ``base_zxid``, for example after a SNAP. Within one epoch, consecutive
+        counters rule a gap out. Across epochs nothing does, so the result is ``False``.
         """
-        if first >= self.base_zxid or first >> 32 != self.base_zxid >> 32:
-            return first >= self.base_zxid
-        at = first
-        for found, _ in self._log.iter_records(first):
-            at += found == at + 1
-            if found >= self.base_zxid:
+        if start_zxid >= self.base_zxid or start_zxid >> 32 != self.base_zxid >> 32:
+            return start_zxid >= self.base_zxid
+        contiguous_zxid = start_zxid
+        for record_zxid, _ in self._log.iter_records(start_zxid):
+            contiguous_zxid += record_zxid == contiguous_zxid + 1
+            if record_zxid >= self.base_zxid:
                 break
-        return at == self.base_zxid
+        return contiguous_zxid == self.base_zxid
 
     def append(self, txns: Iterable[Txn]) -> None:
-        """Write transactions to the end of the log, and to the disk."""
+        """Append transactions to the log and sync it once."""
         for txn in txns:
             self._log.append(txn)
         self._log.commit()
 
-    def truncate(self, last: int, *, snapshots: bool) -> None:
-        """Cut everything later than ``last``, from the log and perhaps from the snapshots too."""
-        self._log.truncate(last)
-        for at, path in snapshot_files.list_snapshots(self.snap_dir) if snapshots else ():
-            if at > last:
+    def truncate(self, last_zxid: int, *, snapshots: bool) -> None:
+        """Truncate the log after ``last_zxid``. With ``snapshots``, also delete the snapshots taken after it."""
+        self._log.truncate(last_zxid)
+        for snapshot_zxid, path in snapshot_files.list_snapshots(self.snap_dir) if snapshots else ():
+            if snapshot_zxid > last_zxid:
                 path.unlink()
         fsync_directory(self.snap_dir)
 
-    def write_snapshot(self, at: int, pieces: Iterator[bytes]) -> None:
-        """Write a snapshot, and remove what is then not needed any more; may run in a thread of its own."""
-        snapshot_files.write_snapshot(self.snap_dir, at, pieces)
+    def write_snapshot(self, snapshot_zxid: int, chunks: Iterator[bytes]) -> None:
+        """Write a snapshot, then purge old files if autopurge is enabled. May run on a background thread."""
+        snapshot_files.write_snapshot(self.snap_dir, snapshot_zxid, chunks)
         if self._snap_retain_count is not None:
             snapshot_files.purge_old_files(self.snap_dir, self._log.log_dir, self._snap_retain_count)
 
     def roll_log(self) -> None:
-        """Begin another file of the log."""
+        """Make the next append start a new log file."""
         self._log.roll()
 
     def close(self) -> None:
-        """Let go of the files."""
+        """Close the log and release the directory locks."""
         self._log.close()
         self._unlock()
 
     def _unlock(self) -> None:
-        for descriptor in self._lock_fds:
-            os.close(descriptor)
+        for fd in self._lock_fds:
+            os.close(fd)
         self._lock_fds.clear()

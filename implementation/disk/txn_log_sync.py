@@ -1,6 +1,7 @@
-"""The records of the log that a learner lacks: three of them decide, the rest is read while it is sent.
+"""Selects the on-disk log records with which a leader synchronizes a lagging learner.
 
-``ZKDatabase.getProposalsFromTxnLog`` and ``TxnLogProposalIterator`` are the same in ZooKeeper.
+The model chooses between DIFF and TRUNC from at most three records. The rest are streamed from disk while they are
+sent, as with ``ZKDatabase.getProposalsFromTxnLog`` and ``TxnLogProposalIterator``.
 """
 
 from __future__ import annotations
@@ -21,45 +22,48 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LogRange:
-    """The value of a transaction that stands for many: all records of the log behind ``after``, up to ``until``."""
+    """A lazy range of log records with ``after < zxid <= until``.
+
+    It is used as the value of one placeholder transaction, which the outbox expands into the records.
+    """
 
     log: TransactionLog
     after: int
     until: int
 
     def __iter__(self) -> Iterator[tuple[int, bytes]]:
-        """Zxid and bytes of each record, once; a `ServerError` if the files were removed or cut meanwhile."""
-        last = 0
-        for at, payload in self.log.iter_records(self.after):
-            if at == self.after:
-                last = at
-            elif last and at > last:  # ZooKeeper may have logged it twice
-                last = at
-                yield at, payload
-            if last == self.until:
+        """Yield (zxid, payload) for each record; raise `ServerError` if the log was purged or truncated meanwhile."""
+        last_zxid = 0
+        for record_zxid, payload in self.log.iter_records(self.after):
+            if record_zxid == self.after:
+                last_zxid = record_zxid
+            elif last_zxid and record_zxid > last_zxid:  # ZooKeeper can log a transaction twice
+                last_zxid = record_zxid
+                yield record_zxid, payload
+            if last_zxid == self.until:
                 return
         raise ServerError(f"the log in {self.log.log_dir} has lost what a learner is sent from it")
 
 
-def find_sync_records(log: TransactionLog, peer: int, until: int) -> tuple[Txn, ...]:
-    """The records that decide how a learner is synchronized whose last zxid is ``peer``.
+def find_sync_records(log: TransactionLog, peer_zxid: int, until_zxid: int) -> tuple[Txn, ...]:
+    """Return up to three transactions that summarize the log for a learner whose last zxid is ``peer_zxid``.
 
-    They are the last one up to ``peer``, the first one behind it, and a `Stretch` of all others up to ``until``. The
-    search begins in the last file that begins before ``peer``, where the record before it is too.
+    They are the last record at or before ``peer_zxid``, the first record after it, and a `LogRange` placeholder for
+    the remaining records up to ``until_zxid``. The scan starts in the last file that begins before ``peer_zxid``.
     """
-    found: list[bytes] = [b"", b""]
-    last = 0
-    for at, payload in log.iter_records(peer - 1):
-        if at > until:
+    boundary_records: list[bytes] = [b"", b""]
+    last_zxid = 0
+    for record_zxid, payload in log.iter_records(peer_zxid - 1):
+        if record_zxid > until_zxid:
             break
-        if at <= peer:
-            found[0] = payload
+        if record_zxid <= peer_zxid:
+            boundary_records[0] = payload
         else:
-            found[1] = found[1] or payload
-            last = at
-        if at == until:
+            boundary_records[1] = boundary_records[1] or payload
+            last_zxid = record_zxid
+        if record_zxid == until_zxid:
             break
-    txns = [decode_entry(payload) for payload in found if payload]
-    if last and last != (first := pack_zxid(txns[-1].zxid)):
-        txns.append(Txn(unpack_zxid(last), LogRange(log, first, last)))
+    txns = [decode_entry(payload) for payload in boundary_records if payload]
+    if last_zxid and last_zxid != (first_zxid := pack_zxid(txns[-1].zxid)):
+        txns.append(Txn(unpack_zxid(last_zxid), LogRange(log, first_zxid, last_zxid)))
     return tuple(txns)

@@ -1,4 +1,9 @@
-"""An ensemble of processes on this machine, with links between them that can be cut.
+"""An ensemble of server processes on this machine, with crash, pause and partition fault injection.
 
-`ensemble` starts, kills and pauses the servers that `layout` describes; `switchboard` relays what they say.
+`layout` assigns directories and ports and writes the configurations. `ensemble` starts, kills and pauses the
+processes; `apache` substitutes Apache ZooKeeper servers. Servers reach each other through a TCP `proxy` (a *relay*
+in user messages), which can block each directed *link* between two servers and capture the traffic.
+
+May import ``configuration``, ``disk``, ``errors`` and ``wire`` from `zabcheck.implementation`, and
+`zabcheck.checker`, `zabcheck.formats`, `zabcheck.model`, `zabcheck.traces` and dpkt.
 """

@@ -1,4 +1,4 @@
-"""An ensemble of Apache ZooKeeper's servers, unmodified, in folders and with links like those of ours."""
+"""Runs unmodified Apache ZooKeeper servers as a `LocalEnsemble`, with the same layout and fault injection."""
 
 from __future__ import annotations
 
@@ -27,18 +27,28 @@ MAIN_CLASS_ENTRY = "org/apache/zookeeper/server/quorum/QuorumPeerMain.class"
 EXTRA_SETTINGS = ("admin.enableServer=false", "4lw.commands.whitelist=*")
 
 
-def build_java_command(conf: str, cfg: str, jars: Sequence[str | Path]) -> list[str]:
-    """The command that runs a server: ``conf`` is the folder of its log4j.properties, ``cfg`` its zoo.cfg."""
+def build_java_command(conf_dir: str, config_path: str, jars: Sequence[str | Path]) -> list[str]:
+    """Return the command line that runs ``QuorumPeerMain``. ``conf_dir`` must contain ``log4j.properties``."""
     java = ["java", "-Xmx160m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
     options = ["-Djava.net.preferIPv4Stack=true", "-Dzookeeper.preAllocSize=64"]
-    options += [f"-Dlog4j.configuration=file:{conf}/log4j.properties", "-Dzookeeper.jmx.log4j.disable=true"]
-    options += ["-Dlog4j1.compatibility=true"]  # for log4j 2, to read a configuration of log4j 1
-    path = ":".join(map(str, jars))  # no folder: class data are shared of jars alone
-    return [*java, *options, "-cp", path, "org.apache.zookeeper.server.quorum.QuorumPeerMain", cfg]
+    options += [
+        f"-Dlog4j.configuration=file:{conf_dir}/log4j.properties",
+        "-Dzookeeper.jmx.log4j.disable=true",
+    ]
+    options += ["-Dlog4j1.compatibility=true"]  # lets log4j 2 read a log4j 1 configuration
+    classpath = ":".join(map(str, jars))  # jars only: a directory would disable class data sharing
+    return [
+        *java,
+        *options,
+        "-cp",
+        classpath,
+        "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+        config_path,
+    ]
 
 
 def prepare_server_command(home: Path, jars: Sequence[str | Path]) -> list[str]:
-    """The command that runs the server of a folder with a zoo.cfg; its log, ``zookeeper.log``, is there too."""
+    """Write a log4j configuration that logs to ``home/zookeeper.log``; return the command to run ``home/zoo.cfg``."""
     home = home.resolve()
     (home / "conf").mkdir(exist_ok=True)
     logging = LOG4J_PROPERTIES.replace("zookeeper.log", str(home / "zookeeper.log"))
@@ -47,7 +57,7 @@ def prepare_server_command(home: Path, jars: Sequence[str | Path]) -> list[str]:
 
 
 def find_installed_jar_dir() -> Path:
-    """The folder with the jars of the distribution; a `UsageError` if there are none."""
+    """Return the directory with Debian's ZooKeeper jars; raise `UsageError` if they are not installed."""
     if not any(DEBIAN_JAR_DIR.glob("zookeeper-3*.jar")):
         raise UsageError(
             "Apache ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper, "
@@ -56,24 +66,30 @@ def find_installed_jar_dir() -> Path:
     return DEBIAN_JAR_DIR
 
 
-def detect_release(jars: Path) -> str:
-    """The release whose jars are in a folder; a `UsageError` if there is none."""
-    if not jars.is_dir():
-        raise UsageError(f"there is no folder {jars}: name the one with the jars of a release of ZooKeeper")
-    for jar in sorted(jars.glob("zookeeper-3*.jar")):
+def detect_release(jar_dir: Path) -> str:
+    """Return the ZooKeeper version of the server jar in ``jar_dir``; raise `UsageError` if there is none."""
+    if not jar_dir.is_dir():
+        raise UsageError(
+            f"there is no folder {jar_dir}: name the one with the jars of a release of ZooKeeper"
+        )
+    for jar in sorted(jar_dir.glob("zookeeper-3*.jar")):
         if is_zipfile(jar) and MAIN_CLASS_ENTRY in ZipFile(jar).namelist():
             return jar.stem.removeprefix("zookeeper-")
-    raise UsageError(f"there is no zookeeper-3.*.jar with a server in {jars}")
+    raise UsageError(f"there is no zookeeper-3.*.jar with a server in {jar_dir}")
 
 
-def build_classpath(folder: Path) -> list[Path]:
-    """The jars that a server needs; Debian's folder has those of much else, and a jar that names the right ones."""
-    debian = [folder / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]
-    return debian if all(jar.exists() for jar in debian) else [folder / "*"]
+def build_classpath(jar_dir: Path) -> list[Path]:
+    """Return the class path entries for a server whose jars are in ``jar_dir``.
+
+    Debian's directory also holds unrelated jars, so there only the logging jars and ``zookeeper.jar`` are used; the
+    latter names its own dependencies.
+    """
+    debian = [jar_dir / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]
+    return debian if all(jar.exists() for jar in debian) else [jar_dir / "*"]
 
 
 class ApacheEnsemble(LocalEnsemble):
-    """Servers that run from the jars in a folder, such as ``lib`` of a release or Debian's ``/usr/share/java``."""
+    """An ensemble of Apache ZooKeeper servers, run from a release's ``lib`` directory or ``/usr/share/java``."""
 
     def __init__(self, layout: EnsembleLayout, jars: Path) -> None:
         self.release = detect_release(jars)
@@ -86,11 +102,15 @@ class ApacheEnsemble(LocalEnsemble):
         super().__init__(replace(layout, settings=(*layout.settings, *EXTRA_SETTINGS)))
 
     def command(self, sid: int) -> list[str]:
-        """The command that runs a server."""
+        """Write the server's log4j configuration and return its Java command line."""
         return prepare_server_command(self.layout.home(sid), build_classpath(self._jars))
 
 
 def ensemble_of(folder: Path, servers: int, jars: str | None) -> LocalEnsemble:
-    """An ensemble on free ports, of Apache ZooKeeper's servers if jars are named; slow servers stay in it for long."""
+    """Create an ensemble on free ports, without starting it.
+
+    It runs Apache ZooKeeper if ``jars`` names the directory of its jars, and the reference server otherwise. The
+    timeouts are long, so that slow servers are not dropped.
+    """
     layout = EnsembleLayout(folder, servers, client_port=free_ports(servers)[0], tick=2000, sync_limit=30)
     return ApacheEnsemble(layout, Path(jars)) if jars else LocalEnsemble(layout)

@@ -1,7 +1,7 @@
-"""An ensemble on this machine, a process for each server: for people who try it and for tests that break it.
+"""Runs an ensemble on this machine, one process per server, for experiments and fault-injection tests.
 
-Each server has a folder of its own: configuration, data, recording, and what it printed. So an ensemble can be started
-again where it was left, and `zabcheck validate` takes the folder as it is.
+Each server has its own directory with its configuration, data, trace and output. An ensemble can be restarted from
+these directories, and `zabcheck validate` accepts them as they are.
 """
 
 from __future__ import annotations
@@ -27,51 +27,54 @@ if TYPE_CHECKING:
     from zabcheck.implementation.local.layout import EnsembleLayout
 
 SERVER_COMMAND = (sys.executable, "-m", "zabcheck", "server")
+# Seconds to wait for the response to a four-letter command.
 COMMAND_TIMEOUT = 2.0
-"""Seconds that a server has to say what it is."""
+# Seconds to wait for started servers to respond. One that is still running by then is assumed to be loading data.
 START_TIMEOUT = 20.0
-"""Seconds after which a server that was started and has not ended is taken for one that reads its disk."""
+# Seconds between SIGTERM and SIGKILL.
 STOP_TIMEOUT = 10.0
-"""Seconds that a server has to stop when it is told to."""
 
 
 @dataclass(frozen=True)
 class ServerState:
-    """The state of a server, seen from outside."""
+    """The externally observable state of one server."""
 
     sid: int
     process: str
-    """``running``, ``paused`` or ``down``"""
+    """``running``, ``paused`` or ``down``."""
     role: str | None = None
-    """``leader``, ``follower`` or ``observer``, if it serves"""
+    """``leader``, ``follower``, ``observer`` or ``standalone``; ``None`` unless the server is serving."""
     epoch: int | None = None
-    """the current epoch, as on its disk"""
+    """The value of the server's ``currentEpoch`` file."""
     zxid: str | None = None
     reason: str | None = None
-    """the reason why it is down, if it has ended by itself"""
+    """Why the server is down, if it exited by itself or could not start."""
 
 
 class LocalEnsemble:
-    """The processes of an ensemble."""
+    """Controls the server processes of an ensemble and the links between them.
+
+    The constructor writes the configuration files. Call `start` to launch the servers.
+    """
 
     def __init__(self, layout: EnsembleLayout) -> None:
         self.layout = layout
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
+        # The reason, by server id, why a process could not be spawned.
         self._start_failures: dict[int, str] = {}
-        """by server without a process, the reason"""
+        # The size of each server's output file when its current process started.
         self._output_offsets: dict[int, int] = {}
-        """by server, the length of what earlier processes had printed"""
         self._paused: set[int] = set()
         layout.write()
         self._links = ProxyThread(layout.routes(), layout.capture)
 
     @property
     def hosts(self) -> str:
-        """The addresses for clients, as kazoo takes them."""
+        """The client connect string, as ``host:port`` pairs separated by commas."""
         return ",".join(f"{HOST}:{self.layout.port(sid)}" for sid in self.layout.sids)
 
     def start(self, *sids: int) -> None:
-        """Start servers, all if none is named; one that cannot start is among those that have `ended`."""
+        """Start the given servers, or all, without waiting for them. `ended` reports any that fail to start."""
         self._links.open()
         for sid in sids or self.layout.sids:
             if self._is_running(sid):
@@ -86,9 +89,10 @@ class LocalEnsemble:
                 self._start_failures[sid] = f"cannot use {error.filename}: {error.strerror}"
 
     def _spawn(self, sid: int) -> subprocess.Popen[bytes]:
+        """Launch the server's process, appending its output to ``server.out``."""
         with (self.layout.home(sid) / "server.out").open("ab") as output:
             self._output_offsets[sid] = output.tell()
-            return subprocess.Popen(  # noqa: S603 - ourselves
+            return subprocess.Popen(  # noqa: S603 - our own command line
                 self.command(sid),
                 stdin=subprocess.DEVNULL,
                 stdout=output,
@@ -98,26 +102,30 @@ class LocalEnsemble:
             )
 
     def require_started(self, *sids: int) -> None:
-        """Wait until servers that were started, all if none is named, answer; a `ServerError` if one has ended."""
-        end = time.monotonic() + START_TIMEOUT
+        """Wait until the given servers, or all, respond; raise `ServerError` if one has exited or failed to start."""
+        deadline = time.monotonic() + START_TIMEOUT
         for sid in sids or self.layout.sids:
-            while self._is_running(sid) and not ask(self.layout.port(sid), "ruok") and time.monotonic() < end:
+            while (
+                self._is_running(sid)
+                and not ask(self.layout.port(sid), "ruok")
+                and time.monotonic() < deadline
+            ):
                 time.sleep(0.05)
         ended = self._find_exit_reasons()
         if failed := [f"server {sid} did not start: {ended[sid]}" for sid in sids or ended if sid in ended]:
             raise ServerError("; ".join(failed))
 
     def command(self, sid: int) -> list[str]:
-        """The command that runs a server. One of Apache ZooKeeper may take its place."""
+        """Return the command line that runs server ``sid``. Override this to run another implementation."""
         return [*SERVER_COMMAND, *self.layout.options, str(self.layout.home(sid) / "zoo.cfg")]
 
     @property
     def pids(self) -> dict[int, int]:
-        """The processes of the servers that were started."""
+        """The process id of each started server, by server id."""
         return {sid: process.pid for sid, process in sorted(self._processes.items())}
 
     def stop(self, *sids: int) -> None:
-        """Tell servers to stop, all if none is named, and wait until they have."""
+        """Stop the given servers, or all, with SIGTERM and wait for them. SIGKILL follows after a timeout."""
         chosen = [sid for sid in sids or tuple(self._processes) if sid in self._processes]
         for sid in chosen:
             self.resume(sid)
@@ -130,7 +138,7 @@ class LocalEnsemble:
             self._links.close()
 
     def kill(self, sid: int) -> None:
-        """End a server at once, with SIGKILL."""
+        """Kill a server with SIGKILL and wait for it to exit."""
         self._paused.discard(sid)
         self._start_failures.pop(sid, None)
         if sid in self._processes:
@@ -138,49 +146,52 @@ class LocalEnsemble:
             self._processes.pop(sid).wait()
 
     def pause(self, sid: int) -> None:
-        """Let a server stand still, with SIGSTOP."""
+        """Suspend a server with SIGSTOP."""
         if self._is_running(sid):
             self._processes[sid].send_signal(signal.SIGSTOP)
             self._paused.add(sid)
 
     def resume(self, sid: int) -> None:
-        """Let it go on."""
+        """Resume a paused server with SIGCONT."""
         if sid in self._paused:
             self._paused.discard(sid)
             self._processes[sid].send_signal(signal.SIGCONT)
 
     @property
     def cuts(self) -> frozenset[tuple[int, int]]:
-        """Pairs of servers, from and to, between which nothing passes."""
+        """The blocked links, as (source, destination) server ids."""
         return self._links.blocked
 
     def cut(self, one: int, other: int, *, one_way: bool = False) -> None:
-        """Cut the link between two servers, or only let nothing pass from the one to the other.
+        """Block traffic between two servers or, with ``one_way``, only from ``one`` to ``other``.
 
-        Connections stay open and are silent, new ones are not made: each server finds out by its own time-outs. What
-        is sent waits, as TCP lets it wait, and arrives after `heal` if the connection still exists.
+        Open connections go silent and new ones stall, so the servers detect the partition only by timeout. As with
+        TCP, blocked data is delivered after `heal` if the connection still exists.
         """
         self._require_links(one, other)
         self._links.set_blocked(self.cuts | {(one, other)} | (set() if one_way else {(other, one)}))
 
     def isolate(self, sid: int) -> None:
-        """Cut all links of a server; its clients still reach it."""
+        """Block all links to and from a server. Its clients can still reach it."""
         self._require_links(sid)
-        ways = {(sid, other) for other in self.layout.sids if other != sid}
-        self._links.set_blocked(self.cuts | ways | {(other, one) for one, other in ways})
+        links = {(sid, other) for other in self.layout.sids if other != sid}
+        self._links.set_blocked(self.cuts | links | {(other, one) for one, other in links})
 
     def heal(self, *sids: int) -> None:
-        """Let everything pass again: between two servers, between one and all others, or, if none is named, all."""
+        """Unblock the links between two servers, all links of one server or, without arguments, all links."""
         self._require_links(*sids)
-        self._links.set_blocked(way for way in self.cuts if not set(sids) <= set(way))
+        self._links.set_blocked(link for link in self.cuts if not set(sids) <= set(link))
 
     def reset(self, one: int, other: int, *, votes: bool = True) -> None:
-        """Break all connections between two servers, or all but those for ``votes``; they may connect again at once."""
+        """Abort the connections between two servers, which may reconnect immediately.
+
+        With ``votes=False``, election connections are left open.
+        """
         self._require_links(one, other)
         self._links.reset(one, other, votes=votes)
 
     def _require_links(self, *sids: int) -> None:
-        """Refuse links that do not exist."""
+        """Raise `ServerError` unless ``sids`` are distinct members of an ensemble that has proxied links."""
         self.layout.require(*sids)
         if len(set(sids)) < len(sids):
             raise ServerError("a link is between two servers, not one")
@@ -190,24 +201,25 @@ class LocalEnsemble:
             )
 
     def ended(self) -> dict[int, str]:
-        """The servers that have ended by themselves or could not start, each with the reason."""
+        """Return the reason, by server id, for each server that has exited by itself or could not start."""
         return self._find_exit_reasons()
 
     def _find_exit_reasons(self) -> dict[int, str]:
-        gone = {
+        exited = {
             sid: self._describe_exit(sid, process.returncode)
             for sid, process in self._processes.items()
             if process.poll() is not None
         }
-        return dict(sorted({**gone, **self._start_failures}.items()))
+        return dict(sorted({**exited, **self._start_failures}.items()))
 
     def _describe_exit(self, sid: int, status: int) -> str:
+        """Return why a server exited: the signal that killed it, or the error on its last line of output."""
         if status <= 0:
             return f"somebody ended it with {signal.Signals(-status or signal.SIGTERM).name}"
-        last = (self._read_output(sid) or [""])[-1]
-        if not last or last.startswith(f"zabcheck: server {sid}: "):  # that was its role
+        last_line = (self._read_output(sid) or [""])[-1]
+        if not last_line or last_line.startswith(f"zabcheck: server {sid}: "):  # a status line, not an error
             return f"it could not say why; see whether {self.layout.home(sid)} is there and has room"
-        return last.removeprefix("zabcheck: ")
+        return last_line.removeprefix("zabcheck: ")
 
     def _read_output(self, sid: int) -> list[str]:
         """Return the lines that a server has printed since its last start."""
@@ -220,19 +232,19 @@ class LocalEnsemble:
         return sid in self._processes and self._processes[sid].poll() is None
 
     def state(self, sid: int) -> ServerState:
-        """The state of a server; one that does not answer is not asked for long."""
+        """Return a server's state, querying it with ``srvr`` under a short timeout if it is running."""
         epoch = self._read_current_epoch(sid)
         if not self._is_running(sid):
             return ServerState(sid, "down", epoch=epoch, reason=self._find_exit_reasons().get(sid))
         if sid in self._paused:
             return ServerState(sid, "paused", epoch=epoch)
-        said = dict(
+        fields = dict(
             line.split(": ", 1) for line in ask(self.layout.port(sid), "srvr").splitlines() if ": " in line
         )
-        return ServerState(sid, "running", said.get("Mode"), epoch, said.get("Zxid"))
+        return ServerState(sid, "running", fields.get("Mode"), epoch, fields.get("Zxid"))
 
     def _read_current_epoch(self, sid: int) -> int | None:
-        """The current epoch on the disk of a server, or ``None`` where there is none, or something else."""
+        """Return the value of the server's ``currentEpoch`` file, or ``None`` if it is missing or unreadable."""
         with suppress(OSError, UnreadableError):
             return epoch_files.read_long_if_exists(
                 self.layout.home(sid) / "data" / "version-2" / epoch_files.CURRENT_EPOCH
@@ -240,13 +252,16 @@ class LocalEnsemble:
         return None
 
     def states(self) -> list[ServerState]:
-        """The states of all servers."""
+        """Return the states of all servers, in id order."""
         return [self.state(sid) for sid in self.layout.sids]
 
     def settle(self, seconds: float = 30.0) -> int:
-        """Wait until all servers that run serve; the number of the leader."""
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
+        """Wait until there is one leader and all running servers are serving; return the leader's id.
+
+        Raises `ServerError` if that takes more than ``seconds``.
+        """
+        deadline = time.monotonic() + seconds
+        while time.monotonic() < deadline:
             states = [state for state in self.states() if state.process == "running"]
             leaders = [state.sid for state in states if state.role in ("leader", "standalone")]
             if len(leaders) == 1 and all(state.role for state in states):
@@ -258,7 +273,7 @@ class LocalEnsemble:
 
 
 def ask(port: int, word: str) -> str:
-    """The answer of a server to a command of four letters; empty if there is none."""
+    """Send a four-letter command to a local client port; return the response, or an empty string on failure."""
     with suppress(OSError), socket.create_connection((HOST, port), timeout=COMMAND_TIMEOUT) as connection:
         connection.sendall(word.encode())
         return b"".join(iter(lambda: connection.recv(4096), b"")).decode(errors="replace")

@@ -1,4 +1,4 @@
-"""The layout of an ensemble on this machine: servers, folders and ports, and their configurations."""
+"""Assigns the directories and ports of a local ensemble, and writes its configuration files."""
 
 from __future__ import annotations
 
@@ -27,69 +27,66 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
 HOST = "127.0.0.1"
+# Settings that the layout determines for each server, which users may not override.
 PER_SERVER_KEYS = frozenset({"clientPort", "dataDir", "dataLogDir", "dynamicConfigFile", "peerType"})
-"""Settings that each server has for itself."""
+# The range from which free_ports() chooses.
 DEFAULT_PORT_RANGE = (12_000, 32_000)
-"""The range in which ports are chosen where none is given."""
+# Environment variable that overrides DEFAULT_PORT_RANGE, as FIRST-LAST. A chosen port is unbound until its server
+# starts, and while the server is down. Processes that run ensembles concurrently therefore need disjoint ranges.
 PORTS_VARIABLE = "ZABCHECK_PORTS"
-"""The environment variable that replaces `PORTS`, as ``FIRST-LAST``.
-
-A chosen port is unbound until its server starts, and while the server is down. Processes that run ensembles
-concurrently therefore need disjoint ranges.
-"""
 
 
 @dataclass(frozen=True)
 class EnsembleLayout:
-    """The servers, ports and settings of an ensemble."""
+    """The directory, size, ports and settings of a local ensemble."""
 
     folder: Path
     servers: int = 3
     observers: int = 0
     client_port: int = 2181
-    """of the first server; the others count on from there"""
+    """The client port of server 1. The other servers use the following ports."""
     tick: int = 500
-    """milliseconds"""
+    """``tickTime``, in milliseconds."""
     init_limit: int = 20
     sync_limit: int = 10
     release: str = FIXED
-    """the release that the servers behave like"""
+    """The ZooKeeper release whose behavior the servers emulate."""
     bugs: tuple[str, ...] = ()
-    """variants of the model that they have besides"""
+    """Model variants to enable in addition to the bugs of the release."""
     settings: tuple[str, ...] = ()
-    """further lines of each configuration"""
+    """Additional ``key=value`` lines for each ``zoo.cfg``."""
     direct: bool = False
-    """servers talk to each other without a relay between: faster, and no link can be cut"""
+    """Connect the servers without the proxy, which is faster but rules out link faults."""
     capture: Path | None = None
-    """the pcap file for all that the relays carry"""
+    """The pcap file to which the proxy writes all traffic between servers."""
 
     @property
     def sids(self) -> range:
-        """The numbers of all servers, those of the voters first."""
+        """The ids of all servers, voters first."""
         return range(1, self.servers + self.observers + 1)
 
     @property
     def changes(self) -> bool:
-        """True if clients may change the ensemble: all servers then share one configuration, without relays."""
+        """Whether ``reconfigEnabled`` is set. If so, all servers share one configuration and there is no proxy."""
         return "reconfigenabled=true" in (line.replace(" ", "").lower() for line in self.settings)
 
     def require(self, *sids: int) -> None:
-        """Refuse servers that are not in it."""
-        if strange := set(sids) - set(self.sids):
-            raise ServerError(f"there is no server {min(strange)}; there are 1 to {len(self.sids)}")
+        """Raise `ServerError` if any of ``sids`` is not a server of this ensemble."""
+        if unknown := set(sids) - set(self.sids):
+            raise ServerError(f"there is no server {min(unknown)}; there are 1 to {len(self.sids)}")
 
     @property
     def options(self) -> list[str]:
-        """The options of each server besides its configuration."""
+        """The ``--release`` and ``--bug`` arguments to pass to each server."""
         return ["--release", self.release, *(word for bug in self.bugs for word in ("--bug", bug))]
 
     def home(self, sid: int) -> Path:
-        """The folder of a server."""
+        """Return the directory of server ``sid``."""
         return self.folder / f"s{sid}"
 
     @classmethod
     def in_folder(cls, folder: Path) -> EnsembleLayout:
-        """The layout of the ensemble in a folder, or the usual one where there is none."""
+        """Return the layout of the ensemble stored in ``folder``, or the default layout if there is none."""
         for sid, ensemble in read_server_configs(folder).items():
             path = Path(ensemble.files[0])
             settings = SettingsReader(path, zoo_cfg.load_checked_properties(path))
@@ -105,11 +102,15 @@ class EnsembleLayout:
         return cls(folder)
 
     def write(self) -> None:
-        """Write the configurations; an ensemble that is there keeps its ports, and lines that are not set anew."""
+        """Write each server's ``zoo.cfg`` and ``myid``.
+
+        An existing ensemble keeps its ports and any settings that this layout does not override. Raises
+        `ServerError` if its size or client port differs from this layout's.
+        """
         self.check_settings()
-        there = self.in_folder(self.folder)
-        own, relays = self._read_addresses()
-        if self.changes and own != relays:
+        existing = self.in_folder(self.folder)
+        own, proxied = self._read_addresses()
+        if self.changes and own != proxied:
             raise ServerError(
                 f"{self.folder} has relays between its servers, which reconfig cannot keep: take an empty folder"
             )
@@ -120,33 +121,33 @@ class EnsembleLayout:
                 )
             return
         if not own:
-            own, relays = self._allocate_addresses()
-        elif (there.servers, there.observers) != (self.servers, self.observers):
+            own, proxied = self._allocate_addresses()
+        elif (existing.servers, existing.observers) != (self.servers, self.observers):
             raise ServerError(
-                f"{self.folder} has another ensemble, of {there.servers} servers and {there.observers} observers; "
+                f"{self.folder} has another ensemble, of {existing.servers} servers and {existing.observers} observers; "
                 "go on with that, or take an empty folder"
             )
-        elif there.client_port != self.client_port:
+        elif existing.client_port != self.client_port:
             raise ServerError(
-                f"{self.folder} was made with --client-port {there.client_port}; go on with that, "
+                f"{self.folder} was made with --client-port {existing.client_port}; go on with that, "
                 "or take an empty folder"
             )
         try:
             for sid in own:
-                self._write_server_config(sid, {**relays, sid: own[sid]})
+                self._write_server_config(sid, {**proxied, sid: own[sid]})
         except OSError as error:
             raise ServerError(f"cannot use {error.filename or self.folder}: {error.strerror}") from error
 
     def _write_server_config(self, sid: int, addresses: dict[int, PeerAddress]) -> None:
-        """Write the configuration of a server, which sees the others at these addresses."""
+        """Create or update the configuration of server ``sid``, listing the servers at ``addresses``."""
         home = self.home(sid)
         path, data = home / "zoo.cfg", home / "data"
         if not path.exists():
             data.mkdir(parents=True, exist_ok=True)
             (data / epoch_files.MYID).write_text(f"{sid}\n", encoding="ascii")
-        before = path.read_text(encoding="latin-1") if path.exists() else ""
+        old_text = path.read_text(encoding="latin-1") if path.exists() else ""
         settings = index_lines_by_key(
-            *before.splitlines(),
+            *old_text.splitlines(),
             f"tickTime={self.tick}",
             f"initLimit={self.init_limit}",
             f"syncLimit={self.sync_limit}",
@@ -157,15 +158,15 @@ class EnsembleLayout:
             *self.settings,
         )
         host = settings["clientPortAddress"].partition("=")[2]
-        for other, at in sorted(addresses.items()):
+        for other, address in sorted(addresses.items()):
             client = (host, self.port(other))
-            server = QuorumServer(other, (at,), is_observer=other > self.servers, client=client)
+            server = QuorumServer(other, (address,), is_observer=other > self.servers, client=client)
             settings[f"server.{other}"] = server_line.format_server_line(server)
-        if (text := "\n".join(settings.values()) + "\n") != before:
+        if (text := "\n".join(settings.values()) + "\n") != old_text:
             replace_file(path, text.encode("latin-1", "backslashreplace"))
 
     def check_settings(self) -> None:
-        """Refuse further lines that no server could start with, or that each server has for itself."""
+        """Raise `UsageError` if ``settings`` are invalid, or conflict with those that the ensemble relies on."""
         members = [
             f"server.{sid}=a:1:2:{'observer' if sid > self.servers else 'participant'}" for sid in self.sids
         ]
@@ -174,26 +175,31 @@ class EnsembleLayout:
         for key in parse_properties("\n".join(self.settings), ""):
             if key in PER_SERVER_KEYS or key.startswith("server."):
                 raise lines[key].make_error("each server has its own, which the ensemble gives it")
-        found = parse_configuration(Path("zoo.cfg"), lines)
+        configuration = parse_configuration(Path("zoo.cfg"), lines)
         for key in ("initLimit", "syncLimit"):
-            found.settings.get_int(key, 1, minimum=1)
-        if not found.clients.command_whitelist & {"srvr", "*"}:
+            configuration.settings.get_int(key, 1, minimum=1)
+        if not configuration.clients.command_whitelist & {"srvr", "*"}:
             line = lines["4lw.commands.whitelist"]
             raise line.make_error("srvr must be in it: that is how the roles of the servers are known")
-        if found.clients.host not in (HOST, server_line.ANY_HOST):
+        if configuration.clients.host not in (HOST, server_line.ANY_HOST):
             line = lines["clientPortAddress"]
             raise line.make_error(
                 f"it must be {HOST}, or {server_line.ANY_HOST} for clients of other machines too"
             )
 
     def _read_addresses(self) -> tuple[dict[int, PeerAddress], dict[int, PeerAddress]]:
-        """The servers' own addresses and those at which others see them, as the configurations say."""
-        seen = {sid: ensemble.endpoints for sid, ensemble in read_server_configs(self.folder).items()}
-        others = {sid: at for reader, every in seen.items() for sid, at in every.items() if sid != reader}
-        return {sid: every[sid] for sid, every in seen.items() if sid in every}, others
+        """Read from the configurations each server's real address, and the address that its peers use to reach it."""
+        views = {sid: ensemble.endpoints for sid, ensemble in read_server_configs(self.folder).items()}
+        others = {
+            sid: address
+            for viewer, endpoints in views.items()
+            for sid, address in endpoints.items()
+            if sid != viewer
+        }
+        return {sid: endpoints[sid] for sid, endpoints in views.items() if sid in endpoints}, others
 
     def _allocate_addresses(self) -> tuple[dict[int, PeerAddress], dict[int, PeerAddress]]:
-        """The same for an ensemble that is made."""
+        """Choose free ports for each server's real address and its proxy address, which are equal without a proxy."""
         ports = free_ports(4 * len(self.sids), besides=[self.port(sid) for sid in self.sids])
         own = {sid: PeerAddress(HOST, ports.pop(), ports.pop()) for sid in self.sids}
         return own, own if self.direct or self.changes else {
@@ -201,19 +207,19 @@ class EnsembleLayout:
         }
 
     def port(self, sid: int) -> int:
-        """The port for clients of a server."""
+        """Return the client port of server ``sid``."""
         return self.client_port + sid - 1
 
     def ports(self) -> set[int]:
-        """All ports of the servers and their relays."""
-        addresses = (at for some in self._read_addresses() for at in some.values())
+        """Return all client, quorum and election ports of the servers and the proxy."""
+        addresses = (address for by_sid in self._read_addresses() for address in by_sid.values())
         return {
             *map(self.port, self.sids),
-            *(port for at in addresses for port in (at.quorum_port, at.election_port)),
+            *(port for address in addresses for port in (address.quorum_port, address.election_port)),
         }
 
     def require_ports(self, sid: int) -> None:
-        """Refuse to start a server if somebody else listens where it is to listen."""
+        """Raise `ServerError` if server ``sid`` is not in its own configuration or one of its ports is in use."""
         own = zoo_cfg.read_ensemble(self.home(sid) / "zoo.cfg").endpoints.get(sid)
         if own is None:
             raise ServerError("it is no member of the ensemble, as its configuration has it")
@@ -222,19 +228,29 @@ class EnsembleLayout:
                 raise ServerError(f"{HOST}:{port} is taken by another process")
 
     def has_quorum(self, without: Collection[int]) -> bool:
-        """True if the servers can have a leader without some of them."""
-        left = set(self.sids) - set(without)
-        return any(one.quorums.contains_quorum(left) for one in read_server_configs(self.folder).values())
+        """Return whether the servers other than those in ``without`` contain a quorum."""
+        remaining = set(self.sids) - set(without)
+        return any(
+            ensemble.quorums.contains_quorum(remaining)
+            for ensemble in read_server_configs(self.folder).values()
+        )
 
     def routes(self) -> list[ProxyRoute]:
-        """The ways between servers, as their configurations say; none if there are no relays."""
-        own, relays = self._read_addresses()
-        return [ProxyRoute(sid, at, relays[sid]) for sid, at in own.items() if relays.get(sid, at) != at]
+        """Return the proxy route to each server according to the configurations; empty if there is no proxy."""
+        own, proxied = self._read_addresses()
+        return [
+            ProxyRoute(sid, address, proxied[sid])
+            for sid, address in own.items()
+            if proxied.get(sid, address) != address
+        ]
 
 
 def read_server_configs(folder: Path) -> dict[int, EnsembleConfig]:
-    """The ensemble in a folder as each server's configuration has it, where that can be read."""
-    found: dict[int, EnsembleConfig] = {}
+    """Return the ensemble that each server's ``zoo.cfg`` defines, by server id.
+
+    Unreadable files are skipped, unless none can be read.
+    """
+    configs: dict[int, EnsembleConfig] = {}
     failure: UsageError | None = None
     try:
         paths = sorted(folder.glob("s*/zoo.cfg"))
@@ -243,24 +259,24 @@ def read_server_configs(folder: Path) -> dict[int, EnsembleConfig]:
     for path in paths:
         if (name := path.parent.name[1:]).isdecimal():
             try:
-                found[int(name)] = zoo_cfg.read_ensemble(path)
+                configs[int(name)] = zoo_cfg.read_ensemble(path)
             except UsageError as error:
                 failure = failure or error
-    if failure and not found:
+    if failure and not configs:
         raise failure
-    return found
+    return configs
 
 
 def index_lines_by_key(*lines: str) -> dict[str, str]:
-    """Lines of a configuration by their keys; of two with one key, the last counts."""
+    """Return configuration lines by key. The last line with a given key wins."""
     return {line.partition("=")[0].strip(): line for line in lines}
 
 
 def free_ports(count: int, besides: Collection[int] = ()) -> list[int]:
-    """Ports in a row that nobody uses now, and that are not ``besides``.
+    """Return ``count`` consecutive ports that are currently free and not in ``besides``.
 
-    They are below those that the kernel gives to whoever connects: one of those could be taken while its server is
-    down.
+    The default range lies below the kernel's ephemeral ports, one of which an outgoing connection could take while
+    its server is down. ``ZABCHECK_PORTS`` overrides the range.
     """
     allowed = _read_port_range()
     starts = range(allowed.start, allowed.stop - count + 1, count)
@@ -282,10 +298,10 @@ def _read_port_range() -> range:
 
 
 def _is_port_free(port: int) -> bool:
-    with socket.socket() as tried:
-        tried.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # as servers do, after old connections
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # as servers do, to ignore TIME_WAIT
         try:
-            tried.bind((HOST, port))
+            probe.bind((HOST, port))
         except OSError:
             return False
     return True

@@ -1,4 +1,4 @@
-"""The links between the servers of an ensemble, for code that is not in an event loop: to cut, to reset, to heal."""
+"""A blocking interface to the ensemble's proxy, for callers that do not run an event loop."""
 
 from __future__ import annotations
 
@@ -18,24 +18,23 @@ if TYPE_CHECKING:
 
 
 class ProxyThread:
-    """A switchboard in a thread of its own; what is cut stays cut while it is closed."""
+    """Runs an `EnsembleProxy` on a background thread. Blocked links stay blocked across `close` and `open`."""
 
     def __init__(self, routes: Iterable[ProxyRoute], capture: Path | None = None) -> None:
         self._capture = capture
         self.routes = tuple(routes)
+        # (source, destination) server ids.
         self.blocked: frozenset[tuple[int, int]] = frozenset()
-        """pairs of servers, from and to, between which nothing passes"""
         self._loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None
         self._proxy: EnsembleProxy | None = None
 
     def open(self) -> None:
-        """Listen for all servers, unless that is done already."""
+        """Start the thread and the proxy, unless they are already running."""
         if self._loop is not None:
             return
-        needed = (
-            2 * len(self.routes) ** 2
-        )  # two servers may connect to each other twice, each time through a relay
+        # Each pair of servers may have two connections, and each takes two descriptors in the proxy.
+        needed = 2 * len(self.routes) ** 2
         if needed > (allowed := resource.getrlimit(resource.RLIMIT_NOFILE)[0]):
             raise ServerError(
                 f"the links of {len(self.routes)} servers need {needed} open files, and {allowed} are allowed; "
@@ -53,7 +52,7 @@ class ProxyThread:
         self.set_blocked(self.blocked)
 
     def close(self) -> None:
-        """Listen no more, and break all connections."""
+        """Close all proxied connections and stop the thread."""
         if self._loop is None or self._thread is None or self._proxy is None:
             return
         asyncio.run_coroutine_threadsafe(self._proxy.close(), self._loop).result()
@@ -62,20 +61,20 @@ class ProxyThread:
         self._loop.close()
         self._loop = self._thread = self._proxy = None
 
-    def set_blocked(self, ways: Iterable[tuple[int, int]]) -> None:
-        """Let nothing pass between these pairs of servers, from and to; everything else does."""
-        self.blocked = cut = frozenset(ways)
-        self._call_in_thread(lambda board: board.set_blocked(cut))
+    def set_blocked(self, links: Iterable[tuple[int, int]]) -> None:
+        """Block exactly the given (source, destination) links."""
+        self.blocked = blocked = frozenset(links)
+        self._call_in_thread(lambda proxy: proxy.set_blocked(blocked))
 
     def reset(self, one: int, other: int, *, votes: bool = True) -> None:
-        """Break all connections between two servers, or all but those for ``votes``."""
-        self._call_in_thread(lambda board: board.reset(frozenset({one, other}), votes=votes))
+        """Abort the connections between two servers; with ``votes=False``, only the quorum connections."""
+        self._call_in_thread(lambda proxy: proxy.reset(frozenset({one, other}), votes=votes))
 
-    def _call_in_thread(self, what: Callable[[EnsembleProxy], None]) -> None:
-        """Do something in the thread, if there is one, and wait until it is done."""
+    def _call_in_thread(self, action: Callable[[EnsembleProxy], None]) -> None:
+        """Call ``action`` on the proxy's thread and wait for it. Does nothing if the proxy is not running."""
 
-        async def done(board: EnsembleProxy) -> None:
-            what(board)
+        async def run_action(proxy: EnsembleProxy) -> None:
+            action(proxy)
 
         if self._loop is not None and self._proxy is not None:
-            asyncio.run_coroutine_threadsafe(done(self._proxy), self._loop).result()
+            asyncio.run_coroutine_threadsafe(run_action(self._proxy), self._loop).result()

@@ -1,8 +1,8 @@
-"""All relays of an ensemble, in one event loop: the ports at which its servers reach each other.
+"""A TCP proxy for the election and quorum ports of all servers of an ensemble.
 
-A caller names itself first, on the election port as on the quorum port, and so the link that a connection belongs to.
-Nothing is changed on the way but the address in the greeting on the election port: a server of Apache ZooKeeper calls
-back there (``QuorumCnxManager.handleConnection``), which would be past the relay.
+On both ports, the first message identifies the connecting server, and thereby the link that a connection uses.
+Traffic is forwarded unchanged except for the address in the election handshake: Apache ZooKeeper connects back to
+that address (``QuorumCnxManager.handleConnection``), which would bypass the proxy.
 """
 
 from __future__ import annotations
@@ -36,37 +36,44 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class ProxyRoute:
-    """The way of the others to a server."""
+    """A server's real address and the proxy address that forwards to it."""
 
     sid: int
     server: PeerAddress
-    """its own address"""
+    # The address that appears in the other servers' configurations.
     proxy: PeerAddress
-    """the address that the others know"""
 
 
 class EnsembleProxy:
-    """The relays, and the links that they hold up; what passes is written to ``capture``, if there is one."""
+    """Forwards connections between servers, with link blocking and resets. Writes a pcap to ``capture`` if given."""
 
     def __init__(self, routes: Iterable[ProxyRoute], capture: Path | None = None) -> None:
         self._capture = PcapWriter(capture) if capture else None
         self._routes = {route.sid: route for route in routes}
+        # One event per (source, destination) link, set while traffic may pass.
         self._link_up = {(a, b): asyncio.Event() for a in self._routes for b in self._routes if a != b}
         self.set_blocked(())
         self._servers: list[asyncio.Server] = []
         self._tasks: set[asyncio.Task[None]] = set()
+        # For each connection: the two servers, and whether it is an election connection.
         self._connections: dict[ProxiedConnection, tuple[frozenset[int], bool]] = {}
-        """the servers that a connection is between, and whether it is for votes"""
 
     async def open(self) -> None:
-        """Listen for all servers."""
+        """Listen on the election and quorum proxy ports of every server."""
         for route in self._routes.values():
-            at, to = route.proxy, route.server
-            await self._listen(route, at.election_port, to.election_port, self._read_election_handshake)
-            await self._listen(route, at.quorum_port, to.quorum_port, _read_quorum_handshake)
+            proxy_address, server_address = route.proxy, route.server
+            await self._listen(
+                route,
+                proxy_address.election_port,
+                server_address.election_port,
+                self._read_election_handshake,
+            )
+            await self._listen(
+                route, proxy_address.quorum_port, server_address.quorum_port, _read_quorum_handshake
+            )
 
     async def close(self) -> None:
-        """Listen no more, and end all connections."""
+        """Stop listening, and close all connections and the capture file."""
         for server in self._servers:
             server.close()
         for task in self._tasks:
@@ -75,66 +82,76 @@ class EnsembleProxy:
         if self._capture:
             self._capture.close()
 
-    def set_blocked(self, ways: Iterable[tuple[int, int]]) -> None:
-        """Let nothing pass between these pairs of servers, from and to; everything else does."""
-        held = frozenset(ways)
-        for between, way in self._link_up.items():
-            (way.clear if between in held else way.set)()
+    def set_blocked(self, links: Iterable[tuple[int, int]]) -> None:
+        """Block exactly the given (source, destination) links."""
+        blocked = frozenset(links)
+        for link, link_up in self._link_up.items():
+            (link_up.clear if link in blocked else link_up.set)()
 
     def reset(self, pair: frozenset[int], *, votes: bool = True) -> None:
-        """Break all connections between two servers, or all but those for ``votes``."""
-        for call, (between, is_for_votes) in self._connections.items():
-            if between == pair and (votes or not is_for_votes):
-                call.reset()
+        """Abort the connections between two servers; with ``votes=False``, only the quorum connections."""
+        for connection, (servers, is_election) in self._connections.items():
+            if servers == pair and (votes or not is_election):
+                connection.reset()
 
     async def _listen(
         self,
         route: ProxyRoute,
         port: int,
-        target: int,
-        introduced: Callable[[EofAwareReader], Awaitable[tuple[int, bytes]]],
+        target_port: int,
+        read_handshake: Callable[[EofAwareReader], Awaitable[tuple[int, bytes]]],
     ) -> None:
+        """Listen on ``port`` and forward each connection to the server's ``target_port``.
+
+        ``read_handshake`` returns the id of the connecting server and the first bytes to forward.
+        """
+
         async def serve(reader: EofAwareReader, writer: asyncio.StreamWriter) -> None:
             with closing(writer), suppress(OSError, DecodeError):
-                caller, first = await introduced(reader)
-                if (caller, route.sid) in self._link_up:
-                    call = ProxiedConnection(
-                        self._link_up[caller, route.sid], self._link_up[route.sid, caller], reader, writer
+                source_sid, initial_data = await read_handshake(reader)
+                if (source_sid, route.sid) in self._link_up:
+                    connection = ProxiedConnection(
+                        self._link_up[source_sid, route.sid],
+                        self._link_up[route.sid, source_sid],
+                        reader,
+                        writer,
                     )
-                    self._connections[call] = (
-                        frozenset({caller, route.sid}),
-                        introduced == self._read_election_handshake,
+                    self._connections[connection] = (
+                        frozenset({source_sid, route.sid}),
+                        read_handshake == self._read_election_handshake,
                     )
                     try:
-                        await call.run(first, (route.server.host, target), self._capture)
+                        await connection.run(initial_data, (route.server.host, target_port), self._capture)
                     finally:
-                        del self._connections[call]
+                        del self._connections[connection]
 
         def accept(reader: EofAwareReader, writer: asyncio.StreamWriter) -> None:
             task = asyncio.create_task(serve(reader, writer))
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
 
-        def protocol() -> asyncio.StreamReaderProtocol:
+        def make_protocol() -> asyncio.StreamReaderProtocol:
             return asyncio.StreamReaderProtocol(EofAwareReader(), accept)  # type: ignore[arg-type]
 
         loop = asyncio.get_running_loop()
-        self._servers.append(await loop.create_server(protocol, route.proxy.host, port))
+        self._servers.append(await loop.create_server(make_protocol, route.proxy.host, port))
 
     async def _read_election_handshake(self, reader: EofAwareReader) -> tuple[int, bytes]:
-        """The caller on an election port, and its greeting with the address of its relay."""
-        said, data = await _read_first_message(reader, ElectionDecoder(from_initiator=True))
-        if not isinstance(said, InitialMessage) or said.sid not in self._routes:
+        """Return the connecting server's id and the bytes read, with its proxy address put in the handshake."""
+        handshake, data = await _read_first_message(reader, ElectionDecoder(from_initiator=True))
+        if not isinstance(handshake, InitialMessage) or handshake.sid not in self._routes:
             raise DecodeError("a server that is not in the ensemble")
-        if not said.address:
-            return said.sid, data
-        at = self._routes[said.sid].proxy
-        changed = encode_initial_message(said.sid, at.host, at.election_port)
-        return said.sid, changed + data[INITIAL_MESSAGE_HEADER.size + len(said.address.encode()) :]
+        if not handshake.address:
+            return handshake.sid, data
+        proxy_address = self._routes[handshake.sid].proxy
+        rewritten = encode_initial_message(handshake.sid, proxy_address.host, proxy_address.election_port)
+        return handshake.sid, rewritten + data[
+            INITIAL_MESSAGE_HEADER.size + len(handshake.address.encode()) :
+        ]
 
 
 async def _read_quorum_handshake(reader: EofAwareReader) -> tuple[int, bytes]:
-    """The caller on a quorum port, and the bytes to hand on."""
+    """Return the learner's id from its first packet, and the bytes read."""
     raw, data = await _read_first_message(reader, QuorumDecoder(keep_payloads=True))
     learner = decode_from_learner(raw)
     if not isinstance(learner, LearnerInfo):
@@ -143,11 +160,11 @@ async def _read_quorum_handshake(reader: EofAwareReader) -> tuple[int, bytes]:
 
 
 async def _read_first_message(reader: EofAwareReader, decoder: IncrementalDecoder[T]) -> tuple[T, bytes]:
-    """The first message, and all bytes that came with it."""
-    data, found = b"", list[T]()
-    while not found:
-        if not (piece := await reader.read(CHUNK_SIZE)):
+    """Read until ``decoder`` yields a message; return it with all bytes read so far."""
+    data, messages = b"", list[T]()
+    while not messages:
+        if not (chunk := await reader.read(CHUNK_SIZE)):
             raise ConnectionError("hung up without a word")
-        data += piece
-        found = decoder.feed(piece)
-    return found[0], data
+        data += chunk
+        messages = decoder.feed(chunk)
+    return messages[0], data

@@ -1,8 +1,8 @@
-"""A connection from one server to another through a relay that can hold up what they say, in either direction.
+"""One proxied connection between two servers, which can be blocked in either direction.
 
-What is held up is not lost, as TCP loses nothing: it arrives when the link is whole again, unless one of the two has
-given the connection up meanwhile. A connection that was begun and given up while the link was cut never existed for
-the other side.
+As with TCP across a partition, blocked data is delayed rather than lost: it is delivered when the link heals,
+unless either side has closed the connection by then. A connection that is opened and abandoned during a partition
+never reaches the destination.
 """
 
 from __future__ import annotations
@@ -21,66 +21,72 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.pcap.segments import Endpoint
 
 CHUNK_SIZE = 1 << 16
+# The delay is in seconds. A new leader may not be listening yet, and the proxy has already accepted the connection,
+# so it cannot pass the refusal on.
 CONNECT_ATTEMPTS, CONNECT_RETRY_DELAY = 20, 0.05
-"""Tries to reach a server that does not listen, and seconds between: a new leader may be late, and the caller cannot
-be told any more that it was refused."""
 
 
 class EofAwareReader(asyncio.StreamReader):
-    """A reader that knows whether the other side has hung up before everything was read."""
+    """A stream reader that reports EOF as soon as it is received, even while data remains unread."""
 
     received_eof = False
 
     def feed_eof(self) -> None:
-        """Note that nothing more will come."""
         self.received_eof = True
         super().feed_eof()
 
 
 class ProxiedConnection:
-    """A connection that a server made, both halves of it; ``there`` and ``back`` are set while bytes may pass."""
+    """Forwards an accepted connection in both directions.
+
+    The events ``forward_up`` (towards the destination) and ``reverse_up`` are set while traffic may pass.
+    """
 
     def __init__(
-        self, there: asyncio.Event, back: asyncio.Event, reader: EofAwareReader, writer: asyncio.StreamWriter
+        self,
+        forward_up: asyncio.Event,
+        reverse_up: asyncio.Event,
+        reader: EofAwareReader,
+        writer: asyncio.StreamWriter,
     ) -> None:
-        self._forward_up, self._reverse_up = there, back
+        self._forward_up, self._reverse_up = forward_up, reverse_up
         self._reader, self._writer = reader, writer
         self._writers = [writer]
 
-    async def run(self, first: bytes, server: Endpoint, capture: PcapWriter | None) -> None:
-        """Hand on the bytes that came ``first``, then all that follows, until one side ends it."""
+    async def run(self, initial_data: bytes, server: Endpoint, capture: PcapWriter | None) -> None:
+        """Connect to ``server``, send ``initial_data``, and forward traffic until either side closes."""
         if not await self._wait_for_link():
             return
         reader, writer = await _connect_with_retries(*server)
-        caller = writer.get_extra_info("sockname")  # as the server's log names it
-        with closing(writer), closing(ConnectionTap(capture, caller, server)) as tap:
+        client = writer.get_extra_info("sockname")  # the address that the server's log shows
+        with closing(writer), closing(ConnectionTap(capture, client, server)) as tap:
             self._writers.append(writer)
-            tap.record(caller, first)
-            writer.write(first)
-            there = _forward(
-                self._reader, writer, self._forward_up, self._reverse_up, partial(tap.record, caller)
+            tap.record(client, initial_data)
+            writer.write(initial_data)
+            forward = _forward(
+                self._reader, writer, self._forward_up, self._reverse_up, partial(tap.record, client)
             )
-            back = _forward(
+            reverse = _forward(
                 reader, self._writer, self._reverse_up, self._forward_up, partial(tap.record, server)
             )
-            halves = [asyncio.create_task(there), asyncio.create_task(back)]
+            tasks = [asyncio.create_task(forward), asyncio.create_task(reverse)]
             try:
-                await asyncio.wait(halves, return_when=asyncio.FIRST_COMPLETED)
+                await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
             finally:
-                for half in halves:
-                    half.cancel()
+                for task in tasks:
+                    task.cancel()
 
     async def _wait_for_link(self) -> bool:
-        """Wait until the link is whole, as it takes both directions to connect; false if the caller gives up before."""
-        was_cut = False
+        """Wait until both directions are unblocked; return ``False`` if the initiator gave up while they were not."""
+        was_blocked = False
         while not (self._forward_up.is_set() and self._reverse_up.is_set()):
-            was_cut = True
+            was_blocked = True
             await self._forward_up.wait()
             await self._reverse_up.wait()
-        return not (was_cut and (self._reader.received_eof or self._reader.exception()))
+        return not (was_blocked and (self._reader.received_eof or self._reader.exception()))
 
     def reset(self) -> None:
-        """Break it, as a device on the way does that has forgotten it."""
+        """Abort both sockets, as a middlebox does that has lost the connection's state."""
         for writer in self._writers:
             writer.transport.abort()
 
@@ -96,19 +102,22 @@ async def _connect_with_retries(host: str, port: int) -> tuple[asyncio.StreamRea
 async def _forward(
     reader: asyncio.StreamReader,
     writer: asyncio.StreamWriter,
-    way: asyncio.Event,
-    back: asyncio.Event,
-    hear: Callable[[bytes], None],
+    link_up: asyncio.Event,
+    reverse_up: asyncio.Event,
+    on_data: Callable[[bytes], None],
 ) -> None:
-    """Carry the bytes of one direction, and its end."""
+    """Copy ``reader`` to ``writer`` while ``link_up`` is set, passing each chunk to ``on_data``.
+
+    A close is delayed like data: EOF waits for ``link_up``, and a write error for ``reverse_up``.
+    """
     with suppress(OSError):
         while data := await reader.read(CHUNK_SIZE):
-            await way.wait()
-            hear(data)
+            await link_up.wait()
+            on_data(data)
             try:
                 writer.write(data)
                 await writer.drain()
             except OSError:
-                await back.wait()
+                await reverse_up.wait()
                 return
-    await way.wait()
+    await link_up.wait()

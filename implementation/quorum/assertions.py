@@ -1,8 +1,8 @@
-"""The model's checks in the middle of a step, in a running server.
+"""Evaluates the model's inline assertions in a running server.
 
-The functions of the model go on after a check that failed just as the code of ZooKeeper does there: it warns, leaves
-the leader, or ends the process. In a server that does as a release with bugs that is how the bugs show, so a failing
-check is recorded and the server goes on. In one without any, somebody else broke the protocol.
+After a failed assertion, a model handler continues as ZooKeeper's code does: it warns, leaves the leader or exits.
+In a server that emulates a release with bugs, this is how the bugs manifest, so the failure is traced and execution
+continues. In a server without bugs, a failure means that a peer has violated the protocol.
 """
 
 from __future__ import annotations
@@ -19,31 +19,41 @@ if TYPE_CHECKING:
 
 
 class ViolationError(Exception):
-    """A step breaks one of the model's assertions, and the server may not go on with it; the assertion's name."""
+    """A model assertion failed and the step must be abandoned. The message is the assertion's name."""
 
 
 class RuntimeAssertions:
-    """The context of assertions in one server; ``told`` hears the names of those that fail and are let pass."""
+    """The execution context that receives the model's nondeterministic choices and assertion failures.
 
-    def __init__(self, switches: Switches, told: Callable[[str], None]) -> None:
+    ``on_assertion_failed`` is called with the name of each failed assertion that is tolerated.
+    """
+
+    def __init__(self, switches: Switches, on_assertion_failed: Callable[[str], None]) -> None:
         self._has_bugs = switches != Switches()
-        self._on_assertion_failed = told
+        self._on_assertion_failed = on_assertion_failed
 
     def choose(self, _: int) -> int:
-        """The first option: the log is sent if it may be (`Storage.missed` has looked at its size)."""
+        """Resolve a nondeterministic choice by taking the first option.
+
+        The handlers' choice is between syncing from the on-disk log and SNAP. `Storage.read_sync_records` has
+        already applied the size limit, so the log is preferred.
+        """
         return 0
 
     def fail(self, name: str) -> None:
-        """Let pass what the server's bugs do; no release goes on with a packet that belongs to another phase."""
+        """Report a failed assertion, or raise `ViolationError` if it cannot be tolerated.
+
+        A server without bugs tolerates no failure, and no release tolerates a packet from the wrong phase.
+        """
         if not self._has_bugs or name == state_consistent.name:
             raise ViolationError(name)
         self._on_assertion_failed(name)
 
     @contextmanager
     def activate(self) -> Iterator[None]:
-        """Let the assertions of what is done inside speak to this server."""
-        before = set_step_context(self)
+        """Route the model's choices and assertions to this object for the duration of the ``with`` block."""
+        previous = set_step_context(self)
         try:
             yield
         finally:
-            set_step_context(before)
+            set_step_context(previous)

@@ -1,6 +1,6 @@
-"""A server in an election: the votes that it hears, and its wait for them (``FastLeaderElection``).
+"""Feeds received votes and timeouts to the model's ``FastLeaderElection`` handlers.
 
-`zabcheck.model.zookeeper.protocol.election` decides what a vote leads to.
+`zabcheck.model.zookeeper.protocol.election` contains the election logic.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from zabcheck.implementation.wire import notifications
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,47 +26,47 @@ if TYPE_CHECKING:
 
 
 class ElectionDriver:
-    """The server's part in elections; it owns their timer."""
+    """Passes votes to the election handlers and owns the election timer."""
 
     def __init__(
-        self, me: Server, out: PeerOutbox, diary: Tracer, channel: ElectionChannel, patience: Timeouts
+        self, me: Server, out: PeerOutbox, tracer: Tracer, channel: ElectionChannel, timeouts: Timeouts
     ) -> None:
         self._me = me
         self._out = out
-        self._tracer = diary
+        self._tracer = tracer
         self._channel = channel
-        self._timeouts = patience
+        self._timeouts = timeouts
         self._timer: asyncio.TimerHandle | None = None
 
     def on_vote(self, sender: int, vote: VoteMessage) -> None:
-        """Handle a vote."""
+        """Decode, trace and handle a notification from ``sender``."""
         notification = notifications.decode_notification(vote, with_configuration=bool(self._me.membership))
         if notification is None:
             return
         election.ensure_round_started(
             self._me, self._out
-        )  # its role may have ended with the event before this one
+        )  # the previous event in this batch may have ended the server's role
         self._tracer.trace_state_changes(self._me)
         self._tracer.on_notification(self._me, sender, notification)
-        if self._me.role is Role.LOOKING and sender in self._me.voters:  # others may answer without end
+        # Only voters reset the timer; replies from non-voters could postpone the timeout forever.
+        if self._me.role is Role.LOOKING and sender in self._me.voters:
             self._timeouts.on_vote_received(time.monotonic())
         election.on_notification(self._me, sender, notification, self._out)
 
-    def arm_timer(self, wake: Callable[[], None]) -> None:
-        """Wake up when the election has waited long enough."""
+    def arm_timer(self, on_expiry: Callable[[], None]) -> None:
+        """Schedule ``on_expiry`` for the election deadline if the server is LOOKING, replacing any earlier timer."""
         self.cancel_timer()
         if self._me.role is Role.LOOKING:
             delay = max(self._timeouts.get_election_deadline(self._me) - time.monotonic(), 0)
-            self._timer = asyncio.get_running_loop().call_later(delay, wake)
+            self._timer = asyncio.get_running_loop().call_later(delay, on_expiry)
 
     def cancel_timer(self) -> None:
-        """Wake up no more."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
 
     def on_timeout(self) -> None:
-        """Elect the best candidate so far, or send the vote again, if the wait is over."""
+        """If the election deadline has passed, finalize the election, or else resend the vote or reconnect."""
         me, now = self._me, time.monotonic()
         if me.role is not Role.LOOKING or now < self._timeouts.get_election_deadline(me):
             return
@@ -76,7 +76,7 @@ class ElectionDriver:
         if self._channel.has_delivered:
             election.send_notifications(me, self._out)
             self._tracer.emit(
-                kinds.VoteTimeout, milliseconds=int(self._timeouts.notification_interval * 1000)
+                trace_events.VoteTimeout, milliseconds=int(self._timeouts.notification_interval * 1000)
             )
             self._tracer.trace_own_vote(me)
         else:

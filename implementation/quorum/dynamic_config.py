@@ -1,4 +1,4 @@
-"""The configurations in a server's record with what is behind them: files beside zoo.cfg, and addresses."""
+"""Persists a server's committed and last seen configurations in the dynamic configuration files."""
 
 from __future__ import annotations
 
@@ -16,36 +16,40 @@ if TYPE_CHECKING:
 
 
 class PersistentMembership:
-    """The `Membership` of the server ``sid`` whose zoo.cfg is ``static``; it keeps ``endpoints`` up to date."""
+    """The model's `Membership` for server ``sid``, backed by the files next to its ``zoo.cfg``.
 
-    def __init__(self, static: Path, sid: int, endpoints: dict[int, PeerAddress]) -> None:
-        self._static_path, self._sid, self._endpoints = static, sid, endpoints
-        self._committed, self._last_seen = dynamic_files.read_configurations(static)
+    The shared ``endpoints`` dict is updated in place with the addresses from both configurations.
+    """
+
+    def __init__(self, static_path: Path, sid: int, endpoints: dict[int, PeerAddress]) -> None:
+        # _committed and _last_seen are the configurations on disk; the handlers update `state`.
+        self._static_path, self._sid, self._endpoints = static_path, sid, endpoints
+        self._committed, self._last_seen = dynamic_files.read_configurations(static_path)
         self.state = Membership(self._committed, self._last_seen)
         self._update_endpoints()
 
     def persist(self) -> EnsembleConfig | None:
-        """Write what has changed in the record; returns the committed ensemble if that is a new one."""
-        committed, seen = self.state.committed, self.state.last_seen
-        is_new = committed is not self._committed
-        if not is_new and seen is self._last_seen:
+        """Durably write the configurations that have changed; return the committed ensemble if it is new."""
+        committed, last_seen = self.state.committed, self.state.last_seen
+        committed_changed = committed is not self._committed
+        if not committed_changed and last_seen is self._last_seen:
             return None
-        self._committed, self._last_seen = committed, seen
-        ensemble, following = self._update_endpoints(), dynamic_files.get_next_config_path(self._static_path)
-        if is_new:
+        self._committed, self._last_seen = committed, last_seen
+        ensemble, next_path = self._update_endpoints(), dynamic_files.get_next_config_path(self._static_path)
+        if committed_changed:
             has_client = any(s.sid == self._sid and s.client for s in (*ensemble.voters, *ensemble.observers))
             for path, text in dynamic_files.render_committed_files(
                 self._static_path, committed, ("clientPort",) * has_client
             ).items():
                 replace_file(path, text.encode("latin-1", "backslashreplace"))
-        if seen.version > committed.version:
-            replace_file(following, encode_configuration(seen).encode("latin-1", "backslashreplace"))
+        if last_seen.version > committed.version:
+            replace_file(next_path, encode_configuration(last_seen).encode("latin-1", "backslashreplace"))
         else:
-            following.unlink(missing_ok=True)
-        return ensemble if is_new else None
+            next_path.unlink(missing_ok=True)
+        return ensemble if committed_changed else None
 
     def _update_endpoints(self) -> EnsembleConfig:
-        """Note where the servers of both configurations are; the committed one, which is returned, counts more."""
+        """Add the addresses of both configurations, preferring committed ones; return the committed ensemble."""
         ensemble = parse_config_string(encode_configuration(self._committed))
         self._endpoints |= (
             parse_config_string(encode_configuration(self._last_seen)).endpoints | ensemble.endpoints

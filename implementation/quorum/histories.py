@@ -1,8 +1,9 @@
-"""The two histories of a server as they are in a process: the log on disk, and the database that the tree is.
+"""Implementations of the model's `History` that are backed by the data files and the database.
 
-The functions of the model append, cut and replace; here that reaches files and the database. In memory only the end
-is kept, of which a leader sends what learners lack; the beginning stands as one number, below which nothing is cut
-without reading the disk. A value of the model is made of it when somebody looks, so that appending costs little.
+The model keeps two histories per server: the transactions on disk and those applied to the tree. Here, appending,
+truncating or replacing a history acts on the real log or database. Only a recent suffix stays in memory, from which
+a leader synchronizes learners; the evicted prefix is represented by its last zxid. The model's immutable value is
+built lazily, so appending takes amortized constant time.
 """
 
 from __future__ import annotations
@@ -27,30 +28,31 @@ if TYPE_CHECKING:
 
 
 def find_evicted_zxid(log: Log) -> Zxid:
-    """The last zxid of a log that is not in memory."""
+    """Return the last zxid of the prefix of ``log`` that is not held in memory."""
     while log.before is not None:
         log = log.before
     return log.zxid
 
 
 class WindowedHistory(History):
-    """A history of a running server: its end, of at least ``keep`` transactions, and the last zxid before that."""
+    """A history that keeps at least its last ``keep`` transactions in memory, and only the last zxid of the rest."""
 
     def __init__(self, keep: int) -> None:
         self._keep = keep
         self._evict_threshold = 2 * keep
         self._txns: list[Txn] = []
         self._evicted_zxid = self._zxid = ZERO_ZXID
+        # Number of transactions in _txns that came from a snapshot (Stored.base).
         self._base = 0
+        # Built on demand and invalidated by append().
         self._cached_value: Stored | None = None
-        """the value, if it was looked at since the last change"""
         super().__init__()
 
     @property
     def _value(self) -> Stored:
         if self._cached_value is None:
-            before = Log(last=Txn(self._evicted_zxid, None) if self._evicted_zxid > ZERO_ZXID else None)
-            self._cached_value = Stored(before.extend(tuple(self._txns)), self._zxid, self._base)
+            prefix = Log(last=Txn(self._evicted_zxid, None) if self._evicted_zxid > ZERO_ZXID else None)
+            self._cached_value = Stored(prefix.extend(tuple(self._txns)), self._zxid, self._base)
         return self._cached_value
 
     @_value.setter
@@ -63,13 +65,12 @@ class WindowedHistory(History):
 
     @property
     def zxid(self) -> Zxid:
-        """The zxid up to which it is complete."""
+        """The zxid up to which the history is complete."""
         return self._zxid
 
     def append(self, txn: Txn) -> None:
-        """Put ``txn`` at the end."""
         if self._cached_value is not None and self._cached_value.files is not None:
-            super().append(txn)  # a replay by real servers has the model's own files
+            super().append(txn)  # in-process replay tracks the model's Files value
             return
         self._txns.append(txn)
         self._zxid = txn.zxid
@@ -78,24 +79,24 @@ class WindowedHistory(History):
             self._evict_old_txns()
 
     def _evict_old_txns(self) -> None:
-        """Forget what is old, unless the tree does not have it yet."""
+        """Drop all but the last ``keep`` transactions from memory, except those not yet applied to the tree."""
         txns, applied = self._txns, self.get_applied_zxid()
-        cut = len(txns) - self._keep
-        while cut > 0 and txns[cut - 1].zxid > applied:
-            cut -= 1
-        if cut > 0:
-            self._evicted_zxid = txns[cut - 1].zxid
-            self._base = max(self._base - cut, 0)
-            del txns[:cut]
+        evict_count = len(txns) - self._keep
+        while evict_count > 0 and txns[evict_count - 1].zxid > applied:
+            evict_count -= 1
+        if evict_count > 0:
+            self._evicted_zxid = txns[evict_count - 1].zxid
+            self._base = max(self._base - evict_count, 0)
+            del txns[:evict_count]
         self._evict_threshold = len(txns) + self._keep
 
     def get_applied_zxid(self) -> Zxid:
-        """The last transaction of the tree."""
+        """Return the last zxid applied to the tree, which bounds eviction."""
         return self._zxid
 
 
 class CommittedWindow(CommittedLog):
-    """The latest committed transactions of a running server, which are a value of the model when somebody looks."""
+    """The model's `CommittedLog` as a bounded deque, converted to a tuple only when read."""
 
     def __init__(self, size: int) -> None:
         self._latest: deque[Txn] = deque(maxlen=size)
@@ -110,40 +111,46 @@ class CommittedWindow(CommittedLog):
         self._latest.clear()
         self._latest.extend(value)
 
-    def add(self, txn: Txn, size: int) -> None:  # noqa: ARG002 - the size does not change
-        """Put ``txn`` at the end."""
+    def add(self, txn: Txn, size: int) -> None:  # noqa: ARG002 - fixed at construction
+        """Append ``txn``, dropping the oldest transaction if the window is full."""
         self._latest.append(txn)
 
 
 class DiskHistory(WindowedHistory):
-    """Snapshot and log. What is appended is written at the latest before the server says anything to anybody.
+    """The model's on-disk history, backed by snapshots and the transaction log.
 
-    The log thread of the model hands records to the thread that writes before the model's function says that they are
-    on disk (`write_ahead`); what else is appended waits for `unsettled`.
+    The model treats `append` as instantly durable. To uphold that, the caller must wait for the future returned by
+    `flush_pending` before sending any message. Transactions from the log queue are normally durable already,
+    because `write_ahead` wrote them before the model appends them.
+
+    ``on_appended`` is called with each appended transaction.
     """
 
     def __init__(
-        self, storage: Storage, machine: StateMachine, keep: int, appended: Callable[[Txn], None]
+        self, storage: Storage, machine: StateMachine, keep: int, on_appended: Callable[[Txn], None]
     ) -> None:
         super().__init__(keep)
         self.storage = storage
         self.thread = DiskThread(storage, machine)
+        # Assigned by PersistentServer, because the tree's history is constructed after this one.
         self.get_tree_zxid: Callable[[], Zxid] = lambda: Zxid(0, 0)
-        self._on_appended = appended
+        self._on_appended = on_appended
+        # Handed to the disk thread, but not yet appended by the model.
         self._written_ahead: deque[Txn] = deque()
+        # Appended by the model, but not yet handed to the disk thread.
         self._unwritten: list[Txn] = []
+        # True if the model has appended a written-ahead transaction whose write may still be in progress.
         self._must_await_write = False
-        """true while the thread may be writing something that is called on disk"""
         self._last_write: Future[None] | None = None
 
     def write_ahead(self, txns: tuple[Txn, ...]) -> Future[None]:
-        """Let the thread write records that are not called on disk yet."""
+        """Start writing transactions that the model will `append` later; the future completes when they are durable."""
         self._written_ahead.extend(txns)
         self._last_write = self.thread.append(txns)
         return self._last_write
 
     def append(self, txn: Txn) -> None:
-        """Call ``txn`` on disk."""
+        """Record ``txn`` as logged, and queue it for `flush_pending` unless `write_ahead` has already submitted it."""
         if self._written_ahead and self._written_ahead[0] is txn:
             self._written_ahead.popleft()
             self._must_await_write = True
@@ -153,11 +160,10 @@ class DiskHistory(WindowedHistory):
         self._on_appended(txn)
 
     def get_applied_zxid(self) -> Zxid:
-        """The last transaction of the tree."""
         return self.get_tree_zxid()
 
     def flush_pending(self) -> Future[None] | None:
-        """The write that must be over before anything is sent, if there is one."""
+        """Start writing appended transactions; return the future to await before sending, if there is one."""
         if self._unwritten:
             batch, self._unwritten = tuple(self._unwritten), []
             self._last_write = self.thread.append(batch)
@@ -167,27 +173,27 @@ class DiskHistory(WindowedHistory):
         return self._last_write
 
     def wait(self) -> None:
-        """Wait until all is written."""
+        """Block until all appended transactions are durable and the disk thread is idle."""
         if (future := self.flush_pending()) is not None:
             future.result()
         self.thread.wait()
 
     def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:
-        """The few records of the log that decide how it is sent; the last may stand for many."""
+        """Return the log records that determine how to sync a learner at zxid ``peer``; see `find_sync_records`."""
         return self.storage.read_sync_records(pack_zxid(peer), pack_zxid(until))
 
-    def has_logged_all(self, tree: Stored, records: tuple[Txn, ...]) -> bool:  # noqa: ARG002 - the storage knows
-        """True if the log has all that the tree has from the first of these records on, and no more."""
+    def has_logged_all(self, tree: Stored, records: tuple[Txn, ...]) -> bool:  # noqa: ARG002 - checked on disk
+        """Return whether the log holds exactly the tree's transactions from the first of ``records`` onward."""
         return self.storage.is_log_complete_after(pack_zxid(records[0].zxid))
 
     def has(self, zxid: Zxid) -> bool:
-        """True if the transaction ``zxid`` is there."""
+        """Return whether the history contains ``zxid``, reading the log if it has been evicted from memory."""
         if zxid <= self._evicted_zxid:
             return zxid == self._evicted_zxid or self.storage.log_contains(pack_zxid(zxid))
         return super().has(zxid)
 
     def truncate(self, zxid: Zxid, *, snapshots: bool = True) -> None:
-        """Drop everything later than ``zxid``, from snapshots too or from the log alone."""
+        """Durably remove the transactions after ``zxid`` and, with ``snapshots``, the snapshots taken after it."""
         self.wait()
         self._written_ahead.clear()
         self.thread.submit(self.storage.truncate, pack_zxid(zxid), snapshots=snapshots).result()
@@ -197,9 +203,10 @@ class DiskHistory(WindowedHistory):
             self._value = Stored(Log(last=Txn(zxid, None)), zxid)
 
     def take_snapshot(self, tree: Stored) -> None:
-        """Put a snapshot of the tree on disk; it is there on return.
+        """Write a snapshot of the database, blocking until it is durable.
 
-        The model does so before it writes the current epoch, and a crash may come between.
+        The model takes this snapshot before it updates ``currentEpoch``. A crash can occur between the two, so the
+        ``updatingEpoch`` marker is written first, in the releases that use it.
         """
         self.wait()
         self.thread.submit(self.storage.write_epoch_marker).result()
@@ -209,25 +216,27 @@ class DiskHistory(WindowedHistory):
 
 
 class AppliedHistory(WindowedHistory):
-    """The applied history, which is the database itself."""
+    """The model's applied history, backed by the database: appending a transaction applies it."""
 
     def __init__(self, machine: StateMachine, disk: DiskHistory, keep: int) -> None:
         super().__init__(keep)
         self.machine = machine
         self._disk = disk
+        # Set by restore(), so that the model's assignment at startup does not load the database a second time.
         self._is_loaded = False
         self._applying_committed = False
+        # Called before the tree takes on state that is not known to be committed, which clients must never observe.
+        # QuorumPeer assigns RoleManager.stop_serving.
         self.on_uncommitted_change: Callable[[], None] = lambda: None
-        """called before the tree takes what is not known to be committed, of which no client may hear"""
 
     def restore(self) -> None:
-        """Read the database from the disk, at the start."""
+        """Load the database and the on-disk history from the data files at startup."""
         self._disk.value = self._disk.storage.restore(self.machine, self._keep)
         self._is_loaded = True
 
     @property
     def value(self) -> Stored:
-        """The whole value."""
+        """The history as a model value. Assigning it reloads the database, from a received snapshot or from disk."""
         return self._value
 
     @value.setter
@@ -243,7 +252,7 @@ class AppliedHistory(WindowedHistory):
         self._value = value
 
     def append(self, txn: Txn) -> None:
-        """Apply ``txn``."""
+        """Apply ``txn`` to the database. Outside `applying_committed`, call ``on_uncommitted_change`` first."""
         if not self._applying_committed:
             self.on_uncommitted_change()
         self.machine.apply(pack_zxid(txn.zxid), txn.value)
@@ -251,7 +260,7 @@ class AppliedHistory(WindowedHistory):
 
     @contextmanager
     def applying_committed(self) -> Iterator[None]:
-        """Take all that is applied inside for committed."""
+        """Treat the transactions appended within the ``with`` block as committed, so that clients stay connected."""
         self._applying_committed = True
         try:
             yield

@@ -1,7 +1,7 @@
-"""The role of a leader in a running server: clients' requests, and its port and side of the connection for learners.
+"""The parts of a leader that the model omits: accepting learners, client requests, sessions and pings.
 
-`zabcheck.model.zookeeper.protocol.leader` decides on agreement; this is the rest of ``Leader``, ``LearnerHandler`` and
-``LeaderZooKeeperServer``.
+`zabcheck.model.zookeeper.protocol.leader` contains the protocol logic. This module covers the rest of ``Leader``,
+``LearnerHandler`` and ``LeaderZooKeeperServer``.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from zabcheck.implementation.wire.quorum_messages import (
 from zabcheck.model.zookeeper.protocol import leader, threads
 from zabcheck.model.zookeeper.protocol.commit import has_committed
 from zabcheck.model.zookeeper.state.server import Handler, Phase, Stage
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -42,64 +42,62 @@ if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn, Zxid
     from zabcheck.model.zookeeper.state.server import Server
 
+# The stages in which ZooKeeper's LearnerHandler has started its sender thread, and so can send pings.
 PINGED_STAGES = (Stage.NEWLEADER, Stage.WAITING, Stage.ACTIVE)
-"""Stages in which a handler has a thread that sends, so that heartbeats can be sent."""
+# Limit on connections that have not yet sent FOLLOWERINFO or OBSERVERINFO.
 MAX_UNIDENTIFIED_CONNECTIONS = 64
-"""Connections at once whose learner has not sent its number."""
 
 
 class LeaderRole:
-    """The leader's side of a server.
-
-    It owns the port for learners, the connections that are nobody's yet, and the answers that wait until all that was
-    proposed before them is applied.
-    """
+    """The leader's I/O: the quorum port, connections of unidentified learners, and pending ``sync`` responses."""
 
     def __init__(
         self,
         me: Server,
         out: PeerOutbox,
         machine: StateMachine,
-        diary: Tracer,
+        tracer: Tracer,
         endpoints: Mapping[int, PeerAddress],
     ) -> None:
         self._me = me
         self._out = out
         self._machine = machine
-        self._tracer = diary
+        self._tracer = tracer
         self._endpoints = endpoints
         self.touch_session = machine.touch_session
         self._listener: asyncio.Server | None = None
         self._unidentified: set[QuorumConnection] = set()
+        # Each callback sends a sync response, and runs once its zxid is committed.
         self._pending_syncs: deque[tuple[Zxid, Callable[[], None]]] = deque()
         out.on_commit = self._complete_syncs
 
-    # Clients
+    # Client requests
 
     def submit(self, request: Request) -> None:
-        """Propose what a client asks for."""
+        """Convert a client request to a transaction and propose it."""
         leader.propose(self._me, self._machine.prepare(request), self._out)
 
-    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
-        """Let a client move to this server if its session is alive."""
-        answer(self._try_move_session(session, timeout, self._me.sid))
+    def revalidate_session(self, session: int, timeout: int, on_result: Callable[[bool], None]) -> None:
+        """Move a session to this server if it is alive, and pass the verdict to ``on_result``."""
+        on_result(self._try_move_session(session, timeout, self._me.sid))
 
     def _try_move_session(self, session: int, timeout: int, server: int) -> bool:
-        """True if the session is alive; it belongs to ``server`` from now on."""
+        """Touch the session and, if it is alive, make ``server`` its owner; return whether it is alive."""
         valid = self.touch_session(session, timeout)
         if valid:
             self._machine.set_session_owner(session, server)
         return valid
 
     def _complete_syncs(self) -> None:
+        """Send the pending ``sync`` responses whose preceding proposals have all been committed."""
         while self._pending_syncs and has_committed(self._me, self._pending_syncs[0][0]):
-            _, answer = self._pending_syncs.popleft()
-            answer()
+            _, respond = self._pending_syncs.popleft()
+            respond()
 
     def _send_after_commit(self, learner: int, packet: QuorumMessage) -> None:
-        """Send ``packet`` right behind the COMMIT of the last proposal, before that of a later one (``processSync``).
+        """Send ``packet`` right after the COMMIT of the latest proposal, before any later COMMIT (``processSync``).
 
-        A learner that has another connection by then is not told.
+        The packet is dropped if the learner has reconnected by then.
         """
         link = self._out.links[learner]
 
@@ -111,77 +109,80 @@ class LeaderRole:
         self._complete_syncs()
 
     def discard_pending(self) -> None:
-        """Answer nobody any more."""
+        """Drop the pending ``sync`` responses."""
         self._pending_syncs.clear()
 
-    # The port for learners (``Leader.LearnerCnxAcceptor``)
+    # The quorum port (Leader.LearnerCnxAcceptor)
 
-    async def start_listening(self, arrived: Callable[[QuorumConnection], None]) -> None:
-        """Accept learners from now on; ``arrived`` is told when a connection has a packet, or has ended."""
+    async def start_listening(self, on_readable: Callable[[QuorumConnection], None]) -> None:
+        """Listen on the quorum port, if not already. ``on_readable`` is called when a connection has input or ends."""
         if self._listener is None:
-            accept, at = partial(self._accept, arrived), self._endpoints[self._me.sid]
-            self._listener = await asyncio.start_server(accept, at.host, at.quorum_port)
+            accept, address = partial(self._accept, on_readable), self._endpoints[self._me.sid]
+            self._listener = await asyncio.start_server(accept, address.host, address.quorum_port)
 
     def stop_listening(self) -> None:
-        """Accept no more, and close the connections that are nobody's yet."""
+        """Close the quorum port and the connections of unidentified learners."""
         if self._listener is not None:
             self._listener.close()
             self._listener = None
-        for stranger in tuple(self._unidentified):
-            self._close_unidentified(stranger)
+        for connection in tuple(self._unidentified):
+            self._close_unidentified(connection)
 
     def _accept(
         self,
-        arrived: Callable[[QuorumConnection], None],
+        on_readable: Callable[[QuorumConnection], None],
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,
     ) -> None:
         connection = QuorumConnection(reader, writer)
         if self._listener is not None and len(self._unidentified) < MAX_UNIDENTIFIED_CONNECTIONS:
             self._unidentified.add(connection)
-            connection.start_reading(arrived)
+            connection.start_reading(on_readable)
         else:
             connection.close()
 
     def identify_learner(self, connection: QuorumConnection) -> None:
-        """Give a connection to the learner that its first packet names."""
+        """Handle a new connection's FOLLOWERINFO or OBSERVERINFO, replacing any older connection to that learner.
+
+        The connection is closed if its first packet is invalid or this server is no longer leading. Does nothing if
+        the learner is already identified.
+        """
         if connection not in self._unidentified or not (connection.packets or connection.has_ended):
             return
         try:
-            joined = decode_from_learner(connection.packets[0]) if connection.packets else None
+            learner_info = decode_from_learner(connection.packets[0]) if connection.packets else None
         except DecodeError:
-            joined = None
-        if isinstance(joined, LearnerInfo) and self._me.membership and joined.sid != self._me.sid:
-            # Any server may follow, to become a member later.
-            self._me.handlers.setdefault(joined.sid, Handler())
-            joined = add_reconfig_fields(joined, connection.packets[0])
+            learner_info = None
+        if isinstance(learner_info, LearnerInfo) and self._me.membership and learner_info.sid != self._me.sid:
+            # With reconfiguration enabled, a non-member may follow in order to join later.
+            self._me.handlers.setdefault(learner_info.sid, Handler())
+            learner_info = add_reconfig_fields(learner_info, connection.packets[0])
         if (
-            not isinstance(joined, LearnerInfo)
-            or joined.sid not in self._me.handlers
+            not isinstance(learner_info, LearnerInfo)
+            or learner_info.sid not in self._me.handlers
             or not self._me.is_leading
         ):
             self._close_unidentified(connection)
             return
         connection.pop_packet()
         self._unidentified.discard(connection)
-        sid = joined.sid
+        sid = learner_info.sid
         if sid in self._out.links:
             self.disconnect(sid)
         self._out.links[sid] = connection
-        self._tracer.emit(kinds.LearnerCame, learner=sid, observer=joined.observer)
-        leader.on_followerinfo(self._me, sid, joined.info, self._out)
+        self._tracer.emit(trace_events.LearnerCame, learner=sid, observer=learner_info.observer)
+        leader.on_followerinfo(self._me, sid, learner_info.info, self._out)
 
-    def _close_unidentified(self, stranger: QuorumConnection) -> None:
-        self._unidentified.discard(stranger)
-        stranger.close()
+    def _close_unidentified(self, connection: QuorumConnection) -> None:
+        self._unidentified.discard(connection)
+        connection.close()
 
-    # Learners
+    # Packets from learners
 
     decode_packet = staticmethod(decode_from_learner)
-    """The reader of packets from the other end of a connection."""
 
     def handle_auxiliary(self, sender: int, packet: QuorumMessage) -> None:
-        """Handle a packet of a learner that is not about agreement."""
+        """Handle a learner's ping, forwarded request or session revalidation; raise `DecodeError` for anything else."""
         match packet:
             case Ping(_, sessions):
                 for session, timeout in sessions or ():
@@ -193,38 +194,40 @@ class LeaderRole:
             case Request():
                 self.submit(packet._replace(owner=sender))
             case RevalidateRequest(session, timeout):
-                valid, latest = (
+                valid, last_proposed = (
                     self._try_move_session(session, timeout, sender),
                     pack_zxid(self._me.last_proposed),
                 )
-                self._out.send_wire(sender, RevalidateResponse(session, valid, latest))
+                self._out.send_wire(sender, RevalidateResponse(session, valid, last_proposed))
             case _:
                 raise DecodeError(f"{type(packet).__name__} comes a second time")
 
     def disconnect(self, sid: int, _: str = "") -> None:
-        """End the connection with a learner, which records the reason itself."""
-        self._tracer.emit(kinds.LearnerLost, learner=sid)
+        """Drop the connection to learner ``sid``. The reason is not traced here; the learner traces its own."""
+        self._tracer.emit(trace_events.LearnerLost, learner=sid)
         if self._me.handlers[sid].stage is Stage.ABSENT:
             self._out.close(sid)
         else:
             leader.drop_learner(self._me, sid, self._out)
 
-    # Disk and time
+    # Disk and timer events
 
     def on_txn_logged(self, txn: Txn) -> None:
-        """Count itself among the servers that have the next transaction on disk (``AckRequestProcessor``)."""
-        self._tracer.emit(kinds.Counted, zxid=kinds.Hex(pack_zxid(txn.zxid)), sender=self._me.sid)
+        """Count the leader's own acknowledgement of ``txn``, which is now durable (``AckRequestProcessor``)."""
+        self._tracer.emit(
+            trace_events.Counted, zxid=trace_events.Hex(pack_zxid(txn.zxid)), sender=self._me.sid
+        )
         threads.write_next(self._me, self._out)
 
     def is_link_synced(self, sid: int) -> bool:
-        """True if a learner was told that it may serve."""
+        """Return whether learner ``sid`` has finished synchronizing, so that ``syncLimit`` applies to it."""
         return self._me.phase is Phase.BROADCAST and self._me.handlers[sid].stage is Stage.ACTIVE
 
-    def tick(self, patience: float) -> None:
-        """Send heartbeats (``LearnerHandler.ping``), and drop strangers that were silent for ``patience`` seconds."""
-        for stranger in tuple(self._unidentified):
-            if time.monotonic() - stranger.last_activity > patience:
-                self._close_unidentified(stranger)
+    def tick(self, init_timeout: float) -> None:
+        """Ping the learners, expire sessions, and close unidentified connections idle for ``init_timeout`` seconds."""
+        for connection in tuple(self._unidentified):
+            if time.monotonic() - connection.last_activity > init_timeout:
+                self._close_unidentified(connection)
         if self._me.phase is Phase.BROADCAST:
             for request in self._machine.collect_expiry_requests():
                 self.submit(request)
@@ -232,10 +235,10 @@ class LeaderRole:
             self._out.send_wire(sid, Ping(self._me.last_proposed))
 
     def has_lost_quorum(self) -> bool:
-        """True if too few learners are connected to go on."""
-        heard = frozenset(self._me.list_learners(*set(Stage) - {Stage.ABSENT}))
-        return self._me.phase is Phase.BROADCAST and not leader.keeps_quorum(self._me, heard)
+        """Return whether the leader is broadcasting without a quorum of connected learners."""
+        connected = frozenset(self._me.list_learners(*set(Stage) - {Stage.ABSENT}))
+        return self._me.phase is Phase.BROADCAST and not leader.keeps_quorum(self._me, connected)
 
     def shut_down(self) -> None:
-        """Lead no more."""
+        """Stop leading."""
         leader.resign(self._me, self._out)

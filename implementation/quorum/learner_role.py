@@ -1,7 +1,7 @@
-"""The role of a follower or observer in a running server: the way to its leader, its clients' requests and sessions.
+"""The parts of a follower or observer that the model omits: connecting, forwarding requests, sessions and pings.
 
-`model.zookeeper.protocol.learner` decides on agreement; this is the rest of ``Learner``, ``Follower``, ``Observer``
-and ``LearnerZooKeeperServer``.
+`zabcheck.model.zookeeper.protocol.learner` contains the protocol logic. This module covers the rest of ``Learner``,
+``Follower``, ``Observer`` and ``LearnerZooKeeperServer``.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from zabcheck.implementation.wire.quorum_messages import (
 )
 from zabcheck.model.zookeeper.protocol import learner, threads
 from zabcheck.model.zookeeper.state.server import Phase
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -39,98 +39,103 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
 CONNECT_ATTEMPTS = 5
+# In seconds. A newly elected leader may not be listening yet.
 CONNECT_RETRY_DELAY = 0.2
-"""Seconds between two tries to reach a leader, which may be late."""
 
 
 class LearnerRole:
-    """The learner's side of a server.
-
-    It owns the search for the leader, requests for a ``sync`` that the leader has not answered (``pendingSyncs``), and
-    sessions: those that were heard of since the last heartbeat, and those that the leader is asked about.
-    """
+    """The learner's I/O: the connection attempt, forwarded client requests, and session activity reports."""
 
     def __init__(
         self,
         me: Server,
         out: PeerOutbox,
         machine: StateMachine,
-        diary: Tracer,
+        tracer: Tracer,
         endpoints: Mapping[int, PeerAddress],
     ) -> None:
         self._me = me
         self._out = out
         self._machine = machine
-        self._tracer = diary
+        self._tracer = tracer
         self._endpoints = endpoints
         self._connect_task: asyncio.Task[None] | None = None
+        # Forwarded sync requests, in the order in which the leader will respond.
         self._pending_syncs: deque[Request] = deque()
+        # Timeouts by id of the sessions that have been active since the last ping.
         self._touched_sessions: dict[int, int] = {}
+        # The leader's last proposed zxid, as reported in its latest revalidation response.
         self.leader_last_proposed = 0
-        """the zxid that the leader had proposed last when it was asked about a session"""
         self._pending_revalidations: defaultdict[int, list[Callable[[bool], None]]] = defaultdict(list)
 
-    # Clients of this server
+    # Client requests
 
     def submit(self, request: Request) -> None:
-        """Hand on what a client of this server asks for (``FollowerRequestProcessor``)."""
+        """Forward a client request to the leader (``FollowerRequestProcessor``)."""
         if request.type == OpCode.SYNC:
             self._pending_syncs.append(request)
         self._out.send_wire(threads.get_leader(self._me), request)
 
     def touch_session(self, session: int, timeout: int) -> None:
-        """Note that a client was heard of; the leader is told with the next heartbeat."""
+        """Record client activity, to be reported in the reply to the leader's next ping."""
         self._touched_sessions[session] = timeout
 
-    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
-        """Ask the leader whether a session is alive that a client had elsewhere."""
+    def revalidate_session(self, session: int, timeout: int, on_result: Callable[[bool], None]) -> None:
+        """Ask the leader to validate a session that is moving to this server; pass the verdict to ``on_result``."""
         if self._me.is_learner:
-            self._pending_revalidations[session].append(answer)
+            self._pending_revalidations[session].append(on_result)
             self._out.send_wire(threads.get_leader(self._me), RevalidateRequest(session, timeout))
 
     def discard_pending(self) -> None:
-        """Answer nobody any more: without a leader, an answer would end the sessions."""
+        """Drop pending syncs, touches and revalidations without responding: a negative response would end a session."""
         self._pending_syncs.clear()
         self._touched_sessions.clear()
         self._pending_revalidations.clear()
 
-    # The leader
+    # The connection to the leader
 
     def maybe_connect(
         self,
-        patience: float,
-        put: Callable[[Callable[[], None]], None],
-        arrived: Callable[[QuorumConnection], None],
+        timeout: float,
+        enqueue: Callable[[Callable[[], None]], None],
+        on_readable: Callable[[QuorumConnection], None],
     ) -> None:
-        """Search for the leader that an election named (``Learner.connectToLeader``), and join it through ``put``."""
+        """Start connecting to the elected leader if necessary, or cancel an attempt that is no longer needed.
+
+        The attempt may take ``timeout`` seconds (``Learner.connectToLeader``). Its result is passed to the peer's
+        task through ``enqueue``. ``on_readable`` is called when the new connection has input or ends.
+        """
         if not self._me.is_learner or self._me.connected:
             self.cancel_connect()
         elif self._connect_task is None:
             sid = threads.get_leader(self._me)
 
-            async def search() -> None:
-                at = self._endpoints.get(sid)
-                put(
+            async def attempt_connection() -> None:
+                address = self._endpoints.get(sid)
+                enqueue(
                     partial(
                         self._finish_connect,
                         sid,
-                        await connect_to_leader(at, patience) if at else None,
-                        arrived,
+                        await connect_to_leader(address, timeout) if address else None,
+                        on_readable,
                     )
                 )
 
-            self._connect_task = asyncio.create_task(search())
+            self._connect_task = asyncio.create_task(attempt_connection())
 
     def cancel_connect(self) -> None:
-        """Search no more."""
+        """Cancel the connection attempt, if there is one."""
         if self._connect_task is not None:
             self._connect_task.cancel()
             self._connect_task = None
 
     def _finish_connect(
-        self, sid: int, connection: QuorumConnection | None, arrived: Callable[[QuorumConnection], None]
+        self, sid: int, connection: QuorumConnection | None, on_readable: Callable[[QuorumConnection], None]
     ) -> None:
-        """Take the connection that a search found, or leave a leader that cannot be reached."""
+        """Register with leader ``sid`` over ``connection``, or give up on the leader if that is ``None``.
+
+        The connection is discarded if the server's role or leader changed during the attempt.
+        """
         me = self._me
         self._connect_task = None
         if not me.is_learner or me.connected or me.leader != sid:
@@ -139,25 +144,24 @@ class LearnerRole:
         elif connection is None:
             learner.leave_leader(me, self._out)
         else:
-            self._tracer.emit(kinds.Connected, leader=sid)
+            self._tracer.emit(trace_events.Connected, leader=sid)
             self._out.new_leader_connection = connection
             learner.connect(me, self._out)
-            connection.start_reading(arrived)
+            connection.start_reading(on_readable)
 
     decode_packet = staticmethod(decode_from_leader)
-    """The reader of packets from the other end of a connection."""
 
     def handle_auxiliary(self, sender: int, packet: QuorumMessage) -> None:
-        """Handle a packet of the leader that is not about agreement."""
+        """Handle the leader's ping, or its response to a revalidation or ``sync``; else raise `DecodeError`."""
         match packet:
             case Ping(zxid):
                 if self._me.is_learner:
                     touched, self._touched_sessions = self._touched_sessions, {}
                     self._out.send_wire(sender, Ping(zxid, tuple(touched.items())))
-            case RevalidateResponse(session, valid, latest):
-                self.leader_last_proposed = latest
-                for answer in self._pending_revalidations.pop(session, ()):
-                    answer(valid)
+            case RevalidateResponse(session, valid, last_proposed):
+                self.leader_last_proposed = last_proposed
+                for on_result in self._pending_revalidations.pop(session, ()):
+                    on_result(valid)
             case SyncResponse():
                 if not self._pending_syncs:
                     raise DecodeError("no client waits for a sync")
@@ -167,45 +171,47 @@ class LearnerRole:
                 raise DecodeError(f"{type(packet).__name__} comes a second time")
 
     def disconnect(self, sid: int, reason: str) -> None:
-        """End the connection with the leader, or one that was left behind."""
+        """Drop the connection to ``sid``. If it is the current leader, stop following and trace ``reason``."""
         if self._me.is_learner and self._me.leader == sid:
             self.shut_down()
             self._tracer.trace_state_changes(self._me, reason)
         else:
             self._out.close(sid)
 
-    # Disk and time
+    # Disk and timer events
 
     def on_txn_logged(self, _: Txn) -> None:
-        """Acknowledge the next transaction, which is on disk (``SendAckRequestProcessor``); an observer does not."""
+        """Run the model's log step for a durable transaction; a follower sends ACK (``SendAckRequestProcessor``)."""
         threads.write_next(self._me, self._out)
 
     def is_link_synced(self, _: int) -> bool:
-        """True if the leader has told this server that it may serve."""
+        """Return whether this learner has finished synchronizing, so that ``syncLimit`` applies to its leader."""
         return self._me.phase is Phase.BROADCAST
 
     def tick(self, _: float) -> None:
-        """Do nothing: a learner waits to be asked by its leader."""
+        """Do nothing: a learner only replies to the leader's pings."""
 
     def has_lost_quorum(self) -> bool:
-        """False: a leader alone needs a quorum."""
+        """Return ``False``: only a leader needs a quorum."""
         return False
 
     def shut_down(self) -> None:
-        """Follow this leader no more."""
+        """Stop following or observing the current leader."""
         learner.leave_leader(self._me, self._out)
 
 
-async def connect_to_leader(at: PeerAddress, patience: float) -> QuorumConnection | None:
-    """A connection with a leader, or ``None`` if it cannot be reached within ``patience`` seconds."""
-    end = time.monotonic() + patience
+async def connect_to_leader(address: PeerAddress, timeout: float) -> QuorumConnection | None:
+    """Connect to the leader's quorum port, with retries; return ``None`` on failure or after ``timeout`` seconds."""
+    deadline = time.monotonic() + timeout
     for attempt in range(CONNECT_ATTEMPTS):
-        left = end - time.monotonic()
-        if left <= 0:
+        remaining = deadline - time.monotonic()
+        if remaining <= 0:
             break
         with suppress(OSError, TimeoutError):
             return QuorumConnection(
-                *await asyncio.wait_for(asyncio.open_connection(at.host, at.quorum_port), timeout=left)
+                *await asyncio.wait_for(
+                    asyncio.open_connection(address.host, address.quorum_port), timeout=remaining
+                )
             )
         if attempt < CONNECT_ATTEMPTS - 1:
             await asyncio.sleep(CONNECT_RETRY_DELAY)

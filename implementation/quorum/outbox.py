@@ -1,4 +1,4 @@
-"""The messages of a server, kept back until what they promise is on disk (`model.zookeeper.state.server.Outbox`)."""
+"""Buffers a server's outgoing messages until the state that they report is durable."""
 
 from __future__ import annotations
 
@@ -24,84 +24,93 @@ if TYPE_CHECKING:
 
 
 class PeerOutbox:
-    """The outbox of one server, and the connections that it has with its leader or learners."""
+    """The model's `Outbox` for a running server, and the registry of its quorum connections.
+
+    Nothing is written to a socket until `flush`. Messages are encoded when they are queued, so a SNAP captures the
+    database as of that moment.
+    """
 
     def __init__(
-        self, configuration: PeerConfiguration, me: Server, machine: StateMachine, diary: Tracer
+        self, configuration: PeerConfiguration, me: Server, machine: StateMachine, tracer: Tracer
     ) -> None:
+        # Connections by the id of the server at the other end.
         self.links: dict[int, QuorumConnection] = {}
-        """by the number of the server at the other end"""
+        # Set by LearnerRole just before the model calls open().
         self.new_leader_connection: QuorumConnection | None = None
-        """with a leader, before the server's function opens it"""
+        # Called right after a transaction commits and its COMMIT is queued. Assigned by LeaderRole, to send sync
+        # responses.
         self.on_commit: Callable[[], None] = lambda: None
-        """called right behind each COMMIT"""
         self._configuration = configuration
         self._me = me
         self._machine = machine
-        self._tracer = diary
+        self._tracer = tracer
+        # Only the latest vote for each server is kept.
         self._votes: dict[int, bytes] = {}
         self._packets: dict[QuorumConnection, list[bytes | Iterator[bytes]]] = {}
+        # A leader sends the same packet object to each learner in turn, so its encoding is cached.
         self._last_encoded: tuple[QuorumMessage | None, bytes] = (None, b"")
-        """the packet that was sent last: a leader sends the same to one learner after another"""
         self._to_close: list[QuorumConnection] = []
 
     def send(self, to: int, packet: messages.Packet) -> None:
-        """Put a packet on the connection with a leader or learner; lost if there is none."""
+        """Trace and queue a model packet for server ``to``. It is dropped if there is no connection."""
         if to in self.links:
             self._tracer.on_packet_sent(self._me, to, packet)
         self.send_wire(to, packet)
 
     def send_wire(self, to: int, packet: QuorumMessage) -> None:
-        """Send a message that the model does not have."""
+        """Queue any quorum message without tracing it, streaming log ranges and snapshots."""
         if to not in self.links:
             return
-        sent = self._packets.setdefault(self.links[to], [])
+        queued = self._packets.setdefault(self.links[to], [])
         if packet is self._last_encoded[0]:
-            sent.append(self._last_encoded[1])
+            queued.append(self._last_encoded[1])
             return
         if isinstance(packet, messages.Proposal) and isinstance(packet.txn.value, LogRange):
-            sent.append(quorum_messages.encode_log_records(packet.txn.value))
+            queued.append(quorum_messages.encode_log_records(packet.txn.value))
             return
         observer, config = not self._me.is_participant, self._configuration.config_text
         data = quorum_messages.encode_message(packet, sid=self._me.sid, observer=observer, config=config)
-        sent.append(data)
+        queued.append(data)
         if isinstance(packet, messages.Snap):
-            sent.append(append_signature(self._machine.serialize()))
+            queued.append(append_signature(self._machine.serialize()))
         else:
             self._last_encoded = packet, data
 
     def open(self, leader: int) -> None:
-        """Connect to a leader."""
-        assert self.new_leader_connection is not None  # noqa: S101 - the leader was found before
+        """Adopt ``new_leader_connection`` as the link to ``leader``."""
+        assert self.new_leader_connection is not None  # noqa: S101 - set by LearnerRole
         self.links[leader], self.new_leader_connection = self.new_leader_connection, None
 
     def close(self, peer: int) -> None:
-        """End the connection with a leader or learner, if there is one."""
+        """Unregister the connection to ``peer``, if any. `flush` closes it after writing its queued packets."""
         if peer in self.links:
             self._to_close.append(self.links.pop(peer))
 
     def notify(self, to: int, notification: messages.Notification) -> None:
-        """Send a vote."""
+        """Queue a vote for server ``to``, replacing any queued one."""
         self._votes[to] = notifications.encode_notification(notification, self._configuration.config_text)
 
     def observe(self, event: Event) -> None:
-        """Record an event of the model's functions."""
+        """Trace a model event, and call ``on_commit`` if it is a commit."""
         self._tracer.on_model_event(self._me, event)
         if isinstance(event, TxnCommitted):
             self.on_commit()
 
     @property
     def is_empty(self) -> bool:
-        """True if nothing waits to leave."""
+        """Whether there is nothing to send or close."""
         return not (self._votes or self._packets or self._to_close)
 
     def flush(self, channel: ElectionChannel) -> None:
-        """Let all of it go."""
+        """Send the queued votes and packets, then close unregistered connections.
+
+        The caller must first make the server's state durable; see `QuorumPeer._persist_then_send`.
+        """
         for to, vote in self._votes.items():
             channel.send(to, vote)
-        for connection, sent in self._packets.items():
+        for connection, queued in self._packets.items():
             ready: list[bytes] = []
-            for part in sent:
+            for part in queued:
                 if isinstance(part, bytes):
                     ready.append(part)
                 else:

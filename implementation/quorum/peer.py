@@ -1,9 +1,10 @@
-"""One server of an ensemble: sockets, a disk and clocks around the functions of the model (``QuorumPeer``).
+"""The event loop of one member of an ensemble (``QuorumPeer``).
 
-One task owns the server's record. Each event (a vote, a packet, the end of a connection, a tick, a client's request,
-records that are on disk) is a call that it takes from a queue; the model's function for it is called, then what the
-record promises is put on disk, and only then what is in the outbox leaves. No decision of the protocol is taken here.
-Where something must be decided that the model does not know of, such as a time-out, the place says so.
+A single task owns the server state. Every input (a vote, a packet, a closed connection, a tick, a client request or
+a completed log write) is a callback in that task's queue. The task runs a batch of callbacks, which call the
+model's handlers, then makes the resulting state durable, and only then flushes the outbox.
+
+All protocol decisions are the model's. This module decides only when a timeout has expired.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ from zabcheck.implementation.quorum.timeouts import Timeouts
 from zabcheck.implementation.wire.election_channel import ElectionChannel
 from zabcheck.model.zookeeper.protocol import threads
 from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,15 +42,16 @@ if TYPE_CHECKING:
     from zabcheck.implementation.wire.quorum_connection import QuorumConnection
     from zabcheck.model.transaction import Txn
 
+# With a higher epoch, zxids would be negative as Java longs.
 MAX_EPOCH = 2**31 - 1
-"""There is no epoch behind it: zxids would be negative numbers in Java."""
 MODES = {Role.LEADING: "leader", Role.FOLLOWING: "follower", Role.OBSERVING: "observer"}
 
 
 class QuorumPeer:
-    """A server of an ensemble, which a client port sees as a `Replication`; it owns the record and the queue.
+    """A member of an ensemble, which implements `Replication` for the client port.
 
-    ``told`` hears when the server begins to serve clients, and when it ends; ``changed`` of each new configuration.
+    ``on_serving_changed`` is called when the peer starts or stops serving clients. ``on_reconfigured`` is called
+    with each newly committed configuration, after it has been written to disk.
     """
 
     def __init__(
@@ -62,8 +64,8 @@ class QuorumPeer:
         self.configuration = configuration
         self.machine = machine
         scope = configuration.members
-        self._persistent = stored = PersistentServer(configuration, machine, scope, scope.window)
-        self.me, self._tracer = me, diary = stored.me, stored.tracer
+        self._persistent = persistent = PersistentServer(configuration, machine, scope, scope.window)
+        self.me, self._tracer = me, tracer = persistent.me, persistent.tracer
         self._inbox: asyncio.Queue[Callable[[], None]] = asyncio.Queue()
         self._enqueue = self._inbox.put_nowait
         self._is_loaded = asyncio.Event()
@@ -75,20 +77,20 @@ class QuorumPeer:
             else None
         )
         me.membership = self._membership.state if self._membership else None
-        self._assertions = RuntimeAssertions(scope.switches, diary.on_assertion_failed)
-        self._out = out = PeerOutbox(configuration, me, machine, diary)
-        self._leader = LeaderRole(me, out, machine, diary, endpoints)
-        self._learner = LearnerRole(me, out, machine, diary, endpoints)
+        self._assertions = RuntimeAssertions(scope.switches, tracer.on_assertion_failed)
+        self._out = out = PeerOutbox(configuration, me, machine, tracer)
+        self._leader = LeaderRole(me, out, machine, tracer, endpoints)
+        self._learner = LearnerRole(me, out, machine, tracer, endpoints)
         self._roles = RoleManager(me, machine, self._leader, self._learner, on_serving_changed)
-        stored.tree.on_uncommitted_change = self._roles.stop_serving
+        persistent.tree.on_uncommitted_change = self._roles.stop_serving
         self._sync_processor = SyncRequestProcessor(
-            lambda: stored.to_log.items,
-            stored.disk.write_ahead,
-            stored.disk.thread,
+            lambda: persistent.to_log.items,
+            persistent.disk.write_ahead,
+            persistent.disk.thread,
             configuration.snap_count,
             lambda txns: self._enqueue(partial(self._on_batch_logged, txns)),
         )
-        self._threads = ServerThreads(stored, out, self._roles)
+        self._threads = ServerThreads(persistent, out, self._roles)
         self._timeouts = Timeouts(
             configuration.tick_seconds, configuration.init_limit, configuration.sync_limit
         )
@@ -98,23 +100,22 @@ class QuorumPeer:
             lambda *vote: self._enqueue(partial(self._election.on_vote, *vote)),
             accepts_non_members=bool(me.membership),
         )
-        self._election = ElectionDriver(me, out, diary, self._channel, self._timeouts)
+        self._election = ElectionDriver(me, out, tracer, self._channel, self._timeouts)
 
-    # The side of the client port (`Replication`)
+    # The Replication interface
 
     @property
     def role(self) -> str:
-        """The mode that clients are shown."""
+        """The mode reported to clients."""
         return MODES.get(self.me.role, self.me.role.value)
 
     @property
     def server_id(self) -> int:
-        """The number of the server."""
         return self.me.sid
 
     @property
     def epoch(self) -> int:
-        """The epoch that it is in."""
+        """The server's ``currentEpoch``."""
         return self.me.current_epoch
 
     @property
@@ -124,58 +125,57 @@ class QuorumPeer:
 
     @property
     def last_seen_zxid(self) -> int:
-        """The zxid of the last transaction that the server knows of, applied or not."""
+        """The highest zxid that this server has seen, whether applied or not."""
         me = self.me
-        waiting = (txn.zxid for txn in (me.pending.last, me.to_apply.last) if txn)
+        queued = (txn.zxid for txn in (me.pending.last, me.to_apply.last) if txn)
         return max(
-            pack_zxid(max(me.tree.zxid, me.last_proposed, *waiting)), self._learner.leader_last_proposed
+            pack_zxid(max(me.tree.zxid, me.last_proposed, *queued)), self._learner.leader_last_proposed
         )
 
     def is_serving(self) -> bool:
-        """True if clients may be served."""
         return self._roles.is_serving()
 
     def submit(self, request: Request) -> None:
-        """Ask for a write; it comes back as a transaction to apply, or never."""
+        """Queue a client request. It is dropped if the peer is not serving when its turn comes."""
         self._enqueue(partial(self._submit_if_serving, request))
 
     def touch_session(self, session: int, timeout: int) -> None:
-        """Note that a client of this server was heard of."""
+        """Report activity of a local client's session."""
         self._roles.current.touch_session(session, timeout)
 
-    def revalidate_session(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
-        """Ask the leader whether a session is alive that a client brings from another server."""
-        self._enqueue(partial(self._revalidate_if_serving, session, timeout, answer))
+    def revalidate_session(self, session: int, timeout: int, on_result: Callable[[bool], None]) -> None:
+        """Queue the validation of a session that is moving to this server; pass the verdict to ``on_result``."""
+        self._enqueue(partial(self._revalidate_if_serving, session, timeout, on_result))
 
-    # Life
+    # Startup and main loop
 
     def load(self) -> None:
-        """Read the disk, and refuse to start from one that is inconsistent (``QuorumPeer.loadDataBase``)."""
+        """Load the database and epochs; raise `ServerError` if they are inconsistent (``QuorumPeer.loadDataBase``)."""
         me = self.me
         self._persistent.tree.restore()
         self._persistent.read_epochs()
         me.role = Role.DOWN
         if not threads.can_start(me) or me.accepted_epoch >= MAX_EPOCH:
-            why = (
+            reason = (
                 f"the current epoch is {me.current_epoch}, the accepted one {me.accepted_epoch}, "
                 f"and the last transaction is {me.disk.zxid}"
             )
-            self._tracer.emit(kinds.Refused, reason=why)
+            self._tracer.emit(trace_events.Refused, reason=reason)
             self._tracer.flush()
-            raise ServerError(f"{self.configuration.snap_dir}: not consistent, {why}")
+            raise ServerError(f"{self.configuration.snap_dir}: not consistent, {reason}")
         threads.start(me)
         self._persistent.start_tracing()
 
     async def wait_until_loaded(self, task: asyncio.Task[None]) -> None:
-        """Wait until the database is there, or ``task``, which runs the server, has failed."""
-        waiting = asyncio.create_task(self._is_loaded.wait())
-        await asyncio.wait([waiting, task], return_when=asyncio.FIRST_COMPLETED)
-        waiting.cancel()
+        """Wait until the database is loaded; re-raise the error if ``task``, which executes `run`, fails first."""
+        load_waiter = asyncio.create_task(self._is_loaded.wait())
+        await asyncio.wait([load_waiter, task], return_when=asyncio.FIRST_COMPLETED)
+        load_waiter.cancel()
         if task.done():
             task.result()
 
     async def run(self) -> None:
-        """Be a server, until cancelled or until the disk fails."""
+        """Load the database and process events until cancelled or until a fatal error such as a failed write."""
         ticker = asyncio.create_task(self._run_ticker())
         try:
             self.load()
@@ -203,10 +203,10 @@ class QuorumPeer:
                 connection.close()
             self._persistent.close()
 
-    # Inputs
+    # Event handlers
 
     def _handle_event(self, event: Callable[[], None]) -> None:
-        """Let the server take an event; its effects are put on disk and sent with those of others."""
+        """Run one queued callback, then update the serving status and the trace. The caller persists the batch."""
         if self.me.role is not Role.DOWN:
             event()
             self._roles.update_serving()
@@ -216,27 +216,33 @@ class QuorumPeer:
         self._enqueue(self._election.on_timeout)
 
     def _on_connection_readable(self, connection: QuorumConnection) -> None:
-        """Wake up for a packet, or the end of a connection; learners that are known are read when the server can."""
+        """Wake the main loop and identify a new learner. `ServerThreads` reads the packets of known connections."""
         self._enqueue(partial(self._leader.identify_learner, connection))
 
     def _submit_if_serving(self, request: Request) -> None:
         if self.is_serving():
             self._roles.current.submit(request)
 
-    def _revalidate_if_serving(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
+    def _revalidate_if_serving(self, session: int, timeout: int, on_result: Callable[[bool], None]) -> None:
         if self.is_serving():
-            self._roles.current.revalidate_session(session, timeout, answer)
+            self._roles.current.revalidate_session(session, timeout, on_result)
 
     def _on_batch_logged(self, txns: tuple[Txn, ...]) -> None:
+        """Run the model's log step, which acknowledges, for each transaction of a batch that is now durable."""
         self._sync_processor.finish_flush(txns, self._roles.current.on_txn_logged)
 
     async def _run_ticker(self) -> None:
-        for whole in cycle((False, True)):
+        """Queue `_on_half_tick` twice per tick."""
+        for is_full_tick in cycle((False, True)):
             await asyncio.sleep(self.configuration.tick_seconds / 2)
-            self._enqueue(partial(self._on_half_tick, whole=whole))
+            self._enqueue(partial(self._on_half_tick, is_full_tick=is_full_tick))
 
-    def _on_half_tick(self, *, whole: bool) -> None:
-        """End silent connections, send heartbeats, and at every ``whole`` tick look for a quorum (``Leader.lead``)."""
+    def _on_half_tick(self, *, is_full_tick: bool) -> None:
+        """Time out idle connections and stalled phases, and send pings.
+
+        On every second call, marked by ``is_full_tick``, a leader also checks that it still has a quorum
+        (``Leader.lead``).
+        """
         me, now, role = self.me, time.monotonic(), self._roles.current
         if me.role in (Role.LOOKING, Role.DOWN):
             return
@@ -246,14 +252,15 @@ class QuorumPeer:
         if me.role in (Role.LOOKING, Role.DOWN):
             return
         role.tick(self._timeouts.init_timeout)
-        if self._timeouts.has_exceeded_init_limit(me, now) or (whole and role.has_lost_quorum()):
+        if self._timeouts.has_exceeded_init_limit(me, now) or (is_full_tick and role.has_lost_quorum()):
             role.shut_down()
             self._tracer.trace_state_changes(me, "it took too long")
 
-    # After an input: steps of the server's threads, then the disk, then the outbox
+    # After each batch: internal steps, then the disk, then the outbox
 
     async def _run_until_idle(self) -> None:
-        """Let the threads of the server do what they can, one step at a time."""
+        """Run internal steps until none is enabled, then start any log write, connection or snapshot that is due."""
+        # Persist after every step, so that the steps of a synchronization reach the disk in the model's order.
         while self._step():
             await self._persist_then_send()
         self._timeouts.observe_state(self.me, time.monotonic())
@@ -264,15 +271,20 @@ class QuorumPeer:
             self._leader.stop_listening()
         self._learner.maybe_connect(self._timeouts.init_timeout, self._enqueue, self._on_connection_readable)
         if self._sync_processor.maybe_start_snapshot(self.me.tree.zxid):
-            self._tracer.emit(kinds.SnapshotTaken, zxid=kinds.Hex(self.zxid))
+            self._tracer.emit(trace_events.SnapshotTaken, zxid=trace_events.Hex(self.zxid))
         await self._persist_then_send()
 
     def _step(self) -> bool:
+        """Run one internal step with assertions active; return ``False`` if none is enabled."""
         with self._assertions.activate():
             return self._threads.step()
 
     async def _persist_then_send(self) -> None:
-        """Put on disk what the record says is there, then let the outbox go."""
+        """Wait for pending configuration, log and epoch writes, flush the trace, then send queued messages.
+
+        The order is a safety requirement: an acknowledgement must not leave before the state that it reports is
+        durable. Raises `ServerError` if the model has shut the server down.
+        """
         if self.me.role is Role.DOWN:
             self._tracer.flush()
             raise ServerError("told to commit another transaction than the next, the server has ended itself")
@@ -281,6 +293,7 @@ class QuorumPeer:
         if self._membership and (ensemble := self._membership.persist()):
             self._on_reconfigured(ensemble)
             await self._channel.start()
+        # The disk thread runs writes in submission order, so the log is synced before the epoch files change.
         for future in (self._persistent.disk.flush_pending(), self._persistent.write_epochs()):
             if future is not None:
                 await asyncio.wrap_future(future)

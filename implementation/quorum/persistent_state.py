@@ -1,4 +1,4 @@
-"""The record of a server with what is behind it: files, the database, and the diary of what happens to it."""
+"""Builds the model's server state on top of real files, the database and a trace."""
 
 from __future__ import annotations
 
@@ -23,7 +23,11 @@ if TYPE_CHECKING:
 
 
 class PersistentServer:
-    """A server's record with its files, which it owns; ``keep`` transactions stay in memory."""
+    """The model's ``Server`` (``me``), with its histories backed by storage and its queues made mutable.
+
+    This object owns the data files and the trace file. At least ``keep`` recent transactions stay in memory.
+    ``clock`` supplies trace timestamps, in seconds.
+    """
 
     def __init__(
         self,
@@ -37,7 +41,7 @@ class PersistentServer:
         members = configuration.members
         self._release = members.release
         storage = Storage(configuration, uses_epoch_marker=members.switches.epoch_marker)
-        # after the storage, which keeps a second server out of the folder
+        # Open the trace only after Storage has locked the directory against a second server.
         self._trace_writer = TraceWriter(configuration.trace_dir, members, configuration.sid, clock)
         self.tracer = Tracer(self._trace_writer)
         self.disk = disk_class(storage, machine, keep, self.tracer.on_txn_logged)
@@ -50,30 +54,30 @@ class PersistentServer:
         self.me.to_log = self.to_log = MutableQueue[Txn]()
         self.me.to_apply, self.me.pending = MutableQueue(), MutableQueue()
         self.me.outstanding = ProposalsByZxid()
+        # (accepted, current) as last read from or submitted to the disk.
         self._written_epochs: tuple[int | None, int | None] = (None, None)
-        """accepted and current epoch, as they were written last"""
 
     def read_epochs(self) -> None:
-        """Read the epochs from their files; where there is none, the epoch is that of the last transaction."""
+        """Load the epochs into ``me``. A missing file defaults to the epoch of the last zxid on disk."""
         accepted, current = self._written_epochs = read_epoch_files(self.disk.storage.snap_dir)
-        latest = self.me.disk.zxid.epoch
-        self.me.accepted_epoch = latest if accepted is None else accepted
-        self.me.current_epoch = latest if current is None else current
+        log_epoch = self.me.disk.zxid.epoch
+        self.me.accepted_epoch = log_epoch if accepted is None else accepted
+        self.me.current_epoch = log_epoch if current is None else current
 
     def write_epochs(self) -> Future[None] | None:
-        """Begin to write the epochs that have changed, if one has."""
-        now = (self.me.accepted_epoch, self.me.current_epoch)
-        if now == self._written_epochs:
+        """Start writing the epochs that have changed; return the future to await before sending, or ``None``."""
+        epochs = (self.me.accepted_epoch, self.me.current_epoch)
+        if epochs == self._written_epochs:
             return None
-        changed = [new if new != old else None for new, old in zip(now, self._written_epochs, strict=True)]
-        self._written_epochs = now
+        changed = [new if new != old else None for new, old in zip(epochs, self._written_epochs, strict=True)]
+        self._written_epochs = epochs
         return self.disk.thread.submit(self.disk.storage.write_epochs, *changed)
 
     def start_tracing(self) -> None:
-        """Record from now on, as the process has started."""
+        """Trace the server's startup, and enable the tracing of state changes."""
         self.tracer.on_started(self.me, self._release)
 
     def close(self) -> None:
-        """Write what was handed over, and let go of the files."""
+        """Finish the submitted writes and close all files."""
         self.disk.thread.close()
         self._trace_writer.close()

@@ -1,4 +1,4 @@
-"""The queues of a server's record as they are in a process: changed in place, however much waits in them."""
+"""Mutable replacements for the model's tuple-based queues, with constant-time operations."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ T = TypeVar("T")
 
 
 class MutableQueue(Queue[T]):
-    """`Queue`, changed in place: a learner that was away for long keeps a hundred thousand transactions."""
+    """A `Queue` backed by a deque. A learner that is catching up may queue 100,000 transactions."""
 
     _value: Any
 
@@ -26,7 +26,6 @@ class MutableQueue(Queue[T]):
 
     @property
     def value(self) -> tuple[T, ...]:
-        """All of it."""
         return tuple(self.items)
 
     @value.setter
@@ -36,66 +35,62 @@ class MutableQueue(Queue[T]):
 
     @property
     def head(self) -> T | None:
-        """The item that is next, or ``None`` if there is none."""
+        """The oldest item, or ``None`` if the queue is empty."""
         return self.items[0] if self.items else None
 
     @property
     def last(self) -> T | None:
-        """The item that came last, or ``None`` if there is none."""
+        """The newest item, or ``None`` if the queue is empty."""
         return self.items[-1] if self.items else None
 
     @property
     def is_empty(self) -> bool:
-        """True if there is no item."""
         return not self.items
 
     def add(self, item: T) -> None:
-        """Put an item at the end."""
+        """Append an item."""
         self.items.append(item)
 
     def remove_first(self) -> T:
-        """Take the item that is next."""
+        """Remove and return the oldest item. If the queue is empty, the current step is not enabled."""
         require(self.items)
         return self.items.popleft()
 
     def clear(self) -> None:
-        """Forget all."""
         self.items.clear()
 
 
 class ProposalsByZxid(Proposals):
-    """`Proposals`, changed in place and found without a search."""
+    """The leader's outstanding `Proposals`, indexed by zxid and kept in proposal order."""
 
     def __init__(self) -> None:
         self._by_zxid: OrderedDict[Zxid, Outstanding] = OrderedDict()
 
     @property
     def value(self) -> tuple[Outstanding, ...]:
-        """All of them."""
         return tuple(self._by_zxid.values())
 
     @value.setter
     def value(self, value: tuple[Outstanding, ...]) -> None:
         self._by_zxid.clear()
-        self._by_zxid.update((each.txn.zxid, each) for each in value)
+        self._by_zxid.update((proposal.txn.zxid, proposal) for proposal in value)
 
     @property
     def first(self) -> Zxid | None:
-        """The zxid that is committed next, or ``None`` if nothing is outstanding."""
+        """The zxid of the oldest outstanding proposal, or ``None`` if there is none."""
         return next(iter(self._by_zxid), None)
 
     def find(self, zxid: Zxid) -> Outstanding | None:
-        """The proposal ``zxid``, or ``None`` if it is not outstanding."""
+        """Return the outstanding proposal with this zxid, or ``None``."""
         return self._by_zxid.get(zxid)
 
     def add(self, proposal: Outstanding) -> None:
-        """Put a proposal at the end."""
+        """Append a proposal."""
         self._by_zxid[proposal.txn.zxid] = proposal
 
     def replace(self, changed: Outstanding) -> None:
-        """Put a proposal in the place of the one with its zxid."""
+        """Replace the proposal that has the same zxid, keeping its position."""
         self._by_zxid[changed.txn.zxid] = changed
 
     def remove(self, zxid: Zxid) -> None:
-        """Take the proposal ``zxid`` out."""
         del self._by_zxid[zxid]

@@ -1,7 +1,7 @@
-"""A client's ``reconfig`` at the leader: from joiners and leavers, or a whole list, to the configuration to propose.
+"""Computes the configuration that a client's ``reconfig`` request asks the leader to propose.
 
-`model.zookeeper.protocol.reconfiguration` decides whether it may be proposed now; this is the rest of that case of
-``PrepRequestProcessor.pRequest2Txn``.
+`zabcheck.model.zookeeper.protocol.reconfiguration` decides whether the proposal is allowed. This module covers the
+rest of the ``reconfig`` case in ``PrepRequestProcessor.pRequest2Txn``.
 """
 
 from __future__ import annotations
@@ -28,39 +28,47 @@ if TYPE_CHECKING:
 ANY_VERSION = -1
 
 
-def prepare_reconfig(me: Server, fewest_voters: int, request: JuteReader) -> str:
-    """The text of the configuration that a ``ReconfigRequest`` asks for; a `RefusedError` with the client's answer."""
-    joining, leaving, whole = (_split_list(request.read_buffer()) for _ in range(3))
+def prepare_reconfig(me: Server, min_voters: int, request: JuteReader) -> str:
+    """Return the configuration string to propose for a ``ReconfigRequest``; raise `KeeperError` to reject it.
+
+    The request lists either joining and leaving servers or the complete new membership. The version of the result
+    is the zxid that the proposal will get.
+    """
+    joining, leaving, new_members = (_split_list(request.read_buffer()) for _ in range(3))
     version = request.read_long()
     try:
         new = (
-            config_string.decode_configuration("\n".join(whole))
-            if whole
+            config_string.decode_configuration("\n".join(new_members))
+            if new_members
             else _apply_incremental_change(me.configuration, joining, leaving)
         )
     except DecodeError as error:
         raise KeeperError(ErrorCode.BAD_ARGUMENTS) from error
-    if len(new.voters) < fewest_voters:
+    if len(new.voters) < min_voters:
         raise KeeperError(ErrorCode.BAD_ARGUMENTS)
-    if why := check_reconfig(me, new, None if version == ANY_VERSION else unpack_zxid(version % 2**64)):
-        raise KeeperError(ErrorCode[why.name])
+    if reason := check_reconfig(me, new, None if version == ANY_VERSION else unpack_zxid(version % 2**64)):
+        raise KeeperError(ErrorCode[reason.name])
     return config_string.encode_configuration(replace(new, version=next_zxid(me.last_proposed, me.epoch)))
 
 
-def _split_list(listed: bytes | None) -> list[str]:
-    return [part.strip() for part in (listed or b"").decode(errors="replace").split(",") if part.strip()]
+def _split_list(data: bytes | None) -> list[str]:
+    """Split a comma-separated list, dropping empty items."""
+    return [part.strip() for part in (data or b"").decode(errors="replace").split(",") if part.strip()]
 
 
 def _apply_incremental_change(old: Configuration, joining: list[str], leaving: list[str]) -> Configuration:
-    """The configuration without some servers, and with the lines of others; a later line replaces an earlier one."""
-    gone = set(map(java_compat.parse_int, leaving))
+    """Return ``old`` without the ``leaving`` ids and with the ``joining`` lines, which override existing entries.
+
+    Raises `DecodeError` if the change is malformed, reuses a port, or applies to hierarchical quorums.
+    """
+    leaving_ids = set(map(java_compat.parse_int, leaving))
     joiners = {
         java_compat.parse_int(key.rpartition(".")[2]): rest
         for key, _, rest in (line.partition("=") for line in joining)
     }
-    if not isinstance(old.quorums, Majority) or None in gone or None in joiners:
+    if not isinstance(old.quorums, Majority) or None in leaving_ids or None in joiners:
         raise DecodeError("servers join and leave by their numbers, and only where a majority decides")
-    lines = [line for sid, _, line in old.lines if sid not in gone]
+    lines = [line for sid, _, line in old.lines if sid not in leaving_ids]
     ensemble = config_string.parse_config_string(
         "\n".join([*lines, *(f"server.{sid}={rest}" for sid, rest in joiners.items())])
     )
@@ -76,11 +84,15 @@ def _apply_incremental_change(old: Configuration, joining: list[str], leaving: l
 
 
 def _collect_routable_endpoints(server: QuorumServer) -> set[tuple[str, int]]:
-    """The addresses of a server; not those that any machine has (``QuorumServer.checkAddressDuplicate``)."""
-    own = [(at.host, port) for at in server.addresses for port in (at.quorum_port, at.election_port)]
-    named = filter(None, (*own, server.client))
+    """Return a server's (host, port) pairs, except wildcard and loopback ones (``checkAddressDuplicate``)."""
+    peer_endpoints = [
+        (address.host, port)
+        for address in server.addresses
+        for port in (address.quorum_port, address.election_port)
+    ]
+    endpoints = filter(None, (*peer_endpoints, server.client))
     return {
         (host, port)
-        for host, port in named
+        for host, port in endpoints
         if host not in ("", ANY_HOST, "localhost") and not host.startswith("127.")
     }

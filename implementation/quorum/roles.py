@@ -1,4 +1,4 @@
-"""The part that a server plays, and its service to clients."""
+"""Selects the active role object, and starts and stops client service as the protocol phase changes."""
 
 from __future__ import annotations
 
@@ -17,9 +17,10 @@ if TYPE_CHECKING:
 
 
 class RoleManager:
-    """The leader's and the learner's side of one server, and the last word that clients were given on being served.
+    """Holds a server's leader and learner roles, and tracks whether it is serving clients.
 
-    That word may be behind the record: the record is what the protocol says. ``told`` hears each change.
+    The serving status follows the protocol phase, but lags it until `update_serving` is called.
+    ``on_serving_changed`` is called on each change.
     """
 
     def __init__(
@@ -28,31 +29,31 @@ class RoleManager:
         machine: StateMachine,
         leader: LeaderRole,
         learner: LearnerRole,
-        told: Callable[[bool], None],
+        on_serving_changed: Callable[[bool], None],
     ) -> None:
         self._me = me
         self._machine = machine
         self.leader = leader
         self.learner = learner
-        self._on_serving_changed = told
+        self._on_serving_changed = on_serving_changed
         self._serving_announced = False
 
     @property
     def current(self) -> LeaderRole | LearnerRole:
-        """The side that the server plays now; one that looks for a leader only ends what it had as a learner."""
+        """The leader role while the server is LEADING, otherwise the learner role, including while it is LOOKING."""
         return self.leader if self._me.is_leading else self.learner
 
     def is_serving(self) -> bool:
-        """True if clients may be served: the server takes part, and `look` has seen it."""
+        """Return whether the server is in the broadcast phase and `update_serving` has announced it."""
         return self._serving_announced and self._is_broadcasting()
 
     def _is_broadcasting(self) -> bool:
         return self._me.phase is Phase.BROADCAST
 
     def update_serving(self) -> None:
-        """Let clients in when the server begins to serve, and out when it does no more.
+        """Start serving clients if the server has entered the broadcast phase, or stop if it has left it.
 
-        A leader does before it handles another packet, in which a learner may ask whether a session is alive.
+        A leader must call this before it handles another packet, which may need the session tracker.
         """
         if not self._is_broadcasting():
             self.stop_serving()
@@ -63,10 +64,10 @@ class RoleManager:
             self._on_serving_changed(True)
 
     def stop_serving(self) -> None:
-        """Serve nobody any more, and leave the requests of a role that is over unanswered.
+        """Stop serving clients and discard all pending requests without responding.
 
-        As in ``Leader.shutdown``, this is so before the tree takes what is only logged
-        (``ZKDatabase.fastForwardDataBase``): nobody has committed that, and it may still be lost.
+        As in ``Leader.shutdown``, this must happen before logged but uncommitted transactions are applied to the
+        tree (``ZKDatabase.fastForwardDataBase``). They may still be lost, so no client may see them.
         """
         if self._serving_announced:
             self._serving_announced = False

@@ -1,4 +1,4 @@
-"""The work of a server without an input: one step of one of its threads at a time."""
+"""Schedules the model's internal steps, which ZooKeeper performs on its own threads, and the handling of packets."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from zabcheck.model.zookeeper.protocol import election, leader, learner, threads
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase, Stage
 from zabcheck.model.zookeeper.transitions.replication import handle_packet
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
     from zabcheck.formats.wire.quorum_packets import QuorumPacket
@@ -22,29 +22,35 @@ if TYPE_CHECKING:
     from zabcheck.implementation.quorum.roles import RoleManager
     from zabcheck.implementation.wire.quorum_connection import QuorumConnection
 
+# Maximum number of events, or packets from one connection, handled before persisting and sending.
 BATCH_SIZE = 100
-"""Packets of one connection, or other events, that are handled before their effect is put on disk and sent."""
 
 
 class ServerThreads:
-    """The threads of a server. They own nothing: their work is in the record, and in the packets that arrived."""
+    """Emulates ZooKeeper's server threads by running one enabled step at a time.
 
-    def __init__(self, stored: PersistentServer, out: PeerOutbox, roles: RoleManager) -> None:
-        self._me = stored.me
-        self._tree = stored.tree
-        self._tracer = stored.tracer
+    The class has no state of its own: pending work is in the server state and in the connections' packet queues.
+    """
+
+    def __init__(self, persistent: PersistentServer, out: PeerOutbox, roles: RoleManager) -> None:
+        self._me = persistent.me
+        self._tree = persistent.tree
+        self._tracer = persistent.tracer
         self._out = out
         self._roles = roles
 
     def step(self) -> bool:
-        """Take the next step; false if there is none."""
+        """Apply committed transactions, then run one enabled step; return ``False`` if there is none.
+
+        Internal steps take priority over received packets.
+        """
         me, out = self._me, self._out
         self._apply_committed()
         if me.steps:
             step = me.steps[0]
             learner.continue_sync(me, out)
             if step is Sync.ACK_NEWLEADER:
-                self._tracer.emit(kinds.NewleaderAcked, epoch=kinds.Hex(me.accepted_epoch))
+                self._tracer.emit(trace_events.NewleaderAcked, epoch=trace_events.Hex(me.accepted_epoch))
         elif synced := me.list_learners(Stage.SYNCED):
             leader.send_newleader(me, synced[0], out)
         elif me.orphans:
@@ -56,9 +62,9 @@ class ServerThreads:
         return True
 
     def _apply_committed(self) -> None:
-        """Apply what is committed, unless the answer to NEWLEADER or UPTODATE is not complete.
+        """Apply all committed transactions, unless the handling of NEWLEADER or UPTODATE has steps left.
 
-        This is ``CommitProcessor`` and ``FinalRequestProcessor``: the database answers the client that waits.
+        This corresponds to ``CommitProcessor`` and ``FinalRequestProcessor``; the database responds to the clients.
         """
         me = self._me
         if not (me.to_apply.is_empty or me.steps):
@@ -68,51 +74,60 @@ class ServerThreads:
                     self._tracer.on_txn_applied(me, txn)
 
     def _process_packets(self) -> bool:
-        """Handle the packets of one connection, as far as the server takes them now; true if there was one."""
+        """Handle a batch of packets, or the disconnection, of one connection; return whether progress was made."""
         me = self._me
         for sender, connection in tuple(self._out.links.items()):
-            done = 0
+            handled_count = 0
             if self._must_wait_for_newleader_ack(sender, connection):
                 continue
             while connection.packets and self._try_handle_packet(sender, connection, connection.packets[0]):
-                done += 1
-                if done == BATCH_SIZE or me.steps or me.phase not in (Phase.SYNCHRONIZATION, Phase.BROADCAST):
+                handled_count += 1
+                if (
+                    handled_count == BATCH_SIZE
+                    or me.steps
+                    or me.phase not in (Phase.SYNCHRONIZATION, Phase.BROADCAST)
+                ):
                     break
             if not connection.packets and connection.has_ended and self._out.links.get(sender) is connection:
                 self._roles.current.disconnect(sender, connection.end_reason)
                 return True
-            if done:
+            if handled_count:
                 return True
         return False
 
     def _must_wait_for_newleader_ack(self, sender: int, connection: QuorumConnection) -> bool:
-        """True if a learner acknowledges a proposal, and NEWLEADER not yet; once it does, that is taken first.
+        """Return whether a learner has acknowledged a proposal, but its ACK of NEWLEADER has not arrived yet.
 
-        The log thread of Apache's followers may overtake the acknowledgement of NEWLEADER, up to 3.8.4 and 3.9.1
-        (ZOOKEEPER-4685). A leader without bugs waits for it: such a follower can lose what it was just sent if the
-        connection ends there (ZOOKEEPER-4643).
+        If that ACK is further back in the queue, it is moved to the front and the result is ``False``.
+
+        In Apache ZooKeeper up to 3.8.4 and 3.9.1, a follower's log thread can overtake its ACK of NEWLEADER
+        (ZOOKEEPER-4685). A leader without bugs waits for that ACK instead of disconnecting, because such a follower
+        could lose the transactions that it was just sent (ZOOKEEPER-4643).
         """
-        me, packets, begin = self._me, connection.packets, self._me.epoch << 32
+        me, packets, newleader_zxid = self._me, connection.packets, self._me.epoch << 32
         if (
             not packets
             or packets[0].type != "ACK"
-            or packets[0].zxid == begin
+            or packets[0].zxid == newleader_zxid
             or connection.has_ended
             or not me.is_leading
             or me.handlers[sender].stage is not Stage.NEWLEADER
             or me.scope.switches != Switches()
         ):
             return False
-        for place, packet in enumerate(packets):
-            if (packet.type, packet.zxid) == ("ACK", begin):
-                del packets[place]
+        for index, packet in enumerate(packets):
+            if (packet.type, packet.zxid) == ("ACK", newleader_zxid):
+                del packets[index]
                 packets.appendleft(packet)
                 return False
         return True
 
     def _try_handle_packet(self, sender: int, connection: QuorumConnection, raw: QuorumPacket) -> bool:
-        """Handle a packet; ``False`` if the server cannot yet, and it stays where it is."""
-        me, role, mark = self._me, self._roles.current, self._tracer.savepoint()
+        """Handle the first queued packet; return ``False`` and leave it queued if its handler is not enabled yet.
+
+        A packet that is malformed or violates an assertion causes a disconnect.
+        """
+        me, role, savepoint = self._me, self._roles.current, self._tracer.savepoint()
         try:
             packet = role.decode_packet(raw)
             if me.membership:
@@ -120,16 +135,16 @@ class ServerThreads:
             if isinstance(packet, quorum_messages.ModelPacket):
                 self._tracer.on_packet_received(me, sender, packet)
                 handle_packet(me, sender, packet, self._out)
-                self._roles.update_serving()  # before the next packet, which may be a request
+                self._roles.update_serving()  # the next packet may be a client request
                 self._tracer.trace_state_changes(me)
             else:
-                self._apply_committed()  # what the packet says comes behind it
+                self._apply_committed()  # earlier commits must be visible before, for example, a sync response
                 role.handle_auxiliary(sender, packet)
         except NotEnabled:
-            self._tracer.roll_back(mark)
+            self._tracer.roll_back(savepoint)
             return False
         except (DecodeError, ViolationError) as error:
-            self._tracer.emit(kinds.Alarm, what="foreign acknowledgement", text=f"{raw.type}: {error}")
+            self._tracer.emit(trace_events.Alarm, what="foreign acknowledgement", text=f"{raw.type}: {error}")
             self._roles.current.disconnect(sender, str(error))
             return True
         if connection.packets:

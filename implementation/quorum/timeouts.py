@@ -1,6 +1,6 @@
-"""The time-outs of a server: intervals of an election, and limits in ticks of everything after it.
+"""Computes a server's election deadlines and its ``initLimit`` and ``syncLimit`` timeouts.
 
-Only times are decided here. The consequence of a time-out is a function of the model.
+The model's handlers determine what happens when a timeout expires.
 """
 
 from __future__ import annotations
@@ -14,67 +14,69 @@ from zabcheck.model.zookeeper.state.server import Phase
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
 
+# Seconds before a vote is first resent, and the limit of the exponential backoff.
 MIN_NOTIFICATION_INTERVAL = 0.2
-"""Seconds until a vote is sent again for the first time (``minNotificationInterval``)."""
 MAX_NOTIFICATION_INTERVAL = 60.0
-"""(``maxNotificationInterval``)"""
+# Seconds without a better vote after which an election is finalized (finalizeWait).
 FINALIZE_WAIT = 0.2
-"""Seconds without a better vote after which an election is over (``finalizeWait``)."""
 
 
 @dataclass
 class Timeouts:
-    """The time-outs of one server, and the moments that they count from."""
+    """The timeouts of one server. Durations are in seconds, and times are on the monotonic clock."""
 
     tick_seconds: float
+    # Both limits are in ticks.
     init_limit: int
     sync_limit: int
+    # Current delay before the vote is resent.
     notification_interval: float = MIN_NOTIFICATION_INTERVAL
-    """seconds until a vote is sent again"""
+    # When a vote was last received or sent.
     last_vote_time: float = 0.0
-    """the moment of the last vote, heard or sent"""
     phase_start_time: float = 0.0
-    """the moment of entering its phase"""
+    # (role, phase, election round) at the last call to observe_state().
     observed_state: tuple[Role, Phase, int] | None = None
-    """the role, phase and round that the moments are of"""
 
     def observe_state(self, me: Server, now: float) -> None:
-        """Note when a server enters another phase, or round."""
+        """Restart the phase timer if the role, phase or round has changed, and the election timer if the role has."""
         looking = me.role is Role.LOOKING
-        standing = (me.role, me.phase, me.round if looking else 0)
-        if standing == self.observed_state:
+        state = (me.role, me.phase, me.round if looking else 0)
+        if state == self.observed_state:
             return
         if self.observed_state is None or self.observed_state[0] is not me.role:
             self.notification_interval = MIN_NOTIFICATION_INTERVAL
             self.last_vote_time = now
-        self.observed_state = standing
+        self.observed_state = state
         self.phase_start_time = now
 
     def on_vote_received(self, now: float) -> None:
-        """A vote came: wait anew."""
+        """Restart the election timer."""
         self.last_vote_time = now
 
     def get_election_deadline(self, me: Server) -> float:
-        """The end of a server's wait in an election, for a better vote or for any."""
+        """Return when ``finalizeWait`` expires or, if the server is not finalizing, when to resend the vote."""
         return self.last_vote_time + (FINALIZE_WAIT if me.finalizing else self.notification_interval)
 
     def back_off(self, now: float) -> None:
-        """Wait twice as long the next time, as no server answered."""
+        """Double the notification interval, up to its limit, and restart the election timer."""
         self.notification_interval = min(2 * self.notification_interval, MAX_NOTIFICATION_INTERVAL)
         self.last_vote_time = now
 
     @property
     def init_timeout(self) -> float:
-        """Seconds that discovery and synchronization may take, each."""
+        """``initLimit * tickTime``: the seconds allowed for each of discovery and synchronization."""
         return self.init_limit * self.tick_seconds
 
     @property
     def sync_timeout(self) -> float:
-        """Seconds that a leader and a learner may not hear of each other."""
+        """``syncLimit * tickTime``: the seconds of silence allowed between a leader and a synchronized learner."""
         return self.sync_limit * self.tick_seconds
 
     def has_exceeded_init_limit(self, me: Server, now: float) -> bool:
-        """True if a server has been in a phase before broadcast for too long; a learner may be, while it hears more."""
+        """Return whether the server has spent more than `init_timeout` in one phase before broadcast.
+
+        A connected learner is exempt; its read timeout applies instead.
+        """
         return (
             me.phase is not Phase.BROADCAST
             and not me.connected
@@ -82,5 +84,8 @@ class Timeouts:
         )
 
     def get_read_timeout(self, *, serving: bool) -> float:
-        """Seconds after which the other end of a connection is given up."""
+        """Return the seconds of silence after which to drop a connection: `sync_timeout` if ``serving``.
+
+        Before the learner is synchronized, `init_timeout` applies.
+        """
         return self.sync_timeout if serving else self.init_timeout

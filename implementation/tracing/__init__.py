@@ -1,4 +1,8 @@
-"""Events that a server records of itself, so that `zabcheck validate` can judge its run.
+"""The event trace that a server writes about itself, for `zabcheck validate`.
 
-`diary` compares the server's record before and after an input, `recording` writes the file.
+`tracer` derives events from state changes, packets and model events. `trace_file` writes them as JSON Lines to a
+rotating set of *segment* files.
+
+May import `zabcheck.implementation.disk`, `zabcheck.implementation.wire`, `zabcheck.formats`, `zabcheck.model` and
+`zabcheck.traces`.
 """

@@ -1,8 +1,8 @@
-"""The file in which a server records what it does: events of the traces, a line each, in parts that are thrown away.
+"""Writes a server's trace events as JSON Lines to rotating segment files.
 
-A line is with the kernel before anything that it tells of can be seen elsewhere, so a killed process has recorded
-what others saw of it; only a machine that fails can lose lines. Each part begins with the members of the ensemble,
-since the one before may be gone.
+The server flushes the trace before it sends messages, so the trace of a killed process covers everything that its
+peers observed. The files are not fsynced, so a machine failure can lose events. Each segment starts with the
+ensemble's membership, because earlier segments may have been deleted.
 """
 
 from __future__ import annotations
@@ -24,19 +24,21 @@ if TYPE_CHECKING:
 
 E = TypeVar("E", bound="Base")
 MAX_SEGMENT_BYTES = 1 << 25
-"""Bytes of a part."""
 MAX_SEGMENTS = 8
-"""Parts that are kept."""
 SEGMENT_NAME = re.compile(r"^events-(\d{8})\.jsonl$")
+# How much of a segment's end to search for the last event after a restart.
 TAIL_BYTES = 1 << 16
 
 
 class TraceWriter:
-    """The writer of one server's recording; ``clock`` gives the seconds since 1970."""
+    """Buffers one server's events and appends them to its trace, continuing the sequence numbers after a restart.
+
+    ``clock`` returns the seconds since the Unix epoch.
+    """
 
     def __init__(
         self,
-        folder: Path,
+        directory: Path,
         members: RecordedEnsemble,
         sid: int,
         clock: Callable[[], float],
@@ -44,7 +46,7 @@ class TraceWriter:
         max_segment_bytes: int = MAX_SEGMENT_BYTES,
         max_segments: int = MAX_SEGMENTS,
     ) -> None:
-        self._directory = folder
+        self._directory = directory
         self._members = members
         self._sid = sid
         self._clock = clock
@@ -53,7 +55,7 @@ class TraceWriter:
         self._events: list[Base] = []
         self._size = 0
         self._track = Track(f"s{sid}/log", sid)
-        folder.mkdir(parents=True, exist_ok=True)
+        directory.mkdir(parents=True, exist_ok=True)
         existing = self._list_segments()
         self._segment_number = existing[-1][0] if existing else 0
         if existing:
@@ -61,7 +63,7 @@ class TraceWriter:
         self._file = self._reopen_last_segment(existing) or self._open_next_segment()
 
     def _reopen_last_segment(self, existing: list[tuple[int, Path]]) -> BinaryIO | None:
-        """The last part, if it has room and is about the same ensemble."""
+        """Open the last segment for appending; return ``None`` if there is none, it is full or its header differs."""
         if not existing or existing[-1][1].stat().st_size >= self._max_segment_bytes:
             return None
         path = existing[-1][1]
@@ -73,11 +75,16 @@ class TraceWriter:
         return path.open("ab")
 
     def _list_segments(self) -> list[tuple[int, Path]]:
-        found = [(int(m[1]), p) for p in self._directory.iterdir() if (m := SEGMENT_NAME.match(p.name))]
-        return sorted(found)
+        """Return (number, path) for each segment, oldest first."""
+        segments = [
+            (int(match[1]), path)
+            for path in self._directory.iterdir()
+            if (match := SEGMENT_NAME.match(path.name))
+        ]
+        return sorted(segments)
 
     def _open_next_segment(self) -> BinaryIO:
-        """Open the next part, and throw the oldest away if there are too many."""
+        """Create the next segment with its header, and delete the oldest segments beyond the limit."""
         self._segment_number += 1
         file = (self._directory / f"events-{self._segment_number:08}.jsonl").open("ab")
         file.write(jsonl.line(self._make_header()))
@@ -91,7 +98,7 @@ class TraceWriter:
         return file
 
     def _insert_missing_event(self, path: Path) -> None:
-        """Say in the part that is the first now that something was before it, unless it says so."""
+        """Insert a `Missing` event after a segment's header, if absent, to show that earlier segments were deleted."""
         lines = path.read_bytes().split(b"\n", 2)
         if len(lines) == 3 and b'"missing"' not in lines[1]:
             event = Missing(
@@ -102,6 +109,7 @@ class TraceWriter:
             temporary.replace(path)
 
     def _make_header(self) -> Recording:
+        """Return the `Recording` event that starts the current segment."""
         return Recording(
             track=f"s{self._sid}/part{self._segment_number}",
             seq=0,
@@ -111,24 +119,26 @@ class TraceWriter:
             made_by="zabcheck server",
         )
 
-    def emit(self, kind: type[E], **fields: Any) -> None:
-        """Write an event."""
+    def emit(self, event_type: type[E], **fields: Any) -> None:
+        """Buffer an event of class ``event_type``, adding its track, sequence number, server id and timestamp."""
         track = self._track
-        made = kind(track=track.name, seq=track.length, server=self._sid, wall=self._clock(), **fields)
+        new_event = event_type(
+            track=track.name, seq=track.length, server=self._sid, wall=self._clock(), **fields
+        )
         track.length += 1
-        self._events.append(made)
+        self._events.append(new_event)
 
     def savepoint(self) -> tuple[int, int]:
-        """The place in the recording, for `undo`."""
+        """Return a position for `roll_back`, which is valid until the next `flush`."""
         return len(self._events), self._track.length
 
-    def roll_back(self, mark: tuple[int, int]) -> None:
-        """Take back all since a `mark`: it did not happen after all."""
-        events, self._track.length = mark
-        del self._events[events:]
+    def roll_back(self, savepoint: tuple[int, int]) -> None:
+        """Discard the events emitted since ``savepoint``, because their step turned out not to be enabled."""
+        event_count, self._track.length = savepoint
+        del self._events[event_count:]
 
     def flush(self) -> None:
-        """Hand over to the kernel what was recorded."""
+        """Write the buffered events to the operating system, without fsync, and rotate the segment if it is full."""
         if not self._events:
             return
         data = jsonl.lines(self._events)
@@ -141,22 +151,22 @@ class TraceWriter:
             self._file = self._open_next_segment()
 
     def close(self) -> None:
-        """Hand over the rest."""
+        """Flush the buffered events and close the file."""
         self.flush()
         self._file.close()
 
 
 def _recover_next_seq(path: Path) -> int:
-    """The number after that of the last whole line; what a crash left of a line is cut off."""
+    """Truncate a torn last line from the segment at ``path``, and return the next event's sequence number."""
     with path.open("rb+") as file:
         size = file.seek(0, 2)
         file.seek(max(0, size - TAIL_BYTES))
         tail = file.read()
-        whole = tail.rfind(b"\n") + 1
-        file.truncate(size - len(tail) + whole)
-    if numbers := re.findall(rb'"track":"s\d+/log","seq":(\d+)', tail[:whole]):
+        complete_size = tail.rfind(b"\n") + 1
+        file.truncate(size - len(tail) + complete_size)
+    if numbers := re.findall(rb'"track":"s\d+/log","seq":(\d+)', tail[:complete_size]):
         return int(numbers[-1]) + 1
-    # a part without an event but its first: the one before it has the number
+    # The segment has only its header, so look in the previous one.
     match = SEGMENT_NAME.match(path.name)
-    before = path.with_name(f"events-{int(match[1]) - 1:08}.jsonl") if match else path
-    return _recover_next_seq(before) if before.exists() and before != path else 0
+    previous = path.with_name(f"events-{int(match[1]) - 1:08}.jsonl") if match else path
+    return _recover_next_seq(previous) if previous.exists() and previous != path else 0

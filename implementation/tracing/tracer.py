@@ -1,6 +1,6 @@
-"""The events of one server: changes of its record, and what the model's functions say by themselves.
+"""Derives a server's trace events from its state changes, its packets and the events of the model's handlers.
 
-The diary only looks. It knows the server's record before and after an input, and the packets that pass.
+The tracer never modifies the server state.
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from zabcheck.implementation.disk.entries import encode_entry
 from zabcheck.implementation.wire import notifications
 from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.model.zookeeper.protocol.election import NULL_VOTE, make_notification
-from zabcheck.model.zookeeper.state import events as said
+from zabcheck.model.zookeeper.state import events as model_events
 from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as trace_events
 from zabcheck.traces.event import Hex
 from zabcheck.traces.membership.config_events import encode_configuration
 
@@ -32,12 +32,12 @@ UNSET = Hex(notifications.UNSET)
 
 
 def zxid_to_hex(zxid: Zxid) -> Hex:
-    """A zxid as an event has it."""
+    """Convert a model zxid to the 64-bit `Hex` value used in trace events."""
     return Hex(pack_zxid(zxid))
 
 
 class TracedState(NamedTuple):
-    """The part of a server's record that is compared."""
+    """The fields of the server state whose changes produce trace events."""
 
     role: Role
     phase: Phase
@@ -47,112 +47,127 @@ class TracedState(NamedTuple):
 
     @staticmethod
     def capture(me: Server) -> TracedState:
-        """The standing of a server now."""
+        """Return the current values of these fields in ``me``."""
         return TracedState(me.role, me.phase, me.round, me.proposal, me.current_epoch)
 
 
 class Tracer:
-    """The writer of one server's events."""
+    """Emits the trace events of one server.
 
-    def __init__(self, recorder: TraceWriter) -> None:
-        self._writer = recorder
-        self.emit = recorder.emit
-        self.savepoint = recorder.savepoint
-        self.roll_back = recorder.roll_back
-        self.flush = recorder.flush
+    ``emit``, ``savepoint``, ``roll_back`` and ``flush`` are those of the underlying `TraceWriter`.
+    """
+
+    def __init__(self, writer: TraceWriter) -> None:
+        self._writer = writer
+        self.emit = writer.emit
+        self.savepoint = writer.savepoint
+        self.roll_back = writer.roll_back
+        self.flush = writer.flush
+        # None until on_started() is called; state changes are not traced before that.
         self._last_state: TracedState | None = None
         self._configurations: tuple[Configuration, ...] = ()
 
     def on_started(self, me: Server, release: str) -> None:
-        """The process has started and read its disk."""
-        self.emit(kinds.Started, release=release)
-        self.emit(kinds.Loaded, zxid=zxid_to_hex(me.tree.zxid))
-        self.emit(kinds.Looking)
+        """Trace the start of the process and the loading of its database."""
+        self.emit(trace_events.Started, release=release)
+        self.emit(trace_events.Loaded, zxid=zxid_to_hex(me.tree.zxid))
+        self.emit(trace_events.Looking)
         self._last_state = TracedState.capture(me)
 
     def trace_state_changes(self, me: Server, reason: str | None = None) -> None:
-        """Record the changes since the last call; ``reason`` is that of a server that was given up."""
+        """Emit events for changes of role, epoch, phase, vote and configuration since the last call.
+
+        ``reason`` explains why the server left its role, if it did.
+        """
         if me.membership and self._last_state:
             self._trace_configuration_changes(me)
         before = self._last_state
         if before is None or before == (me.role, me.phase, me.round, me.proposal, me.current_epoch):
             return
         self._last_state = now = TracedState.capture(me)
-        begins_anew = now.phase is Phase.DISCOVERY and before.phase in (
+        reentered_discovery = now.phase is Phase.DISCOVERY and before.phase in (
             Phase.SYNCHRONIZATION,
             Phase.BROADCAST,
         )
-        if before.role is not now.role or begins_anew:
+        if before.role is not now.role or reentered_discovery:
             if before.role is not Role.LOOKING and now.role is not Role.DOWN:
-                self.emit(kinds.Left, role=before.role.value, reason=reason)
+                self.emit(trace_events.Left, role=before.role.value, reason=reason)
             if now.role is Role.LOOKING:
-                self.emit(kinds.Looking)
+                self.emit(trace_events.Looking)
             elif now.role is not Role.DOWN:
                 leader = me.leader if me.leader is not None else me.sid
-                self.emit(kinds.RoleTaken, role=now.role.value, leader=leader)
+                self.emit(trace_events.RoleTaken, role=now.role.value, leader=leader)
         if before.current_epoch != now.current_epoch:
-            self.emit(kinds.EpochSet, epoch=Hex(now.current_epoch))
+            self.emit(trace_events.EpochSet, epoch=Hex(now.current_epoch))
         if before.phase is not now.phase and me.role not in (Role.LOOKING, Role.DOWN):
-            self.emit(kinds.PhaseEntered, phase=now.phase.value, role=now.role.value)
+            self.emit(trace_events.PhaseEntered, phase=now.phase.value, role=now.role.value)
         if now.role is Role.LOOKING and now.proposal is not None:
             if before.proposal is None or before.role is not Role.LOOKING:
-                self.emit(kinds.ElectionBegan, zxid=zxid_to_hex(me.tree.zxid))
+                self.emit(trace_events.ElectionBegan, zxid=zxid_to_hex(me.tree.zxid))
             if (before.round, before.proposal) != (now.round, now.proposal):
                 self.trace_own_vote(me)
 
     def _trace_configuration_changes(self, me: Server) -> None:
-        """Record the configurations that a server goes by, where they are new."""
+        """Trace the active configurations if they changed, and the election restart that a new membership causes."""
         before, self._configurations = self._configurations, me.configurations
         if before == self._configurations:
             return
-        for each in self._configurations:
-            if each.version != ZERO_ZXID:
-                self.emit(kinds.Configured, **encode_configuration(each, committed=each is me.configuration))
+        for configuration in self._configurations:
+            if configuration.version != ZERO_ZXID:
+                self.emit(
+                    trace_events.Configured,
+                    **encode_configuration(configuration, committed=configuration is me.configuration),
+                )
         if before and before[0].differs_from(me.configuration) and self._last_state:
-            self.emit(kinds.ElectionRestarted)
+            self.emit(trace_events.ElectionRestarted)
             self._last_state = self._last_state._replace(proposal=None)
 
     def trace_own_vote(self, me: Server) -> None:
-        """Record a vote of the server itself, which it is told like everybody."""
+        """Trace a voter's own vote as a received notification, since ZooKeeper also sends each vote to itself."""
         if me.sid in me.voters:
             self.on_notification(me, me.sid, make_notification(me))
 
-    def on_notification(self, me: Server, sender: int, n: Notification) -> None:
-        """A notification has come."""
-        nobody = n.vote == NULL_VOTE
+    def on_notification(self, me: Server, sender: int, notification: Notification) -> None:
+        """Trace a notification received from ``sender``."""
+        is_abstention = notification.vote == NULL_VOTE
         self.emit(
-            kinds.Notified,
+            trace_events.Notified,
             sender=sender,
-            state=n.role.value,
-            leader=int(UNSET) if nobody else n.vote.leader,
-            zxid=UNSET if nobody else zxid_to_hex(n.vote.zxid),
-            epoch=UNSET if nobody else Hex(n.vote.epoch % 2**64),
-            round=Hex(n.round % 2**64),
-            version=(zxid_to_hex(n.configuration.version) or None) if n.configuration else None,
+            state=notification.role.value,
+            leader=int(UNSET) if is_abstention else notification.vote.leader,
+            zxid=UNSET if is_abstention else zxid_to_hex(notification.vote.zxid),
+            epoch=UNSET if is_abstention else Hex(notification.vote.epoch % 2**64),
+            round=Hex(notification.round % 2**64),
+            version=(zxid_to_hex(notification.configuration.version) or None)
+            if notification.configuration
+            else None,
             my_state=me.role.value,
         )
 
-    def on_model_event(self, me: Server, what: said.Event) -> None:
-        """Record an event of the model's functions."""
-        self.trace_state_changes(
-            me
-        )  # a leader that is a quorum alone begins to lead and activates its epoch in one step
-        match what:
-            case said.EpochEstablished(_, epoch, _):
+    def on_model_event(self, me: Server, event: model_events.Event) -> None:
+        """Trace an epoch activation, proposal or commit reported by the model's handlers."""
+        # A leader that is a quorum by itself takes its role and activates its epoch in a single step.
+        self.trace_state_changes(me)
+        match event:
+            case model_events.EpochEstablished(_, epoch, _):
                 self.emit(
-                    kinds.Activated, epoch=Hex(epoch), supporters=tuple(sorted(me.supporting | {me.sid}))
+                    trace_events.Activated,
+                    epoch=Hex(epoch),
+                    supporters=tuple(sorted(me.supporting | {me.sid})),
                 )
-            case said.TxnProposed(_, txn):
+            case model_events.TxnProposed(_, txn):
                 self.emit(
-                    kinds.Proposed, zxid=zxid_to_hex(txn.zxid), body=Hex(fingerprint_txn(encode_entry(txn)))
+                    trace_events.Proposed,
+                    zxid=zxid_to_hex(txn.zxid),
+                    body=Hex(fingerprint_txn(encode_entry(txn))),
                 )
-            case said.TxnCommitted():
-                self.emit(kinds.Committed, zxid=zxid_to_hex(me.last_committed))
-            case said.EpochLed() | said.ConfigurationActivated():
+            case model_events.TxnCommitted():
+                self.emit(trace_events.Committed, zxid=zxid_to_hex(me.last_committed))
+            case model_events.EpochLed() | model_events.ConfigurationActivated():
                 pass
 
     def on_packet_sent(self, me: Server, to: int, packet: messages.Packet) -> None:
-        """Record a packet that is about to go out: a leader's decision about a learner shows in it."""
+        """Trace the leader's synchronization decision if ``packet`` is DIFF, TRUNC or SNAP."""
         match packet:
             case messages.Diff(zxid):
                 self._trace_sync_decision(me, to, "diff", zxid)
@@ -161,11 +176,12 @@ class Tracer:
             case messages.Snap(tree):
                 self._trace_sync_decision(me, to, "snap", tree.zxid)
 
-    def _trace_sync_decision(self, me: Server, learner: int, mode: kinds.ModeName, zxid: Zxid) -> None:
+    def _trace_sync_decision(self, me: Server, learner: int, mode: trace_events.ModeName, zxid: Zxid) -> None:
+        """Trace the inputs and the outcome of choosing DIFF, TRUNC or SNAP, as ``LearnerHandler.syncFollower`` logs."""
         window, reported = me.committed_log.value, me.handlers[learner].reported
         from_disk = mode != "snap" and reported < (window[0].zxid if window else me.tree.zxid)
         self.emit(
-            kinds.SyncInputs,
+            trace_events.SyncInputs,
             learner=learner,
             max_committed=zxid_to_hex(window[-1].zxid) if window else Hex(0),
             min_committed=zxid_to_hex(window[0].zxid) if window else Hex(0),
@@ -173,7 +189,7 @@ class Tracer:
             peer_last=zxid_to_hex(reported),
         )
         self.emit(
-            kinds.SyncSent,
+            trace_events.SyncSent,
             learner=learner,
             mode=mode,
             zxid=zxid_to_hex(zxid),
@@ -181,32 +197,34 @@ class Tracer:
         )
 
     def on_packet_received(self, me: Server, sender: int, packet: messages.Packet) -> None:
-        """A packet has come and is about to be handled."""
+        """Trace an ACK or a synchronization packet before it is handled."""
         match packet:
             case messages.Ack(zxid):
                 if zxid.counter and me.is_leading:
-                    self.emit(kinds.Counted, zxid=zxid_to_hex(zxid), sender=sender)
+                    self.emit(trace_events.Counted, zxid=zxid_to_hex(zxid), sender=sender)
             case messages.Diff(zxid):
-                self.emit(kinds.SyncReceived, mode="diff", zxid=zxid_to_hex(zxid))
+                self.emit(trace_events.SyncReceived, mode="diff", zxid=zxid_to_hex(zxid))
             case messages.Trunc(zxid):
-                self.emit(kinds.SyncReceived, mode="trunc", zxid=zxid_to_hex(zxid))
+                self.emit(trace_events.SyncReceived, mode="trunc", zxid=zxid_to_hex(zxid))
             case messages.Snap(tree):
-                self.emit(kinds.SyncReceived, mode="snap", zxid=zxid_to_hex(tree.zxid))
+                self.emit(trace_events.SyncReceived, mode="snap", zxid=zxid_to_hex(tree.zxid))
             case messages.NewLeader(epoch):
-                self.emit(kinds.NewleaderReceived, epoch=Hex(epoch))
+                self.emit(trace_events.NewleaderReceived, epoch=Hex(epoch))
             case messages.UpToDate():
-                self.emit(kinds.UptodateReceived)
+                self.emit(trace_events.UptodateReceived)
 
-    def on_assertion_failed(self, check: str) -> None:
-        """A check of the model fails in a server that is meant to have bugs."""
-        self.emit(kinds.Alarm, what="failed check", text=check)
+    def on_assertion_failed(self, assertion_name: str) -> None:
+        """Trace a model assertion that failed in a server with emulated bugs."""
+        self.emit(trace_events.Alarm, what="failed check", text=assertion_name)
 
     def on_txn_applied(self, me: Server, txn: Txn) -> None:
-        """The commit thread has applied a transaction; a learner was told to."""
+        """Trace an applied transaction and, on a learner, its commit."""
         if me.is_learner:
-            self.emit(kinds.Committed, zxid=zxid_to_hex(txn.zxid))
-        self.emit(kinds.Applied, zxid=zxid_to_hex(txn.zxid))
+            self.emit(trace_events.Committed, zxid=zxid_to_hex(txn.zxid))
+        self.emit(trace_events.Applied, zxid=zxid_to_hex(txn.zxid))
 
     def on_txn_logged(self, txn: Txn) -> None:
-        """A transaction is called on disk."""
-        self.emit(kinds.Logged, zxid=zxid_to_hex(txn.zxid), body=Hex(fingerprint_txn(encode_entry(txn))))
+        """Trace that the model has appended ``txn`` to its on-disk history."""
+        self.emit(
+            trace_events.Logged, zxid=zxid_to_hex(txn.zxid), body=Hex(fingerprint_txn(encode_entry(txn)))
+        )

@@ -1,4 +1,8 @@
-"""Connections between servers: votes on the election port, packets on the quorum port, and both as bytes.
+"""Server-to-server connections, and conversion between the model's messages and ZooKeeper's wire formats.
 
-Messages of the model go in and come out; timing and meaning are the business of `zabcheck.implementation.quorum`.
+`election_channel` and `notifications` cover the election port; `quorum_connection` and `quorum_messages` cover the
+quorum port. `zabcheck.implementation.quorum` decides when to send messages and how to handle them.
+
+May import `zabcheck.implementation.disk`, `zabcheck.implementation.replication`, `zabcheck.checker`,
+`zabcheck.formats` and `zabcheck.model`.
 """

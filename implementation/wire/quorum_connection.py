@@ -1,7 +1,7 @@
-"""One connection between a leader and a learner: packets come in one after another, bytes go out.
+"""A connection between a leader and a learner, with flow control in both directions.
 
-Packets wait here until the server takes them. It may leave one where it is, because it cannot handle it yet (a leader
-waits for a quorum): then no more is read than fits.
+Received packets stay queued until the server can handle them; for example, a leader may first need a quorum.
+Reading pauses while the queue is full.
 """
 
 from __future__ import annotations
@@ -20,58 +20,59 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 CHUNK_SIZE = 1 << 18
+# Reading pauses above this number and resumes at half of it.
 MAX_QUEUED_PACKETS = 1000
-"""Packets that may wait; with more, nothing is read."""
+# Approximate number of bytes streamed before yielding to the event loop.
 STREAM_BATCH_BYTES = 1 << 16
-"""Bytes of a stream, about, for which everything else waits."""
+# The connection is aborted if the receiver falls further behind than this.
 MAX_UNSENT_BYTES = 1 << 28
-"""Bytes that may wait to be sent; a receiver that is slower is given up."""
 
 
-def take_batch(pieces: Iterator[bytes]) -> Iterator[bytes]:
-    """The next pieces, until there are enough for once."""
+def take_batch(chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """Yield chunks from ``chunks`` until they total at least `STREAM_BATCH_BYTES` or run out."""
     size = 0
-    while size < STREAM_BATCH_BYTES and (piece := next(pieces, None)) is not None:
-        size += len(piece)
-        yield piece
+    while size < STREAM_BATCH_BYTES and (chunk := next(chunks, None)) is not None:
+        size += len(chunk)
+        yield chunk
 
 
 class QuorumConnection:
-    """A connection that is open, until its end has come or it was closed."""
+    """One quorum connection: a queue of decoded incoming ``packets``, and ordered sends of bytes and streams."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.packets: deque[QuorumPacket] = deque()
         self.has_ended = False
         self.end_reason = ""
-        """the reason of its end"""
+        # Monotonic time of the last bytes received or streamed out.
         self.last_activity = time.monotonic()
-        """the moment of the last bytes"""
         self._reader = reader
         self._writer = writer
         self._has_room = asyncio.Event()
         self._read_task: asyncio.Task[None] | None = None
         self._stream_task: asyncio.Task[None] | None = None
+        # Streams, and the data that must be sent after them.
         self._send_queue: deque[bytes | Iterator[bytes]] = deque()
+        # Size of the plain data in _send_queue.
         self._queued_bytes = 0
-        """bytes that wait behind a stream"""
 
-    def start_reading(self, arrived: Callable[[QuorumConnection], None]) -> None:
-        """Begin to read; ``arrived`` is called when there is a packet, or the end."""
-        self._read_task = asyncio.create_task(self._read_packets(arrived))
+    def start_reading(self, on_readable: Callable[[QuorumConnection], None]) -> None:
+        """Start the reader task, which calls ``on_readable`` when packets arrive or the connection ends."""
+        self._read_task = asyncio.create_task(self._read_packets(on_readable))
 
-    async def _read_packets(self, arrived: Callable[[QuorumConnection], None]) -> None:
-        stream = QuorumDecoder(keep_payloads=True)
+    async def _read_packets(self, on_readable: Callable[[QuorumConnection], None]) -> None:
+        """Decode packets into the queue until the connection ends, then record the reason."""
+        decoder = QuorumDecoder(keep_payloads=True)
         try:
             while data := await self._reader.read(CHUNK_SIZE):
                 self.last_activity = time.monotonic()
                 try:
-                    found = stream.feed(data)
+                    packets = decoder.feed(data)
                 except DecodeError:
-                    self.packets.extend(stream.take_decoded())
+                    self.packets.extend(decoder.take_decoded())
                     raise
-                if found:
-                    self.packets.extend(found)
-                    arrived(self)
+                if packets:
+                    self.packets.extend(packets)
+                    on_readable(self)
                 if len(self.packets) > MAX_QUEUED_PACKETS:
                     self._has_room.clear()
                     await self._has_room.wait()
@@ -79,16 +80,16 @@ class QuorumConnection:
         except (OSError, DecodeError) as error:
             self.end_reason = str(error) or type(error).__name__
         self.has_ended = True
-        arrived(self)
+        on_readable(self)
 
     def pop_packet(self) -> None:
-        """Remove the packet that is next."""
+        """Remove the first queued packet, and resume reading once the queue has room."""
         self.packets.popleft()
         if len(self.packets) <= MAX_QUEUED_PACKETS // 2:
             self._has_room.set()
 
     def send(self, data: bytes) -> None:
-        """Send some bytes, behind all that is streamed."""
+        """Send ``data`` after any queued streams; abort the connection if the backlog exceeds `MAX_UNSENT_BYTES`."""
         if self._writer.is_closing():
             return
         if self._writer.transport.get_write_buffer_size() + self._queued_bytes > MAX_UNSENT_BYTES:
@@ -99,14 +100,14 @@ class QuorumConnection:
             self._send_queue.append(data)
             self._queued_bytes += len(data)
 
-    def send_stream(self, pieces: Iterator[bytes]) -> None:
-        """Send what is too large for the memory, as fast as the other side reads it."""
-        self._send_queue.append(pieces)
+    def send_stream(self, chunks: Iterator[bytes]) -> None:
+        """Send a large payload lazily, at the pace of the receiver, so that it need not fit in memory."""
+        self._send_queue.append(chunks)
         if self._stream_task is None:
             self._stream_task = asyncio.create_task(self._drain_send_queue())
 
     async def _drain_send_queue(self) -> None:
-        """Send what waits; a source that fails ends the connection, as there is no going back."""
+        """Send the queued streams and data in order. A stream that fails midway aborts the connection."""
         try:
             while self._send_queue:
                 part = self._send_queue.popleft()
@@ -124,7 +125,7 @@ class QuorumConnection:
         self._stream_task = None
 
     def close(self) -> None:
-        """End it, after what was sent."""
+        """Close the connection once buffered writes are sent. Unhandled packets and unfinished streams are dropped."""
         self.has_ended = True
         self.packets.clear()
         for task in (self._read_task, self._stream_task):

@@ -1,7 +1,7 @@
-"""Messages between a leader and a learner, as the packets that carry them (`zabcheck.formats.wire.quorum_packets`).
+"""Converts between leader-learner messages and the `QuorumPacket` records that carry them.
 
-Most are packets of the model. The rest is not about agreement: heartbeats, requests that a learner hands on, sessions
-that move, the end of a ``sync``.
+Most messages are the model's. The *auxiliary* messages defined here play no part in consensus: pings, session
+revalidation and ``sync`` responses. Forwarded client requests are auxiliary too.
 """
 
 from __future__ import annotations
@@ -23,32 +23,36 @@ from zabcheck.model.zookeeper.state.log import Log, Stored
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
+# As in Learner.registerWithLeader.
 PROTOCOL_VERSION = 0x10000
-"""The version of the protocol that both sides speak (``Learner.registerWithLeader``)."""
+# Sent in ACKEPOCH by a learner that had already accepted the new epoch. The leader does not count such an ACK.
 EPOCH_ALREADY_ACCEPTED = -1
-"""The number in ACKEPOCH of a learner that had accepted the epoch before, so that it is no answer."""
 NO_ZXID = -1
 
 _INT = struct.Struct(">i")
 _LONG = struct.Struct(">q")
+# Session id, cxid, opcode.
 _REQUEST = struct.Struct(">qii")
+# Session id, timeout.
 _SESSION = struct.Struct(">qi")
+# Session id, validity.
 _REVALIDATE_RESPONSE = struct.Struct(">q?")
+# Server id, protocol version, configuration version.
 _LEARNER_INFO = struct.Struct(">qiq")
 
 
 @dataclass(frozen=True)
 class Ping:
-    """A heartbeat; the answer of a learner names the sessions that were active, with their time-outs."""
+    """A leader's heartbeat, or a learner's reply with the (id, timeout) of each recently active session."""
 
     zxid: Zxid = ZERO_ZXID
+    # None from the leader. A reply must have a list, even an empty one, or Apache's leader rejects it.
     sessions: tuple[tuple[int, int], ...] | None = None
-    """``None`` in the question; a leader of ZooKeeper takes nothing but a list for an answer"""
 
 
 @dataclass(frozen=True)
 class RevalidateRequest:
-    """A learner's question whether the session of a client that came to it is alive."""
+    """A learner's REVALIDATE, which asks whether the session of a reconnecting client is alive."""
 
     session: int
     timeout: int
@@ -56,22 +60,22 @@ class RevalidateRequest:
 
 @dataclass(frozen=True)
 class RevalidateResponse:
-    """A leader's answer to `Revalidate`."""
+    """The leader's REVALIDATE, which tells a learner whether a session is alive."""
 
     session: int
     valid: bool
+    # The leader's last proposed zxid, which an observer cannot otherwise know. Apache's leaders do not send it.
     last_proposed: int = NO_ZXID
-    """the zxid of the last proposal, which an observer does not know; ZooKeeper's leaders do not tell it"""
 
 
 @dataclass(frozen=True)
 class SyncResponse:
-    """A leader's answer to a client's ``sync``: all that was proposed before it was committed (SYNC)."""
+    """The leader's SYNC: all transactions proposed before the client's ``sync`` have been committed."""
 
 
 @dataclass(frozen=True)
 class LearnerInfo:
-    """The first packet of a learner: FOLLOWERINFO or OBSERVERINFO, with its number."""
+    """A learner's first packet (FOLLOWERINFO or OBSERVERINFO), with its server id."""
 
     sid: int
     observer: bool
@@ -80,54 +84,65 @@ class LearnerInfo:
 
 @dataclass(frozen=True)
 class ReceivedSnapshot(Stored):
-    """A tree as SNAP brought it: which transactions are in it is not known, only the last zxid, and the bytes."""
+    """The tree received in a SNAP: a serialized ``body`` and its last zxid, but no individual transactions."""
 
     body: bytes = b""
 
 
 ModelPacket = messages.Packet
-"""the packets that the model's functions handle"""
 QuorumMessage = (
     messages.Packet | Ping | RevalidateRequest | RevalidateResponse | SyncResponse | LearnerInfo | Request
 )
 
 
-def encode_message(what: QuorumMessage, *, sid: int = 0, observer: bool = False, config: str = "") -> bytes:
-    """A packet of the model or of ours as bytes; ``sid`` and ``config`` are those of the sender.
+def encode_message(
+    message: QuorumMessage, *, sid: int = 0, observer: bool = False, config: str = ""
+) -> bytes:
+    """Encode a message as a quorum packet. ``sid``, ``observer`` and ``config`` describe the sender.
 
-    SNAP is only its head: the database follows (`zabcheck.formats.wire.quorum_packets.signed`).
+    For SNAP, only the packet itself is encoded; the caller must send the snapshot and signature after it.
     """
-    return encode_packet(_to_packet(what, sid=sid, observer=observer, config=config))
+    return encode_packet(_to_packet(message, sid=sid, observer=observer, config=config))
 
 
 def encode_log_records(records: Iterable[tuple[int, bytes]]) -> Iterator[bytes]:
-    """Records of the log as a learner is sent them: a COMMIT behind each PROPOSAL, but for the last."""
+    """Yield a PROPOSAL and a COMMIT for each (zxid, payload) record, except for the last COMMIT.
+
+    The model sends that COMMIT itself, for the placeholder transaction that stands for the records.
+    """
     commit = b""
-    for at, payload in records:
-        yield commit + encode_packet(QuorumPacket("PROPOSAL", at, payload))
-        commit = encode_packet(QuorumPacket("COMMIT", at))
+    for record_zxid, payload in records:
+        yield commit + encode_packet(QuorumPacket("PROPOSAL", record_zxid, payload))
+        commit = encode_packet(QuorumPacket("COMMIT", record_zxid))
 
 
-def _to_packet(what: QuorumMessage, *, sid: int, observer: bool, config: str) -> QuorumPacket:
-    match what:  # the most frequent first, each behind its form for a change of the ensemble
-        case messages.Commit(at, designated=int(leader)):
-            return QuorumPacket("COMMITANDACTIVATE", pack_zxid(at), _LONG.pack(leader))
-        case messages.Commit(at) | messages.Ack(at) | messages.Diff(at) | messages.Trunc(at):
-            return QuorumPacket(type(what).__name__.upper(), pack_zxid(at))
+def _to_packet(message: QuorumMessage, *, sid: int, observer: bool, config: str) -> QuorumPacket:
+    match message:  # most frequent first; each reconfig form must precede its general form
+        case messages.Commit(packet_zxid, designated=int(leader)):
+            return QuorumPacket("COMMITANDACTIVATE", pack_zxid(packet_zxid), _LONG.pack(leader))
+        case (
+            messages.Commit(packet_zxid)
+            | messages.Ack(packet_zxid)
+            | messages.Diff(packet_zxid)
+            | messages.Trunc(packet_zxid)
+        ):
+            return QuorumPacket(type(message).__name__.upper(), pack_zxid(packet_zxid))
         case messages.Inform(txn, designated=int(leader)):
             return QuorumPacket(
                 "INFORMANDACTIVATE", pack_zxid(txn.zxid), _LONG.pack(leader) + entries.encode_entry(txn)
             )
         case messages.Proposal(txn) | messages.Inform(txn):
-            return QuorumPacket(type(what).__name__.upper(), pack_zxid(txn.zxid), entries.encode_entry(txn))
-        case Request(session, cxid, kind, body, auth):
-            return QuorumPacket("REQUEST", NO_ZXID, _REQUEST.pack(session, cxid, kind) + body, tuple(auth))
+            return QuorumPacket(
+                type(message).__name__.upper(), pack_zxid(txn.zxid), entries.encode_entry(txn)
+            )
+        case Request(session, cxid, opcode, body, auth):
+            return QuorumPacket("REQUEST", NO_ZXID, _REQUEST.pack(session, cxid, opcode) + body, tuple(auth))
         case messages.FollowerInfo(epoch):
             name = "OBSERVERINFO" if observer else "FOLLOWERINFO"
             return QuorumPacket(
                 name,
                 epoch << 32,
-                _LEARNER_INFO.pack(sid, PROTOCOL_VERSION, pack_zxid(what.version or ZERO_ZXID)),
+                _LEARNER_INFO.pack(sid, PROTOCOL_VERSION, pack_zxid(message.version or ZERO_ZXID)),
             )
         case messages.LeaderInfo(epoch):
             return QuorumPacket("LEADERINFO", epoch << 32, _INT.pack(PROTOCOL_VERSION))
@@ -138,46 +153,48 @@ def _to_packet(what: QuorumMessage, *, sid: int, observer: bool, config: str) ->
         case messages.Snap(tree):
             return QuorumPacket("SNAP", pack_zxid(tree.zxid))
         case messages.NewLeader(epoch):
-            text = config_string.encode_configuration(what.configuration) if what.configuration else config
+            text = (
+                config_string.encode_configuration(message.configuration) if message.configuration else config
+            )
             return QuorumPacket("NEWLEADER", epoch << 32, text.encode())
         case messages.UpToDate():
             return QuorumPacket("UPTODATE", NO_ZXID)
-        case Ping(at, sessions):
-            data = None if sessions is None else b"".join(_SESSION.pack(*each) for each in sessions)
-            return QuorumPacket("PING", pack_zxid(at), data)
+        case Ping(packet_zxid, sessions):
+            data = None if sessions is None else b"".join(_SESSION.pack(*entry) for entry in sessions)
+            return QuorumPacket("PING", pack_zxid(packet_zxid), data)
         case RevalidateRequest(session, timeout):
             return QuorumPacket("REVALIDATE", NO_ZXID, _SESSION.pack(session, timeout))
-        case RevalidateResponse(session, valid, latest):
-            return QuorumPacket("REVALIDATE", latest, _REVALIDATE_RESPONSE.pack(session, valid))
+        case RevalidateResponse(session, valid, last_proposed):
+            return QuorumPacket("REVALIDATE", last_proposed, _REVALIDATE_RESPONSE.pack(session, valid))
         case SyncResponse():
             return QuorumPacket("SYNC", 0)
-    raise TypeError(what)
+    raise TypeError(message)
 
 
 def _reject_short_data(
-    reader: Callable[[QuorumPacket, bytes], QuorumMessage],
+    decode: Callable[[QuorumPacket, bytes], QuorumMessage],
 ) -> Callable[[QuorumPacket], QuorumMessage]:
-    """A reader of packets that refuses one whose data is too short."""
+    """Adapt a decoder to take only the packet, and to raise `DecodeError` if the packet's data is too short."""
 
-    def read(packet: QuorumPacket) -> QuorumMessage:
+    def decode_checked(packet: QuorumPacket) -> QuorumMessage:
         data = packet.data or b""
         try:
-            return reader(packet, data)
+            return decode(packet, data)
         except struct.error:
             raise DecodeError(f"{packet.type} with {len(data)} bytes of data") from None
 
-    return read
+    return decode_checked
 
 
 @_reject_short_data
 def decode_from_learner(packet: QuorumPacket, data: bytes) -> QuorumMessage:
-    """The message in a packet that a learner sent to a leader."""
+    """Decode a packet sent by a learner; raise `DecodeError` if it is malformed or of a type that only leaders send."""
     match packet.type:
         case "ACK":
             return messages.Ack(unpack_zxid(packet.zxid))
         case "REQUEST":
-            session, cxid, kind = _REQUEST.unpack_from(data)
-            return Request(session, cxid, kind, data[_REQUEST.size :], packet.identities)
+            session, cxid, opcode = _REQUEST.unpack_from(data)
+            return Request(session, cxid, opcode, data[_REQUEST.size :], packet.identities)
         case "FOLLOWERINFO" | "OBSERVERINFO":
             (sid,) = _LONG.unpack_from(data)
             return LearnerInfo(sid, packet.type == "OBSERVERINFO", messages.FollowerInfo(packet.zxid >> 32))
@@ -187,8 +204,8 @@ def decode_from_learner(packet: QuorumPacket, data: bytes) -> QuorumMessage:
                 None if epoch == EPOCH_ALREADY_ACCEPTED else epoch, unpack_zxid(packet.zxid)
             )
         case "PING":
-            whole = len(data) - len(data) % _SESSION.size
-            return Ping(unpack_zxid(packet.zxid), tuple(_SESSION.iter_unpack(data[:whole])))
+            usable_size = len(data) - len(data) % _SESSION.size
+            return Ping(unpack_zxid(packet.zxid), tuple(_SESSION.iter_unpack(data[:usable_size])))
         case "REVALIDATE":
             return RevalidateRequest(*_SESSION.unpack_from(data))
     raise DecodeError(f"a learner does not send {packet.type}")
@@ -196,57 +213,67 @@ def decode_from_learner(packet: QuorumPacket, data: bytes) -> QuorumMessage:
 
 @_reject_short_data
 def decode_from_leader(packet: QuorumPacket, data: bytes) -> QuorumMessage:
-    """The message in a packet that a leader sent to a learner."""
-    at = unpack_zxid(packet.zxid)
+    """Decode a packet sent by a leader; raise `DecodeError` if it is malformed or of a type that only learners send."""
+    packet_zxid = unpack_zxid(packet.zxid)
     match packet.type:
         case "PROPOSAL":
             return messages.Proposal(_check_zxid_matches(packet, entries.decode_entry(data)))
         case "COMMIT":
-            return messages.Commit(at)
+            return messages.Commit(packet_zxid)
         case "LEADERINFO":
-            return messages.LeaderInfo(at.epoch)
+            return messages.LeaderInfo(packet_zxid.epoch)
         case "DIFF":
-            return messages.Diff(at)
+            return messages.Diff(packet_zxid)
         case "TRUNC":
-            return messages.Trunc(at)
+            return messages.Trunc(packet_zxid)
         case "SNAP":
-            return messages.Snap(ReceivedSnapshot(Log(last=Txn(at, None)), at, body=packet.database))
+            return messages.Snap(
+                ReceivedSnapshot(Log(last=Txn(packet_zxid, None)), packet_zxid, body=packet.database)
+            )
         case "INFORM":
             return messages.Inform(_check_zxid_matches(packet, entries.decode_entry(data)))
         case "COMMITANDACTIVATE":
-            return messages.Commit(at, designated=_LONG.unpack_from(data)[0])
+            return messages.Commit(packet_zxid, designated=_LONG.unpack_from(data)[0])
         case "INFORMANDACTIVATE":
             (leader,) = _LONG.unpack_from(data)
             return messages.Inform(
                 _check_zxid_matches(packet, entries.decode_entry(data[_LONG.size :])), designated=leader
             )
         case "NEWLEADER":
-            return messages.NewLeader(at.epoch)
+            return messages.NewLeader(packet_zxid.epoch)
         case "UPTODATE":
             return messages.UpToDate()
         case "PING":
-            return Ping(at)
+            return Ping(packet_zxid)
         case "SYNC":
             return SyncResponse()
         case "REVALIDATE":
-            latest = NO_ZXID if packet.zxid == NO_ZXID % 2**64 else packet.zxid
+            last_proposed = NO_ZXID if packet.zxid == NO_ZXID % 2**64 else packet.zxid
             session, valid = _REVALIDATE_RESPONSE.unpack_from(data)
-            return RevalidateResponse(session, valid, latest)
+            return RevalidateResponse(session, valid, last_proposed)
     raise DecodeError(f"a leader does not send {packet.type}")
 
 
-def add_reconfig_fields(what: QuorumMessage, packet: QuorumPacket) -> QuorumMessage:
-    """A message with the part of its packet that only a server reads whose ensemble can change."""
+def add_reconfig_fields(message: QuorumMessage, packet: QuorumPacket) -> QuorumMessage:
+    """Return ``message`` with the fields of ``packet`` that are decoded only if reconfiguration is enabled.
+
+    These are the configuration in NEWLEADER, and the configuration version and peer type in `LearnerInfo`.
+    """
     data = packet.data or b""
-    if isinstance(what, messages.NewLeader) and data:
-        return replace(what, configuration=config_string.decode_configuration(data.decode(errors="replace")))
-    if isinstance(what, LearnerInfo):
+    if isinstance(message, messages.NewLeader) and data:
+        return replace(
+            message, configuration=config_string.decode_configuration(data.decode(errors="replace"))
+        )
+    if isinstance(message, LearnerInfo):
         version = _LEARNER_INFO.unpack_from(data)[2] if len(data) >= _LEARNER_INFO.size else 0
-        return replace(what, info=replace(what.info, version=unpack_zxid(version), observes=what.observer))
-    return what
+        return replace(
+            message, info=replace(message.info, version=unpack_zxid(version), observes=message.observer)
+        )
+    return message
 
 
 def _check_zxid_matches(packet: QuorumPacket, txn: Txn) -> Txn:
+    """Return ``txn``; raise `DecodeError` if its zxid differs from that of the enclosing packet."""
     if pack_zxid(txn.zxid) != packet.zxid:
         raise DecodeError(
             f"{packet.type} {packet.zxid:#x} has the transaction {pack_zxid(txn.zxid):#x} in it"

@@ -1,6 +1,11 @@
-"""ZooKeeper's formats, each in one file that reads and writes it: what is on its disks, its wires and in ``zoo.cfg``.
+"""Codecs for ZooKeeper's file, wire and configuration formats.
 
-A format knows no event of a recording and no server, so the validator and the server cannot differ in what some bytes
-mean. Bytes are evidence: they may be torn, cut off or damaged. What cannot be read is an `errors.UnreadableError` with
-file and offset, or an `incremental.DecodeError` in a stream.
+Each format is read and written by one module, which the validator and the reference server share, so they cannot
+interpret the same bytes differently. Encodings used both on disk and on the wire (jute, transactions, zxids) are at
+the top level.
+
+Input is untrusted and may be torn, truncated or corrupt. File readers raise `errors.UnreadableError` with the file
+name and offset; stream decoders raise `streams.incremental.DecodeError`.
+
+May import `zabcheck.model`, `zabcheck.checker` and cramjam, but neither trace events nor the server.
 """

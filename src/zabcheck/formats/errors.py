@@ -1,4 +1,4 @@
-"""The error of a reader whose input cannot be read."""
+"""The error raised by the file readers."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from zabcheck.checker import UsageError
 
 
 class UnreadableError(UsageError):
-    """A file is damaged, or is not what it seems; says where and why, in one line."""
+    """A file is corrupt or not in the expected format. The one-line message gives the location and the reason."""
 
-    def __init__(self, file: str, where: int | str | None, why: str) -> None:
-        place = f" at byte {where}" if isinstance(where, int) else f", {where}" if where else ""
-        super().__init__(f"{file}{place}: {why}")
+    def __init__(self, file: str, location: int | str | None, reason: str) -> None:
+        suffix = f" at byte {location}" if isinstance(location, int) else f", {location}" if location else ""
+        super().__init__(f"{file}{suffix}: {reason}")

@@ -1,11 +1,11 @@
-"""Texts as Java takes them apart: numbers (``Long.parseLong``, ``Integer.parseInt``) and ``String.split``."""
+"""Python equivalents of Java's ``Long.parseLong``, ``Integer.parseInt`` and ``String.split``."""
 
 from __future__ import annotations
 
 import re
 
+# Java accepts any Unicode decimal digit that fits in one UTF-16 char.
 _DIGIT = r"[^\D\U00010000-\U0010ffff]"
-"""A digit of any script that has one ``char`` for it."""
 
 _NUMBER_PATTERNS = {
     10: re.compile(rf"[+-]?{_DIGIT}{{1,4000}}"),
@@ -14,7 +14,7 @@ _NUMBER_PATTERNS = {
 
 
 def parse_int(text: str, *, bits: int = 64, base: int = 10) -> int | None:
-    """The number in a text, or nothing where Java throws a ``NumberFormatException``: no blank is allowed."""
+    """Parse a signed integer; return ``None`` where Java throws ``NumberFormatException``, as for whitespace."""
     if not _NUMBER_PATTERNS[base].fullmatch(text):
         return None
     number = int(text, base)
@@ -22,7 +22,7 @@ def parse_int(text: str, *, bits: int = 64, base: int = 10) -> int | None:
 
 
 def split(text: str, separator: str) -> list[str]:
-    """The parts between separators without the empty ones at the end; an empty text is one part."""
+    """Split ``text`` and drop trailing empty parts, as Java does. An empty string yields one empty part."""
     parts = text.split(separator)
     while parts and not parts[-1] and text:
         parts.pop()

@@ -1,8 +1,8 @@
-"""The encoding of ZooKeeper's records, which it calls jute: numbers big-endian, lengths in front.
+"""Jute, ZooKeeper's record encoding: big-endian integers and length-prefixed buffers, strings and vectors.
 
-`Cursor` reads what the functions write. Nothing that is read is trusted: a length decides how much is looked for,
-never how much memory is taken. As ``BinaryInputArchive`` and ``BinaryOutputArchive`` have it, except that a negative
-length is refused in a vector too.
+`JuteReader` mirrors ``BinaryInputArchive``, except that it also rejects a vector length below -1. The ``encode_*``
+functions mirror ``BinaryOutputArchive``. Lengths in the input are untrusted: memory is allocated only for bytes
+that are actually present.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
     from typing import BinaryIO
 
+# Bytes read from a stream at a time.
 CHUNK_SIZE = 2**20
-"""Bytes that are read at once from a stream."""
 
+# Limit on a buffer, string or record, in bytes; well above the 1 MiB default of jute.maxbuffer.
 MAX_BUFFER_SIZE = 2**26
-"""Bytes of a buffer, text or record at most; ``jute.maxbuffer``, 1 MiB unless an operator sets it, is less."""
 
 _INTEGER = Struct(">i")
 _LONG = Struct(">q")
@@ -30,7 +30,7 @@ _LONG = Struct(">q")
 
 @dataclass(frozen=True, slots=True)
 class Acl:
-    """A permission (``org.apache.zookeeper.data.ACL``)."""
+    """One entry of an access control list (``org.apache.zookeeper.data.ACL``)."""
 
     permissions: int
     scheme: str
@@ -38,12 +38,13 @@ class Acl:
 
 
 class JuteReader:
-    """A place in bytes that moves forward as values are read; with a stream, what comes after them is read from it.
+    """A sequential reader of jute values from ``data``, continuing with ``stream`` if one is given.
 
-    ``start`` is where the bytes begin in the file called ``file``, for errors.
+    Malformed input raises `UnreadableError`. For error messages, ``file`` names the input and ``start`` is the file
+    offset of ``data``.
     """
 
-    __slots__ = ("at", "data", "file", "start", "stream", "sum")
+    __slots__ = ("_discarded_checksum", "data", "file", "position", "start", "stream")
 
     def __init__(
         self, file: str, data: bytes = b"", *, start: int = 0, stream: BinaryIO | None = None
@@ -52,102 +53,103 @@ class JuteReader:
         self.data = data
         self.start = start
         self.stream = stream
-        self.at = 0
-        self.sum = 1
+        self.position = 0
+        # Adler-32 of the bytes already discarded from `data`.
+        self._discarded_checksum = 1
 
     @property
     def offset(self) -> int:
-        """The offset of the next value in the file."""
-        return self.start + self.at
+        """The file offset of the next value."""
+        return self.start + self.position
 
-    def make_error(self, why: str, back: int = 0) -> UnreadableError:
-        """The error that says what is wrong here, or some bytes ``back``."""
-        return UnreadableError(self.file, self.offset - back, why)
+    def make_error(self, reason: str, back: int = 0) -> UnreadableError:
+        """Return an `UnreadableError` located ``back`` bytes before the current offset."""
+        return UnreadableError(self.file, self.offset - back, reason)
 
-    def fill(self, wanted: int) -> int:
-        """The number of bytes that remain; ``wanted`` or more may mean any number."""
-        while len(self.data) - self.at < wanted and self._refill(wanted):
+    def fill(self, min_size: int) -> int:
+        """Buffer at least ``min_size`` unread bytes, if the input has that many; return the number buffered."""
+        while len(self.data) - self.position < min_size and self._refill(min_size):
             pass
-        return len(self.data) - self.at
+        return len(self.data) - self.position
 
-    def _refill(self, wanted: int) -> bool:
-        """Get more from the stream; whether there was any."""
+    def _refill(self, min_size: int) -> bool:
+        """Discard consumed bytes and read more from the stream; return whether any were read."""
         if self.stream is None:
             return False
-        self.sum = adler32(memoryview(self.data)[: self.at], self.sum)
-        pieces = [self.data[self.at :]]
-        self.start += self.at
-        self.at = 0
-        have = len(pieces[0])
-        while have < wanted and (piece := self.stream.read(CHUNK_SIZE)):
-            pieces.append(piece)
-            have += len(piece)
-        more = have > len(pieces[0])
-        self.data = b"".join(pieces)
-        return more
+        self._discarded_checksum = adler32(memoryview(self.data)[: self.position], self._discarded_checksum)
+        chunks = [self.data[self.position :]]
+        self.start += self.position
+        self.position = 0
+        available = len(chunks[0])
+        while available < min_size and (chunk := self.stream.read(CHUNK_SIZE)):
+            chunks.append(chunk)
+            available += len(chunk)
+        has_grown = available > len(chunks[0])
+        self.data = b"".join(chunks)
+        return has_grown
 
     def compute_checksum(self) -> int:
-        """Adler-32 of all bytes from the beginning to here."""
-        return adler32(memoryview(self.data)[: self.at], self.sum)
+        """Return the Adler-32 checksum of all bytes consumed so far."""
+        return adler32(memoryview(self.data)[: self.position], self._discarded_checksum)
 
     def skip(self, length: int) -> int:
-        """Move over some bytes, and say where in `data` they are."""
-        if len(self.data) - self.at < length and (left := self.fill(length)) < length:
-            raise self.make_error(f"{length} bytes expected, but it ends after {left}")
-        at = self.at
-        self.at = at + length
-        return at
+        """Consume ``length`` bytes and return the index in `data` at which they start."""
+        if len(self.data) - self.position < length and (remaining := self.fill(length)) < length:
+            raise self.make_error(f"{length} bytes expected, but it ends after {remaining}")
+        index = self.position
+        self.position = index + length
+        return index
 
-    def unpack(self, form: Struct) -> tuple[Any, ...]:
-        """Numbers one after another."""
-        at = self.skip(form.size)
-        return form.unpack_from(self.data, at)
+    def unpack(self, layout: Struct) -> tuple[Any, ...]:
+        """Read and unpack one fixed-size struct."""
+        index = self.skip(layout.size)
+        return layout.unpack_from(self.data, index)
 
     def read_int(self) -> int:
-        """32 bits with a sign."""
-        at = self.skip(4)
-        number: int = _INTEGER.unpack_from(self.data, at)[0]
+        """Read a signed 32-bit integer."""
+        index = self.skip(4)
+        number: int = _INTEGER.unpack_from(self.data, index)[0]
         return number
 
     def read_long(self) -> int:
-        """64 bits with a sign."""
-        at = self.skip(8)
-        number: int = _LONG.unpack_from(self.data, at)[0]
+        """Read a signed 64-bit integer."""
+        index = self.skip(8)
+        number: int = _LONG.unpack_from(self.data, index)[0]
         return number
 
     def read_bool(self) -> bool:
-        """One byte; all but 0 is true."""
-        at = self.skip(1)
-        return self.data[at] != 0
+        """Read one byte; any non-zero value is true."""
+        index = self.skip(1)
+        return self.data[index] != 0
 
     def read_vector_length(self) -> int:
-        """The number of items in a vector that follows; 0 for null too."""
+        """Read the item count of a vector; a null vector has 0 items."""
         if (count := self.read_int()) < -1:
             raise self.make_error(f"a vector of {count} items", back=4)
         return max(count, 0)
 
     def read_buffer(self) -> bytes | None:
-        """Bytes with their length in front; -1 is null."""
-        data, begin = self.data, self.at + 4
-        if begin <= len(data):  # most are there whole, and looked at once
+        """Read a length-prefixed byte string; return ``None`` for null (length -1)."""
+        data, begin = self.data, self.position + 4
+        if begin <= len(data):  # fast path: the whole value is already buffered
             end = begin + _INTEGER.unpack_from(data, begin - 4)[0]
             if begin <= end <= min(len(data), begin + MAX_BUFFER_SIZE):
-                self.at = end
+                self.position = end
                 return data[begin:end]
         length = self.read_int()
         if length == -1:
             return None
         if not 0 <= length <= MAX_BUFFER_SIZE:
             raise self.make_error(f"a length of {length}", back=4)
-        at = self.skip(length)
-        return self.data[at : at + length]
+        index = self.skip(length)
+        return self.data[index : index + length]
 
     def read_string(self) -> str:
-        """A text in UTF-8; null is the empty one, and what is no UTF-8 is replaced as Java does it."""
+        """Read a UTF-8 string. Null reads as empty, and invalid bytes are replaced as in Java."""
         return (self.read_buffer() or b"").decode("utf-8", "replace")
 
     def read_acl(self) -> tuple[Acl, ...]:
-        """A vector of permissions."""
+        """Read a vector of ACL entries."""
         return tuple(
             Acl(self.read_int(), self.read_string(), self.read_string())
             for _ in range(self.read_vector_length())
@@ -155,42 +157,39 @@ class JuteReader:
 
 
 encode_int = _INTEGER.pack
-"""32 bits with a sign."""
 
 encode_long = _LONG.pack
-"""64 bits with a sign."""
 
+# The encoding of a null buffer, string or vector.
 NULL = encode_int(-1)
-"""A buffer, text or vector that is not there."""
 
 
-def encode_bool(value: bool) -> bytes:  # noqa: FBT001 - the value that is written
-    """One byte."""
+def encode_bool(value: bool) -> bytes:  # noqa: FBT001 - the value to encode
     return b"\1" if value else b"\0"
 
 
 def encode_buffer(value: bytes | None) -> bytes:
-    """Bytes with their length in front."""
+    """Encode a length-prefixed byte string; ``None`` encodes as null."""
     return NULL if value is None else encode_int(len(value)) + value
 
 
 def encode_string(value: str) -> bytes:
-    """A text in UTF-8; half of a surrogate pair is a question mark, as Java writes it."""
+    """Encode a string as UTF-8. A lone surrogate becomes a question mark, as in Java."""
     return encode_buffer(value.encode("utf-8", "replace"))
 
 
 def encode_vector(items: Collection[bytes]) -> bytes:
-    """Items that are encoded already."""
+    """Concatenate already encoded items and prefix their count."""
     return encode_int(len(items)) + b"".join(items)
 
 
 def encode_strings(values: Iterable[str]) -> bytes:
-    """A vector of texts."""
+    """Encode a vector of strings."""
     return encode_vector([encode_string(value) for value in values])
 
 
 def encode_acl(entries: Iterable[Acl]) -> bytes:
-    """A vector of permissions."""
+    """Encode a vector of ACL entries."""
     return encode_vector(
         [
             encode_int(entry.permissions) + encode_string(entry.scheme) + encode_string(entry.identity)

@@ -1,7 +1,7 @@
-"""Transactions as ZooKeeper writes them, in a record of its log and in a PROPOSAL alike: header, body, digest.
+"""The serialized form of a transaction (header, body, optional digest), as used in log records and PROPOSALs.
 
-``zookeeper.jute`` has the fields; which body goes with which type, and what older servers left out, is in
-``SerializeUtils.deserializeTxn``.
+``zookeeper.jute`` defines the fields. ``SerializeUtils.deserializeTxn`` defines the body of each type and the
+fields that older releases omit.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from zabcheck.formats.jute import JuteReader
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+# Session id, cxid, zxid, time in milliseconds, type.
 TXN_HEADER = Struct(">QiQqi")
-"""Session, cxid, zxid, time in milliseconds, type."""
 
+# Digest version, and the digest of the tree after the transaction.
 TXN_DIGEST = Struct(">iq")
-"""Version, and the digest of the tree as it will be."""
 
 TYPE_NAMES = {
     -11: "closeSession",
@@ -42,35 +42,34 @@ TYPE_NAMES = {
 }
 
 
-def get_type_name(kind: int) -> str:
-    """The name of a type of transaction in ``ZooDefs.OpCode``, or its number if it has none."""
-    return TYPE_NAMES.get(kind, str(kind))
+def get_type_name(txn_type: int) -> str:
+    """Return the ``ZooDefs.OpCode`` name of a transaction type, or its number as a string if it is unknown."""
+    return TYPE_NAMES.get(txn_type, str(txn_type))
 
 
 def fingerprint_bytes(payload: bytes) -> int:
-    """The number by which bytes are compared: their Adler-32, then their length."""
+    """Return a 64-bit fingerprint: the Adler-32 checksum in the high half and the length in the low half."""
     return adler32(payload) << 32 | len(payload)
 
 
 def may_differ_only_by_digest(one: int, other: int) -> bool:
-    """True if one of two transactions, known by their `identity`, may be the other without its digest.
+    """Return whether two `fingerprint_txn` values have lengths that differ by exactly the size of a digest.
 
-    An older release leaves it out of a proposal that it reads from its log.
+    Older releases omit the digest from a proposal that they read from their log.
     """
     return abs((one & 0xFFFFFFFF) - (other & 0xFFFFFFFF)) == TXN_DIGEST.size
 
 
 MULTI, RECONFIG = 14, 16
+# create and create2.
 _TYPES_WITH_EPHEMERAL_FLAG = (1, 15)
-"""Creations whose record says whether the node is ephemeral."""
 
 
 def fingerprint_txn(payload: bytes) -> int:
-    """The number by which transactions are compared; of a refused multi, that of its header.
+    """Return a fingerprint for comparing serialized transactions across servers.
 
-    A server that applies a multi with a refused part marks the other parts as refused too, in the object that it may
-    not have written to its log yet (``DataTree.processTxn``). So the bytes of such a transaction differ between logs,
-    and mean the same.
+    For a failed multi, only the header is used. ``DataTree.processTxn`` marks the remaining operations as failed in
+    an object that may not have been logged yet, so equivalent copies of such a transaction can differ between logs.
     """
     if (
         len(payload) >= TXN_HEADER.size
@@ -82,6 +81,7 @@ def fingerprint_txn(payload: bytes) -> int:
 
 
 def _is_failed_multi(payload: bytes) -> bool:
+    """Return whether ``payload`` is a valid multi transaction with at least one failed operation."""
     try:
         body = decode_txn(payload, "").body
     except UnreadableError:
@@ -91,7 +91,7 @@ def _is_failed_multi(payload: bytes) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class CreateTxn:
-    """A node is made. Only those that are made with a time to live have one; a container is of its own type."""
+    """Creates a znode. ``time_to_live`` is set only for ``createTTL``; a container is identified by the type."""
 
     path: str
     data: bytes | None
@@ -103,14 +103,14 @@ class CreateTxn:
 
 @dataclass(frozen=True, slots=True)
 class DeleteTxn:
-    """A node is removed."""
+    """Deletes a znode."""
 
     path: str
 
 
 @dataclass(frozen=True, slots=True)
 class SetDataTxn:
-    """A node gets other data; ``version`` is the new one."""
+    """Sets a znode's data. ``version`` is the new data version."""
 
     path: str
     data: bytes | None
@@ -119,7 +119,7 @@ class SetDataTxn:
 
 @dataclass(frozen=True, slots=True)
 class SetAclTxn:
-    """A node gets other permissions."""
+    """Sets a znode's ACL. ``version`` is the new ACL version."""
 
     path: str
     acl: tuple[jute.Acl, ...]
@@ -128,7 +128,7 @@ class SetAclTxn:
 
 @dataclass(frozen=True, slots=True)
 class CheckVersionTxn:
-    """A node has this version; only inside of `Multi`."""
+    """Checks a znode's data version. Occurs only inside a `MultiTxn`."""
 
     path: str
     version: int
@@ -136,28 +136,28 @@ class CheckVersionTxn:
 
 @dataclass(frozen=True, slots=True)
 class CreateSessionTxn:
-    """A client connects; the time-out is in milliseconds."""
+    """Creates a session. ``timeout`` is in milliseconds."""
 
     timeout: int
 
 
 @dataclass(frozen=True, slots=True)
 class CloseSessionTxn:
-    """A session ends, and its ephemeral nodes with it: ``paths``, unless the server did not write them."""
+    """Closes a session and deletes its ephemeral znodes. ``paths`` is ``None`` if the server did not list them."""
 
     paths: tuple[str, ...] | None
 
 
 @dataclass(frozen=True, slots=True)
 class ErrorTxn:
-    """An operation that was refused; it took a zxid, and did nothing else."""
+    """A rejected operation, which consumes a zxid but changes nothing. ``error`` is a ``KeeperException.Code``."""
 
     error: int
 
 
 @dataclass(frozen=True, slots=True)
 class MultiTxn:
-    """Several operations, each with its type. If one of them `Failed`, none of them happened."""
+    """Atomic operations, as (type, body) pairs. If any is an `ErrorTxn`, none takes effect."""
 
     operations: tuple[tuple[int, TxnBody], ...]
 
@@ -177,39 +177,40 @@ TxnBody = (
 
 @dataclass(frozen=True, slots=True)
 class DecodedTxn:
-    """A whole one, taken apart."""
+    """A fully decoded transaction: header fields, body and digest."""
 
     session: int
     cxid: int
     zxid: int
+    # The leader's wall clock when it prepared the request, in milliseconds.
     time: int
-    """the leader's clock as it prepared the request, in milliseconds"""
     type: int
+    # None if the type is unknown.
     body: TxnBody | None
-    """``None`` if the type is not known"""
     digest: int | None
+    # Number of bytes left after decoding, which ZooKeeper ignores.
     trailing_bytes: int
-    """bytes behind it all, which a server does not look at"""
 
     @property
     def path(self) -> str | None:
-        """The node that it is about, if it is one."""
+        """The path of the affected znode, or ``None`` for session, error and multi transactions."""
         return getattr(self.body, "path", None)
 
     @property
     def created_paths(self) -> tuple[str, ...]:
-        """The paths of the nodes that it makes."""
+        """The paths of the znodes that the transaction creates."""
         return tuple(part.path for part in self._effective_operations if isinstance(part, CreateTxn))
 
     @property
     def deleted_paths(self) -> tuple[str, ...]:
-        """The paths of the nodes that it deletes, as far as it names them."""
+        """The paths of the znodes that the transaction deletes, as far as it lists them."""
         if isinstance(self.body, CloseSessionTxn):
             return self.body.paths or ()
         return tuple(part.path for part in self._effective_operations if isinstance(part, DeleteTxn))
 
     @property
     def _effective_operations(self) -> tuple[TxnBody | None, ...]:
+        """The operations that take effect: the body itself, the parts of a multi, or none if the multi failed."""
         if not isinstance(self.body, MultiTxn):
             return (self.body,)
         parts = tuple(part for _, part in self.body.operations)
@@ -217,36 +218,38 @@ class DecodedTxn:
 
     @property
     def data_fingerprint(self) -> int | None:
-        """The number of the data that it writes (`body_of`)."""
+        """The `fingerprint_bytes` of the znode data that the transaction writes, if any."""
         data = getattr(self.body, "data", None)
         return None if data is None else fingerprint_bytes(data)
 
 
 def decode_txn(payload: bytes, file: str, start: int = 0) -> DecodedTxn:
-    """A transaction; ``file`` and ``start`` are where it was found."""
-    cursor = JuteReader(file, payload, start=start)
-    session, cxid, zxid, time, kind = cursor.unpack(TXN_HEADER)
-    body = _read_body(kind, cursor, start) if kind in _BODY_READERS else None
+    """Decode a serialized transaction. ``file`` and ``start`` locate ``payload`` in error messages."""
+    reader = JuteReader(file, payload, start=start)
+    session, cxid, zxid, time, txn_type = reader.unpack(TXN_HEADER)
+    body = _read_body(txn_type, reader, start) if txn_type in _BODY_READERS else None
     digest = None
-    if body is not None and cursor.fill(TXN_DIGEST.size) >= TXN_DIGEST.size:
-        digest = cursor.unpack(TXN_DIGEST)[1]
-    return DecodedTxn(session, cxid, zxid, time, kind, body, digest, len(payload) - cursor.at)
+    if body is not None and reader.fill(TXN_DIGEST.size) >= TXN_DIGEST.size:
+        digest = reader.unpack(TXN_DIGEST)[1]
+    return DecodedTxn(session, cxid, zxid, time, txn_type, body, digest, len(payload) - reader.position)
 
 
-def decode_body(kind: int, payload: bytes) -> TxnBody:
-    """The body of a transaction of this type; bytes behind it are not looked at."""
-    return _read_body(kind, JuteReader("a transaction", payload), 0)
+def decode_body(txn_type: int, payload: bytes) -> TxnBody:
+    """Decode a transaction body of type ``txn_type``, ignoring trailing bytes such as the digest."""
+    return _read_body(txn_type, JuteReader("a transaction", payload), 0)
 
 
-def encode_body(kind: int, body: TxnBody) -> bytes:
-    """The bytes that `decode_body` reads."""
+def encode_body(txn_type: int, body: TxnBody) -> bytes:
+    """Encode a transaction body of type ``txn_type``; the inverse of `decode_body`."""
     match body:
         case CreateTxn():
-            found = jute.encode_string(body.path) + jute.encode_buffer(body.data) + jute.encode_acl(body.acl)
-            if kind in _TYPES_WITH_EPHEMERAL_FLAG:
-                found += jute.encode_bool(body.ephemeral)
-            found += jute.encode_int(body.parent_cversion)
-            return found if body.time_to_live is None else found + jute.encode_long(body.time_to_live)
+            encoded = (
+                jute.encode_string(body.path) + jute.encode_buffer(body.data) + jute.encode_acl(body.acl)
+            )
+            if txn_type in _TYPES_WITH_EPHEMERAL_FLAG:
+                encoded += jute.encode_bool(body.ephemeral)
+            encoded += jute.encode_int(body.parent_cversion)
+            return encoded if body.time_to_live is None else encoded + jute.encode_long(body.time_to_live)
         case DeleteTxn():
             return jute.encode_string(body.path)
         case SetDataTxn():
@@ -265,79 +268,82 @@ def encode_body(kind: int, body: TxnBody) -> bytes:
             return jute.encode_int(body.error)
         case MultiTxn():
             parts = [
-                jute.encode_int(kind) + jute.encode_buffer(encode_body(kind, part))
-                for kind, part in body.operations
+                jute.encode_int(txn_type) + jute.encode_buffer(encode_body(txn_type, part))
+                for txn_type, part in body.operations
             ]
             return jute.encode_vector(parts)
 
 
-def _read_body(kind: int, cursor: JuteReader, start: int) -> TxnBody:
-    if kind not in _BODY_READERS:
-        raise cursor.make_error(f"there is no transaction of type {kind}", back=cursor.offset - start)
-    return _BODY_READERS[kind](cursor)
+def _read_body(txn_type: int, reader: JuteReader, start: int) -> TxnBody:
+    """Read a body of type ``txn_type``. An unknown type is reported at the file offset ``start``."""
+    if txn_type not in _BODY_READERS:
+        raise reader.make_error(f"there is no transaction of type {txn_type}", back=reader.offset - start)
+    return _BODY_READERS[txn_type](reader)
 
 
-def _read_create(cursor: JuteReader) -> CreateTxn:
+def _read_create(reader: JuteReader) -> CreateTxn:
     path, data, acl, ephemeral = (
-        cursor.read_string(),
-        cursor.read_buffer(),
-        cursor.read_acl(),
-        cursor.read_bool(),
+        reader.read_string(),
+        reader.read_buffer(),
+        reader.read_acl(),
+        reader.read_bool(),
     )
-    parent_cversion = cursor.read_int() if cursor.fill(4) >= 4 else -1  # ``CreateTxnV0`` has none
+    parent_cversion = reader.read_int() if reader.fill(4) >= 4 else -1  # absent in CreateTxnV0
     return CreateTxn(path, data, acl, ephemeral, parent_cversion)
 
 
-def _read_create_container(cursor: JuteReader) -> CreateTxn:
+def _read_create_container(reader: JuteReader) -> CreateTxn:
     return CreateTxn(
-        cursor.read_string(), cursor.read_buffer(), cursor.read_acl(), parent_cversion=cursor.read_int()
+        reader.read_string(), reader.read_buffer(), reader.read_acl(), parent_cversion=reader.read_int()
     )
 
 
-def _read_create_ttl(cursor: JuteReader) -> CreateTxn:
+def _read_create_ttl(reader: JuteReader) -> CreateTxn:
     path, data, acl, parent_cversion = (
-        cursor.read_string(),
-        cursor.read_buffer(),
-        cursor.read_acl(),
-        cursor.read_int(),
+        reader.read_string(),
+        reader.read_buffer(),
+        reader.read_acl(),
+        reader.read_int(),
     )
-    return CreateTxn(path, data, acl, parent_cversion=parent_cversion, time_to_live=cursor.read_long())
+    return CreateTxn(path, data, acl, parent_cversion=parent_cversion, time_to_live=reader.read_long())
 
 
-def _read_close_session(cursor: JuteReader) -> CloseSessionTxn:
-    """The paths, unless there are none: then nothing follows, or only the digest, whose version is 2."""
-    left = cursor.fill(TXN_DIGEST.size + 1)
-    if left < 4 or (left == TXN_DIGEST.size and cursor.data[cursor.at : cursor.at + 4] == b"\0\0\0\2"):
+def _read_close_session(reader: JuteReader) -> CloseSessionTxn:
+    """Read a ``closeSession`` body. The path list is absent if nothing or only a version 2 digest follows."""
+    remaining = reader.fill(TXN_DIGEST.size + 1)
+    if remaining < 4 or (
+        remaining == TXN_DIGEST.size and reader.data[reader.position : reader.position + 4] == b"\0\0\0\2"
+    ):
         return CloseSessionTxn(None)
-    return CloseSessionTxn(tuple(cursor.read_string() for _ in range(cursor.read_vector_length())))
+    return CloseSessionTxn(tuple(reader.read_string() for _ in range(reader.read_vector_length())))
 
 
-def _read_multi(cursor: JuteReader) -> MultiTxn:
-    found = []
-    for _ in range(cursor.read_vector_length()):
-        start = cursor.offset
-        kind = cursor.read_int()
-        data = cursor.read_buffer() or b""
-        inner = JuteReader(cursor.file, data, start=cursor.offset - len(data))
-        if kind == MULTI:
+def _read_multi(reader: JuteReader) -> MultiTxn:
+    operations = []
+    for _ in range(reader.read_vector_length()):
+        start = reader.offset
+        txn_type = reader.read_int()
+        data = reader.read_buffer() or b""
+        inner = JuteReader(reader.file, data, start=reader.offset - len(data))
+        if txn_type == MULTI:
             raise inner.make_error("a multi inside of a multi")
-        found.append((kind, _read_body(kind, inner, start)))
-    return MultiTxn(tuple(found))
+        operations.append((txn_type, _read_body(txn_type, inner, start)))
+    return MultiTxn(tuple(operations))
 
 
 _BODY_READERS: dict[int, Callable[[JuteReader], TxnBody]] = {
     -11: _read_close_session,
-    -10: lambda cursor: CreateSessionTxn(cursor.read_int()),
-    -1: lambda cursor: ErrorTxn(cursor.read_int()),
+    -10: lambda reader: CreateSessionTxn(reader.read_int()),
+    -1: lambda reader: ErrorTxn(reader.read_int()),
     1: _read_create,
-    2: lambda cursor: DeleteTxn(cursor.read_string()),
-    5: lambda cursor: SetDataTxn(cursor.read_string(), cursor.read_buffer(), cursor.read_int()),
-    7: lambda cursor: SetAclTxn(cursor.read_string(), cursor.read_acl(), cursor.read_int()),
-    13: lambda cursor: CheckVersionTxn(cursor.read_string(), cursor.read_int()),
+    2: lambda reader: DeleteTxn(reader.read_string()),
+    5: lambda reader: SetDataTxn(reader.read_string(), reader.read_buffer(), reader.read_int()),
+    7: lambda reader: SetAclTxn(reader.read_string(), reader.read_acl(), reader.read_int()),
+    13: lambda reader: CheckVersionTxn(reader.read_string(), reader.read_int()),
     14: _read_multi,
     15: _read_create,
-    16: lambda cursor: SetDataTxn(cursor.read_string(), cursor.read_buffer(), cursor.read_int()),
+    16: lambda reader: SetDataTxn(reader.read_string(), reader.read_buffer(), reader.read_int()),
     19: _read_create_container,
-    20: lambda cursor: DeleteTxn(cursor.read_string()),
+    20: lambda reader: DeleteTxn(reader.read_string()),
     21: _read_create_ttl,
 }

@@ -1,4 +1,4 @@
-"""Zxids outside of the model: 64 bits, of which the upper 32 are the epoch, and parts of the names of files."""
+"""Conversions between the model's `Zxid`, ZooKeeper's 64-bit zxids, and the zxids in file names."""
 
 from __future__ import annotations
 
@@ -11,30 +11,30 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def unpack_zxid(number: int) -> Zxid:
-    """The model's zxid for 64 bits."""
-    return Zxid(number >> 32, number & 0xFFFFFFFF)
+def unpack_zxid(value: int) -> Zxid:
+    """Split a 64-bit zxid into its epoch (high 32 bits) and counter (low 32 bits)."""
+    return Zxid(value >> 32, value & 0xFFFFFFFF)
 
 
 def pack_zxid(zxid: Zxid) -> int:
-    """The 64 bits of a zxid of the model."""
+    """Combine a zxid's epoch and counter into a 64-bit integer."""
     return zxid.epoch << 32 | zxid.counter
 
 
 def parse_zxid_from_name(name: str, prefix: str) -> int | None:
-    """The zxid in ``log.<zxid>`` or ``snapshot.<zxid>``, whatever follows after another dot; else ``None``.
+    """Return the zxid in a file name ``<prefix>.<hex zxid>[.suffix]``, or ``None`` if the name does not match.
 
-    As ``Util.getZxidFromName`` has it, also that a zxid with the highest bit set is none.
+    As in ``Util.getZxidFromName``, a zxid with the sign bit set does not match.
     """
     first, *rest = name.split(".")
-    found = java_compat.parse_int(rest[0], base=16) if first == prefix and rest else None
-    return None if found is None or found < 0 else found
+    value = java_compat.parse_int(rest[0], base=16) if first == prefix and rest else None
+    return None if value is None or value < 0 else value
 
 
-def list_files_by_zxid(folder: Path, prefix: str) -> list[tuple[int, Path]]:
-    """The files ``<prefix>.<zxid>`` of a folder with their zxids, in that order."""
+def list_files_by_zxid(directory: Path, prefix: str) -> list[tuple[int, Path]]:
+    """Return (zxid, path) for each file ``<prefix>.<zxid>`` in ``directory``, in ascending order."""
     return sorted(
         (zxid, path)
-        for path in folder.iterdir()
+        for path in directory.iterdir()
         if (zxid := parse_zxid_from_name(path.name, prefix)) is not None
     )

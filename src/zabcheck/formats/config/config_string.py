@@ -1,7 +1,7 @@
-"""An ensemble as one text, which its servers tell each other and clients read in ``/zookeeper/config``.
+"""The configuration string that servers exchange and that clients read from ``/zookeeper/config``.
 
-It has a line for each server, then for each group and weight, and the version (``QuorumMaj.toString``,
-``QuorumHierarchical.toString``). Lines have the order of Java's hash tables.
+It has one line per server, group and weight, followed by the version (``QuorumMaj.toString``,
+``QuorumHierarchical.toString``). Lines appear in the iteration order of Java's ``HashMap``.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ CONFIG_NODE = "/zookeeper/config"
 
 
 def parse_config_string(text: str) -> EnsembleConfig:
-    """The ensemble of a text; a `DecodeError` if it is none (``QuorumPeer.configFromString``)."""
+    """Parse a configuration string (``QuorumPeer.configFromString``); raise `DecodeError` if it is invalid."""
     try:
         lines = parse_properties(text, "a configuration")
-        if strange := [key for key in lines if not key.startswith((*MEMBERSHIP_PREFIXES, "version"))]:
-            raise lines[strange[0]].make_error("this is neither a server, nor a group, nor a weight")
+        if unknown_keys := [key for key in lines if not key.startswith((*MEMBERSHIP_PREFIXES, "version"))]:
+            raise lines[unknown_keys[0]].make_error("this is neither a server, nor a group, nor a weight")
         return parse_ensemble(
             Path("a configuration"), lines | parse_properties("standaloneEnabled=false", "")
         )
@@ -43,14 +43,14 @@ def parse_config_string(text: str) -> EnsembleConfig:
 
 
 def to_model_configuration(ensemble: EnsembleConfig) -> Configuration:
-    """An ensemble as the model has it."""
+    """Convert a parsed ensemble to the model's `Configuration`."""
     servers = (*ensemble.voters, *ensemble.observers)
     lines = (
         (s.sid, f"{s.addresses[0].host}:{s.addresses[0].quorum_port}", format_server_line(s)) for s in servers
     )
     observers = frozenset(server.sid for server in ensemble.observers)
     quorums = ensemble.quorums
-    if isinstance(quorums, Hierarchical):  # in one form, however it was written
+    if isinstance(quorums, Hierarchical):  # normalize, so that equivalent configurations are equal
         groups = tuple(sorted(quorums.groups, key=lambda group: group.number))
         quorums = Hierarchical(
             quorums.voters, groups, frozenset(pair for pair in quorums.weights if pair[1] != 1)
@@ -60,12 +60,15 @@ def to_model_configuration(ensemble: EnsembleConfig) -> Configuration:
 
 @lru_cache(16)
 def decode_configuration(text: str) -> Configuration:
-    """The configuration in a text, which comes again with every vote; a `DecodeError` if it is none."""
+    """Parse a configuration string into the model's `Configuration`; raise `DecodeError` if it is invalid.
+
+    The result is memoized because every vote repeats the string.
+    """
     return to_model_configuration(parse_config_string(text))
 
 
 def decode_reconfig_body(body: bytes) -> Configuration:
-    """The configuration in the body of a ``reconfig`` transaction; a `DecodeError` if there is none."""
+    """Return the configuration proposed by a ``reconfig`` transaction body; raise `DecodeError` if it is invalid."""
     try:
         data = getattr(decode_body(RECONFIG, body), "data", None)
     except UnreadableError as error:
@@ -74,36 +77,40 @@ def decode_reconfig_body(body: bytes) -> Configuration:
 
 
 def format_ensemble(ensemble: EnsembleConfig) -> str:
-    """The text of an ensemble."""
+    """Return the configuration string of a parsed ensemble."""
     sids = [server.sid for server in (*ensemble.voters, *ensemble.observers)]
     return encode_configuration(to_model_configuration(ensemble), sids)
 
 
 def encode_configuration(configuration: Configuration, order: Collection[int] = ()) -> str:
-    """The text of a configuration whose servers were listed in an ``order``, by default that of their numbers."""
+    """Return the configuration string of the model's ``configuration``.
+
+    ``order`` lists the server ids in insertion order, which breaks ties within a hash bucket. The default is
+    ascending order.
+    """
     servers = {sid: line for sid, _, line in configuration.lines}
     lines = [servers[sid] for sid in sort_like_java_hash_map(order or servers)]
     quorums = configuration.quorums
     if isinstance(quorums, Hierarchical):
         groups = {group.number: group.sids for group in quorums.groups}
         members = sort_like_java_hash_map(frozenset().union(*groups.values()))
-        inside = {
+        group_members = {
             number: [str(sid) for sid in members if sid in groups[number]]
             for number in sort_like_java_hash_map(groups)
         }
-        lines += [f"group.{number}={':'.join(sids)}" for number, sids in inside.items()]
+        lines += [f"group.{number}={':'.join(sids)}" for number, sids in group_members.items()]
         lines += [f"weight.{sid}={quorums.weight(sid)}" for sid in members]
     return "\n".join([*lines, f"version={pack_zxid(configuration.version):x}"])
 
 
-def sort_like_java_hash_map(numbers: Collection[int]) -> list[int]:
-    """The numbers in the order of a ``HashMap<Long, …>``; those in one place of its table in the order given."""
-    size = 16
-    while len(numbers) > size * 3 // 4:
-        size *= 2
+def sort_like_java_hash_map(keys: Collection[int]) -> list[int]:
+    """Return ``keys`` in the iteration order of a ``HashMap<Long, ?>`` into which they were inserted in order."""
+    capacity = 16
+    while len(keys) > capacity * 3 // 4:
+        capacity *= 2
 
-    def place(number: int) -> int:
-        folded = (number ^ (number % 2**64) >> 32) % 2**32
-        return (folded ^ folded >> 16) % size
+    def compute_bucket(key: int) -> int:
+        folded = (key ^ (key % 2**64) >> 32) % 2**32
+        return (folded ^ folded >> 16) % capacity
 
-    return sorted(numbers, key=place)
+    return sorted(keys, key=compute_bucket)

@@ -1,7 +1,7 @@
-"""The files in which a server keeps its configurations beside ``zoo.cfg`` (``QuorumPeerConfig.writeDynamicConfig``).
+"""The dynamic configuration files next to ``zoo.cfg`` (``QuorumPeerConfig.writeDynamicConfig``).
 
-``zoo.cfg.dynamic.VERSION`` has a committed one, and ``zoo.cfg`` names the latest; ``zoo.cfg.dynamic.next`` has the one
-that was seen last, with its version in it.
+``zoo.cfg.dynamic.VERSION`` holds a committed configuration, and ``zoo.cfg`` points to the latest such file.
+``zoo.cfg.dynamic.next`` holds the last seen (proposed) configuration, including its version.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ NEXT_SUFFIX = ".dynamic.next"
 ESCAPES = str.maketrans({"\\": "\\\\", "\n": "\\n", "\r": "\\r"})
 
 
-def get_next_config_path(static: Path) -> Path:
-    """The file of the last seen configuration."""
-    return static.with_name(static.name + NEXT_SUFFIX)
+def get_next_config_path(static_path: Path) -> Path:
+    """Return the path of ``zoo.cfg.dynamic.next``."""
+    return static_path.with_name(static_path.name + NEXT_SUFFIX)
 
 
-def read_configurations(static: Path) -> tuple[Configuration, Configuration]:
-    """The committed and the last seen configuration with which a server starts; a `UsageError` if one is none."""
-    ensemble, path = zoo_cfg.read_ensemble(static), get_next_config_path(static)
+def read_configurations(static_path: Path) -> tuple[Configuration, Configuration]:
+    """Read a server's committed and last seen configurations; raise `UsageError` if either is invalid."""
+    ensemble, path = zoo_cfg.read_ensemble(static_path), get_next_config_path(static_path)
     committed = to_model_configuration(ensemble)
     if len(ensemble.files) == 1 or not path.exists():
         return committed, committed
@@ -46,20 +46,22 @@ def read_configurations(static: Path) -> tuple[Configuration, Configuration]:
 
 
 def render_committed_files(
-    static: Path, configuration: Configuration, without: tuple[str, ...] = ()
+    static_path: Path, configuration: Configuration, drop_prefixes: tuple[str, ...] = ()
 ) -> dict[Path, str]:
-    """The files that make a configuration the committed one, in the order in which they are to be written.
+    """Return the file contents, by path, that make ``configuration`` the committed configuration.
 
-    ``zoo.cfg`` loses its servers, and settings that begin like one of ``without``. A list with no version stays in it.
+    The caller must write the files in order, so that ``zoo.cfg`` never points to a missing file. Membership keys
+    and keys that start with one of ``drop_prefixes`` are removed from ``zoo.cfg``. A configuration with version 0
+    is written to ``zoo.cfg`` itself.
     """
-    gone = (*zoo_cfg.MEMBERSHIP_PREFIXES, "dynamicConfigFile", "peerType", *without)
+    dropped = (*zoo_cfg.MEMBERSHIP_PREFIXES, "dynamicConfigFile", "peerType", *drop_prefixes)
     kept = "".join(
         f"{key}={line.trimmed.translate(ESCAPES)}\n"
-        for key, line in load_properties(static).items()
-        if not key.startswith(gone)
+        for key, line in load_properties(static_path).items()
+        if not key.startswith(dropped)
     )
     members = "\n".join(sorted(encode_configuration(configuration).splitlines()[:-1]))
     if not (version := pack_zxid(configuration.version)):
-        return {static: f"{kept}{members}\n"}
-    dynamic = static.absolute().with_name(f"{static.name}.dynamic.{version:x}")
-    return {dynamic: members, static: f"{kept}dynamicConfigFile={dynamic}\n"}
+        return {static_path: f"{kept}{members}\n"}
+    dynamic_path = static_path.absolute().with_name(f"{static_path.name}.dynamic.{version:x}")
+    return {dynamic_path: members, static_path: f"{kept}dynamicConfigFile={dynamic_path}\n"}

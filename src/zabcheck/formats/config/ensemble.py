@@ -1,4 +1,4 @@
-"""An ensemble as its configuration describes it: plain data for servers, validator and reports."""
+"""Data classes for a parsed ensemble configuration, shared by the server, the validator and the reports."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class PeerAddress:
-    """The address of a server for its peers, with the ports of quorum and election."""
+    """The host, quorum port and election port at which other servers reach a server."""
 
     host: str
     quorum_port: int
@@ -24,30 +24,30 @@ class PeerAddress:
 
 @dataclass(frozen=True)
 class QuorumServer:
-    """One server of an ensemble, as its line ``server.N`` describes it (``QuorumPeer.QuorumServer``)."""
+    """One parsed ``server.N`` line (``QuorumPeer.QuorumServer``)."""
 
     sid: int
     addresses: tuple[PeerAddress, ...]
     is_observer: bool
+    # Client (host, port), if the line has one. The host is empty if only a port is given.
     client: tuple[str, int] | None = None
-    """host and port for clients, where the line has them; without a host, the host is empty"""
 
 
 @dataclass(frozen=True)
 class EnsembleConfig:
-    """The servers of a configuration, and what is a quorum of them."""
+    """The membership and quorum system defined by a configuration."""
 
+    # Paths of the static configuration and, if it names one, the dynamic configuration.
     files: tuple[str, ...]
-    """the configuration, and the dynamic one that it names"""
     voters: tuple[QuorumServer, ...]
     observers: tuple[QuorumServer, ...]
     quorums: QuorumVerifier
+    # Zxid of the reconfig that created this configuration; 0 for the initial one.
     version: int = 0
-    """the zxid of the reconfiguration that made it, 0 for the first configuration"""
+    # The warnings that ZooKeeper would log, and notes on lines that have no effect or a surprising one.
     warnings: tuple[str, ...] = ()
-    """warnings of ZooKeeper, and remarks on lines without the effect that they seem to have"""
 
     @property
     def endpoints(self) -> dict[int, PeerAddress]:
-        """The first address of each server."""
+        """The first address of each server, by server id."""
         return {server.sid: server.addresses[0] for server in (*self.voters, *self.observers)}

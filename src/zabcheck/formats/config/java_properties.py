@@ -1,8 +1,8 @@
-"""The syntax of Java's property files, in which ZooKeeper is configured.
+"""A parser for Java property files, the syntax of ``zoo.cfg``.
 
-As ``java.util.Properties`` reads it: bytes are Latin-1, ``key=value``, ``key: value`` or ``key value``, comments
-after ``#`` or ``!``, lines that go on after a backslash, escapes. White space after a value belongs to it. Any bytes
-at all are such a file, except that a Unicode escape must have four digits. Of two lines with one key, the last counts.
+It follows ``java.util.Properties``: Latin-1 encoding; ``key=value``, ``key: value`` or ``key value``; comment lines
+starting with ``#`` or ``!``; backslash escapes and line continuations. Trailing whitespace is part of the value,
+and the last occurrence of a key wins. The only possible syntax error is a Unicode escape without four hex digits.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 
 BLANKS = " \t\f"
 JAVA_TRIM_CHARS = "".join(map(chr, range(33)))
+# In bytes. Guards against reading an unbounded file such as a device.
 MAX_FILE_SIZE = 2**20
-"""Bytes; what has more is something else, such as a device without an end."""
 
 _KEY_VALUE = re.compile(r"((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
 _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
@@ -30,39 +30,39 @@ _CONTROL_ESCAPES = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 
 @dataclass(frozen=True)
 class JavaProperty:
-    """A key with its value, and where it was read."""
+    """A key-value pair and its source location."""
 
     key: str
     value: str
+    # Formatted as "file:line".
     location: str
-    """``file:line``"""
 
     @property
     def trimmed(self) -> str:
-        """The value without what Java takes for white space around it (``String.trim``)."""
+        """The value without leading and trailing whitespace, as defined by ``String.trim``."""
         return self.value.strip(JAVA_TRIM_CHARS)
 
     def make_error(self, message: str) -> UsageError:
-        """The error that says what is wrong here."""
+        """Return a `UsageError` that prefixes ``message`` with this property's location and key."""
         return UsageError(f"{self.location}: {self.key}: {message}")
 
     def parse_int(self, text: str, *, bits: int = 64, base: int = 10) -> int:
-        """The number that Java's ``parseLong`` or ``parseInt`` makes of a part of the key or value."""
+        """Parse ``text``, a part of this property, as ``parseLong`` or ``parseInt`` does, or raise `UsageError`."""
         if (number := java_compat.parse_int(text, bits=bits, base=base)) is not None:
             return number
         kind = "whole" if base == 10 else "hexadecimal"
-        blank = "; remove the white space" if text != text.strip() else ""
-        raise self.make_error(f"expected a {kind} number of {bits} bits, not {text!r}{blank}")
+        hint = "; remove the white space" if text != text.strip() else ""
+        raise self.make_error(f"expected a {kind} number of {bits} bits, not {text!r}{hint}")
 
     def parse_bool(self) -> bool:
-        """The switch that the value is."""
+        """Parse the value as ``true`` or ``false``, ignoring case, or raise `UsageError`."""
         if (word := self.trimmed.lower()) not in ("true", "false"):
             raise self.make_error(f"expected true or false, not {self.value!r}")
         return word == "true"
 
 
 def load_properties(path: Path) -> dict[str, JavaProperty]:
-    """The properties in the file at ``path``."""
+    """Read a property file and return its properties by key."""
     try:
         with path.open("rb") as file:
             content = file.read(MAX_FILE_SIZE + 1)
@@ -75,20 +75,20 @@ def load_properties(path: Path) -> dict[str, JavaProperty]:
 
 
 def parse_properties(text: str, name: str) -> dict[str, JavaProperty]:
-    """The properties in a text; ``name`` is what errors call it."""
-    found = {}
+    """Parse a property file's text. ``name`` identifies the file in error messages."""
+    properties = {}
     for number, line in _iter_logical_lines(text):
-        where = f"{name}:{number}"
+        location = f"{name}:{number}"
         match = _KEY_VALUE.fullmatch(line)
         if match is None:
             raise AssertionError(line)
-        key, value = (_unescape(part, where) for part in match.groups())
-        found[key] = JavaProperty(key, value, where)
-    return found
+        key, value = (_unescape(part, location) for part in match.groups())
+        properties[key] = JavaProperty(key, value, location)
+    return properties
 
 
 def _iter_logical_lines(text: str) -> Iterator[tuple[int, str]]:
-    """Lines with what they go on with, each with the number of its first; without comments and empty ones."""
+    """Yield (first line number, text) for each logical line, joining continuations and skipping comments and blanks."""
     lines = enumerate(re.split(r"\r\n|\r|\n", text), 1)
     for number, first in lines:
         line = first.lstrip(BLANKS)
@@ -96,17 +96,19 @@ def _iter_logical_lines(text: str) -> Iterator[tuple[int, str]]:
             continue
         while line != "\\" and (len(line) - len(line.rstrip("\\"))) % 2:
             line = line[:-1] + next(lines, (0, ""))[1].lstrip(BLANKS)
-        if line not in ("", "\\"):  # a backslash alone is no beginning yet
+        if line not in ("", "\\"):  # a lone backslash does not start a logical line
             yield number, line
 
 
-def _unescape(text: str, where: str) -> str:
-    def character(match: re.Match[str]) -> str:
+def _unescape(text: str, location: str) -> str:
+    """Replace backslash escapes with the characters that they denote."""
+
+    def decode_escape(match: re.Match[str]) -> str:
         code = match[1]
         if len(code) > 1:
             return chr(int(code[1:], 16))
         if code == "u":
-            raise UsageError(f"{where}: \\u needs four hexadecimal digits after it")
+            raise UsageError(f"{location}: \\u needs four hexadecimal digits after it")
         return _CONTROL_ESCAPES.get(code, code)
 
-    return _ESCAPE.sub(character, text)
+    return _ESCAPE.sub(decode_escape, text)

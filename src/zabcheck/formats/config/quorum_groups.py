@@ -1,6 +1,6 @@
-"""The lines ``group.N`` and ``weight.N``: what they make a quorum, as ``QuorumHierarchical`` reads them.
+"""Parses the ``group.N`` and ``weight.N`` lines of a hierarchical quorum system (``QuorumHierarchical``).
 
-One line of either kind is enough to have quorums of groups, and then every voter must be in one.
+A single line of either kind selects hierarchical quorums, and every voter must then belong to a group.
 """
 
 from __future__ import annotations
@@ -15,28 +15,29 @@ if TYPE_CHECKING:
 
 
 def index_by_number(properties: dict[str, JavaProperty], prefix: str) -> dict[int, JavaProperty]:
-    """The lines whose keys begin with ``prefix`` and end with a number, in the order of the numbers.
+    """Return the properties whose keys start with ``prefix``, keyed and sorted by the number after the dot.
 
-    Of ``server.1`` and ``server.01`` ZooKeeper takes the one that its hash table has last: refused.
+    Duplicates such as ``server.1`` and ``server.01`` are rejected, because ZooKeeper would pick one of them by hash
+    table order.
     """
-    found: dict[int, JavaProperty] = {}
+    by_number: dict[int, JavaProperty] = {}
     for key, line in properties.items():
         if key.startswith(prefix):
             number = line.parse_int(key[key.find(".") + 1 :])
-            if number in found:
+            if number in by_number:
                 raise line.make_error(
-                    f"the same as {found[number].key} at {found[number].location}; remove one"
+                    f"the same as {by_number[number].key} at {by_number[number].location}; remove one"
                 )
-            found[number] = line
-    return dict(sorted(found.items()))
+            by_number[number] = line
+    return dict(sorted(by_number.items()))
 
 
 def parse_hierarchical_quorums(
     properties: dict[str, JavaProperty], voters: dict[int, JavaProperty]
 ) -> tuple[Hierarchical, list[str]]:
-    """The quorums of groups and weights, and remarks on lines without the effect that they seem to have.
+    """Return the hierarchical quorum system and warnings about lines with no effect or a surprising one.
 
-    ``voters`` are the lines of the servers that vote.
+    ``voters`` maps each voter's id to its ``server.N`` line.
     """
     weight_lines = index_by_number(properties, "weight")
     weights = {sid: line.parse_int(line.value) for sid, line in weight_lines.items()}
@@ -49,20 +50,20 @@ def parse_hierarchical_quorums(
             raise line.make_error(f"server {sid} does not vote and has no weight; remove it from the group")
     if sum(abs(weights.get(sid, 1)) for sid in members) >= 2**63:
         raise next(iter(weight_lines.values())).make_error("the weights add up to more than 64 bits hold")
-    remarks = [
+    warnings = [
         f"weight.{sid} has no effect: server {sid} is in no group" for sid in weights if sid not in members
     ]
-    remarks += [
+    warnings += [
         f"server {sid} in {line.key} does not vote, but its weight of {weights[sid]} counts in the whole"
         for sid, line in members.items()
         if sid not in voters
     ]
-    used = frozenset((sid, weights[sid]) for sid in members if sid in weights)
-    return Hierarchical(frozenset(voters), groups, used), remarks
+    member_weights = frozenset((sid, weights[sid]) for sid in members if sid in weights)
+    return Hierarchical(frozenset(voters), groups, member_weights), warnings
 
 
 def _parse_groups(lines: dict[int, JavaProperty]) -> tuple[tuple[Group, ...], dict[int, JavaProperty]]:
-    """The groups, and the line that each of their members is in."""
+    """Return the groups and, for each member's server id, the line that lists it."""
     groups = []
     members: dict[int, JavaProperty] = {}
     for number, line in lines.items():

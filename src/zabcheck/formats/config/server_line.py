@@ -1,8 +1,7 @@
-"""The value of ``server.N``: addresses, ports and role of a server.
+"""Parses and formats ``server.N`` lines, accepting the same input as ``QuorumPeer.QuorumServer``.
 
-``host:port:port[:participant|observer]``, several of them with ``|`` between, then ``;[host:]port`` for clients and
-once more for encrypted ones. Split and refused as ``QuorumPeer.QuorumServer`` does it, where ``;`` and ``:`` at the
-end mean nothing.
+The value is one or more ``host:port:port[:participant|observer]`` separated by ``|``, optionally followed by
+``;[host:]port`` for clients and another for TLS clients. Trailing ``;`` and ``:`` are ignored.
 """
 
 from __future__ import annotations
@@ -17,38 +16,40 @@ from zabcheck.formats.java_compat import split
 if TYPE_CHECKING:
     from zabcheck.formats.config.java_properties import JavaProperty
 
-ANY_HOST = "0.0.0.0"  # noqa: S104 - the name that ZooKeeper shows where a line has a port alone
+ANY_HOST = "0.0.0.0"  # noqa: S104 - ZooKeeper's host for a client address with only a port
 SERVER_SYNTAX = "host:port:port[:participant|observer][;[host:]port]"
 
 
 def parse_server_line(line: JavaProperty, sid: int) -> QuorumServer:
-    """The server that a line describes."""
-    addresses, *clients = split(line.value, ";") or [""]
-    for_clients = [
+    """Parse the value of a ``server.N`` line; raise `UsageError` if ZooKeeper would reject it."""
+    peer_part, *clients = split(line.value, ";") or [""]
+    client_addresses = [
         _parse_client_address(line, client) for client in (clients if len(clients) == 2 else clients[:1])
     ]
-    found = []
+    addresses = []
     roles: set[str] = set()
-    for text in split(addresses, "|") or [""]:
+    for text in split(peer_part, "|") or [""]:
         parts = _split_address(line, text)
         if len(parts) not in (3, 4):
             raise line.make_error(f"{line.value!r} has not the form {SERVER_SYNTAX}")
         address = PeerAddress(parts[0], _parse_port(line, parts[1]), _parse_port(line, parts[2]))
         if address.quorum_port == address.election_port:
             raise line.make_error(f"the two ports must differ, but both are {address.quorum_port}")
-        found.append(address)
+        addresses.append(address)
         roles.update(_parse_peer_type(line, part) for part in parts[3:])
     if len(roles) > 1:
         raise line.make_error("its addresses have different roles; give all of them the same")
     return QuorumServer(
-        sid, tuple(found), is_observer=roles == {"observer"}, client=next(iter(for_clients), None)
+        sid, tuple(addresses), is_observer=roles == {"observer"}, client=next(iter(client_addresses), None)
     )
 
 
 def format_server_line(server: QuorumServer) -> str:
-    """The line of a server (``QuorumServer.toString``)."""
-    addresses = sorted(server.addresses, key=lambda at: _format_host(at.host).strip("[]"))
-    texts = (f"{_format_host(at.host)}:{at.quorum_port}:{at.election_port}" for at in addresses)
+    """Return the canonical ``server.N=...`` line (``QuorumServer.toString``)."""
+    addresses = sorted(server.addresses, key=lambda address: _format_host(address.host).strip("[]"))
+    texts = (
+        f"{_format_host(address.host)}:{address.quorum_port}:{address.election_port}" for address in addresses
+    )
     line = f"server.{server.sid}={'|'.join(texts)}:{'observer' if server.is_observer else 'participant'}"
     if server.client is None:
         return line
@@ -57,7 +58,7 @@ def format_server_line(server: QuorumServer) -> str:
 
 
 def _format_host(host: str) -> str:
-    """A host as Java shows it: every part of an IPv6 address, in brackets."""
+    """Format a host as Java does: an IPv6 address is bracketed and has all eight groups."""
     if ":" not in host:
         return host
     with suppress(ValueError):
@@ -73,7 +74,7 @@ def _parse_peer_type(line: JavaProperty, text: str) -> str:
 
 
 def _parse_client_address(line: JavaProperty, text: str) -> tuple[str, int] | None:
-    """The address for clients; an empty text is none."""
+    """Parse ``[host:]port``; return ``None`` for an empty string."""
     if not text:
         return None
     *host, port = _split_address(line, text)
@@ -90,7 +91,7 @@ def _parse_port(line: JavaProperty, text: str) -> int:
 
 
 def _split_address(line: JavaProperty, text: str) -> list[str]:
-    """The parts between colons; an IPv6 address in brackets is one of them."""
+    """Split ``text`` at colons, treating a leading bracketed IPv6 address as one part."""
     if not text.startswith("["):
         return split(text, ":")
     host, bracket, rest = text[1:].partition("]")

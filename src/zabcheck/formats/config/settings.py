@@ -1,7 +1,7 @@
-"""The settings of ``zoo.cfg`` that are numbers or switches, so that a value that is neither can be refused.
+"""Type checks for the numeric and boolean settings of ``zoo.cfg``.
 
-The names are those that ``QuorumPeerConfig.parseProperties`` converts. What it does not know, it hands on to other
-parts of ZooKeeper, whatever it says.
+The keys are those that ``QuorumPeerConfig.parseProperties`` converts. ZooKeeper passes other keys on unchecked, and
+so they are not checked here.
 """
 
 from __future__ import annotations
@@ -61,14 +61,14 @@ _MS_PER_UNIT = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000
 
 
 def parse_purge_interval(setting: JavaProperty) -> int:
-    """The milliseconds in a number with a unit, or in one of hours (``Time.parseTimeInterval``)."""
+    """Return the interval in milliseconds. A value without a unit is in hours (``Time.parseTimeInterval``)."""
     match = _INTERVAL.fullmatch(setting.trimmed)
     number, unit = match.groups() if match else ("", "")
     return setting.parse_int(number, bits=32) * _MS_PER_UNIT[unit.lower() or "h"]
 
 
 def check_settings(properties: dict[str, JavaProperty]) -> None:
-    """Refuse the first setting whose value ZooKeeper could not convert."""
+    """Raise `UsageError` for the first setting whose value ZooKeeper would reject."""
     for key, setting in properties.items():
         if key in INT_KEYS or key in LONG_KEYS:
             number = setting.parse_int(setting.trimmed, bits=32 if key in INT_KEYS else 64)

@@ -1,8 +1,8 @@
-"""``zoo.cfg``: which servers make an ensemble, and what is a quorum of them.
+"""Parses the membership and quorum system in ``zoo.cfg``.
 
-Read as ``QuorumPeerConfig`` reads it, and refused where that refuses, with the line that is wrong. Not asked for is
-what a server needs to start (``dataDir``, ``myid``, ``initLimit`` and the like), so that the dynamic part of a
-configuration can be read alone.
+The parser rejects the same input as ``QuorumPeerConfig`` and names the offending line. Per-server settings
+(``dataDir``, ``myid``, ``initLimit`` and so on) are not required, so a dynamic configuration file can be read on
+its own.
 """
 
 from __future__ import annotations
@@ -25,23 +25,22 @@ if TYPE_CHECKING:
     from zabcheck.model.quorums import QuorumVerifier
 
 MEMBERSHIP_PREFIXES = ("server.", "group", "weight")
-"""Beginnings of the keys that describe the members of an ensemble."""
 
 
 def read_ensemble(path: Path) -> EnsembleConfig:
-    """The ensemble that the configuration at ``path`` describes."""
+    """Read the ensemble defined by a static or dynamic configuration file."""
     return parse_ensemble(path, load_checked_properties(path))
 
 
 def load_checked_properties(path: Path) -> dict[str, JavaProperty]:
-    """The properties of the configuration at ``path``, in which every number and switch is one."""
-    found = load_properties(path)
-    check_settings(found)
-    return found
+    """Read a configuration file and type-check its numeric and boolean settings."""
+    properties = load_properties(path)
+    check_settings(properties)
+    return properties
 
 
 def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfig:
-    """The ensemble that is described by what stands in the configuration at ``path``."""
+    """Build the ensemble from ``static``, the properties of the file at ``path``, following ``dynamicConfigFile``."""
     properties = static
     files, version = [str(path)], 0
     if line := static.get("dynamicConfigFile"):
@@ -50,19 +49,18 @@ def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfi
         properties = _load_dynamic_properties(dynamic)
         files.append(str(dynamic))
         version = java_compat.parse_int(dynamic.name.rpartition(".")[2], base=16) or 0
-    elif stated := properties.get("version"):
-        version = stated.parse_int(stated.value, base=16)
+    elif version_line := properties.get("version"):
+        version = version_line.parse_int(version_line.value, base=16)
     elif path.stem.endswith(".dynamic"):
         version = java_compat.parse_int(path.suffix[1:], base=16) or 0
     lines = index_by_number(properties, "server.")
     servers = [parse_server_line(line, sid) for sid, line in lines.items()]
     voters = {s.sid: lines[s.sid] for s in servers if not s.is_observer}
-    alone = static.get("standaloneEnabled")
-    standalone = (
-        alone.parse_bool() if alone else ".dynamic" not in path.name
-    )  # whose zoo.cfg may say otherwise
+    standalone_enabled = static.get("standaloneEnabled")
+    # A dynamic file read on its own is not assumed standalone: its zoo.cfg may set standaloneEnabled=false.
+    standalone = standalone_enabled.parse_bool() if standalone_enabled else ".dynamic" not in path.name
     _check_voters(files[-1], len(voters), len(servers) - len(voters), standalone=standalone)
-    quorums, remarks = _parse_quorum_verifier(properties, voters, static.get("oraclePath"))
+    quorums, warnings = _parse_quorum_verifier(properties, voters, static.get("oraclePath"))
     return EnsembleConfig(
         files=tuple(files),
         voters=tuple(s for s in servers if not s.is_observer),
@@ -72,45 +70,46 @@ def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfi
         warnings=(
             *_list_size_warnings(len(voters), standalone=standalone),
             *_list_multi_address_warnings(servers),
-            *remarks,
+            *warnings,
         ),
     )
 
 
 def _reject_membership_keys(static: dict[str, JavaProperty]) -> None:
+    """Raise `UsageError` if a static configuration that names a dynamic one also defines members."""
     for key, line in static.items():
         if key.startswith(MEMBERSHIP_PREFIXES):
             raise line.make_error("with dynamicConfigFile, this must be in that file; move it there")
 
 
-def _find_dynamic_file(static: Path, line: JavaProperty) -> Path:
-    """The dynamic configuration: seen from the working directory, as by ZooKeeper, or else from the static one.
+def _find_dynamic_file(static_path: Path, line: JavaProperty) -> Path:
+    """Resolve ``dynamicConfigFile`` against the working directory, as ZooKeeper does, or else next to ``zoo.cfg``.
 
-    The second is for a configuration that is looked at elsewhere than its server runs. There, the dynamic one lies
-    beside it, while ZooKeeper has written an absolute path.
+    The fallback handles a configuration copied from another machine, where ZooKeeper wrote an absolute path.
     """
     name = Path(line.trimmed)
-    places = (name, static.parent / name, static.parent / name.name)
-    found = next((path for path in places if path.is_file()), None)
+    candidates = (name, static_path.parent / name, static_path.parent / name.name)
+    found = next((path for path in candidates if path.is_file()), None)
     if found is None:
-        raise line.make_error(f"there is no file {line.value!r}, neither here nor beside {static}")
+        raise line.make_error(f"there is no file {line.value!r}, neither here nor beside {static_path}")
     return found
 
 
 def _load_dynamic_properties(path: Path) -> dict[str, JavaProperty]:
-    """The properties of the dynamic configuration at ``path``."""
-    found = load_properties(path)
-    for key, line in found.items():
+    """Read a dynamic configuration file, rejecting any key other than server, group and weight."""
+    properties = load_properties(path)
+    for key, line in properties.items():
         if key == "version":
             raise line.make_error("a dynamic configuration has its version in its name; remove the line")
         if not key.strip().startswith(MEMBERSHIP_PREFIXES):
             raise line.make_error(
                 "unknown in a dynamic configuration, which has server, group and weight only"
             )
-    return found
+    return properties
 
 
 def _check_voters(file: str, voters: int, observers: int, *, standalone: bool) -> None:
+    """Raise `UsageError` if these numbers of voters and observers do not form an ensemble."""
     if not voters and observers:
         raise UsageError(f"{file}: there are observers but no participants; add servers that vote")
     if not voters:
@@ -122,7 +121,7 @@ def _check_voters(file: str, voters: int, observers: int, *, standalone: bool) -
 def _parse_quorum_verifier(
     properties: dict[str, JavaProperty], voters: dict[int, JavaProperty], oracle: JavaProperty | None
 ) -> tuple[QuorumVerifier, list[str]]:
-    """The quorums, and remarks on groups and weights."""
+    """Return the majority or hierarchical quorum system, and warnings about groups and weights."""
     grouped = any(key.startswith(("group", "weight")) for key in properties)
     if oracle and len(voters) <= 2:
         raise oracle.make_error("an oracle outside this file decides what is a quorum; nothing can be said")
@@ -132,7 +131,7 @@ def _parse_quorum_verifier(
 
 
 def _list_size_warnings(voters: int, *, standalone: bool) -> list[str]:
-    """The warnings that ZooKeeper logs, in its own words."""
+    """Return the warnings that ZooKeeper logs for this number of voters, verbatim."""
     if voters == 1 and standalone:
         return ["Invalid configuration, only one server specified (ignoring)"]
     if voters <= 2:
@@ -143,7 +142,7 @@ def _list_size_warnings(voters: int, *, standalone: bool) -> list[str]:
 
 
 def _list_multi_address_warnings(servers: list[QuorumServer]) -> list[str]:
-    """A remark on servers with several addresses, which a setting outside the file must allow."""
-    several = [f"server.{s.sid}" for s in servers if len(s.addresses) > 1]
-    needed = "ZooKeeper refuses them without -Dzookeeper.multiAddress.enabled=true"
-    return [f"{', '.join(several)}: several addresses; {needed}"] if several else []
+    """Return a warning if a server has several addresses, which requires a JVM system property."""
+    multi_address_keys = [f"server.{s.sid}" for s in servers if len(s.addresses) > 1]
+    hint = "ZooKeeper refuses them without -Dzookeeper.multiAddress.enabled=true"
+    return [f"{', '.join(multi_address_keys)}: several addresses; {hint}"] if multi_address_keys else []

@@ -1,1 +1,6 @@
-"""The package ``zabcheck.formats.disk``."""
+"""Codecs for the files in a data directory: transaction logs, snapshots, epoch files and ``myid``.
+
+Readers stream their input in constant memory. Encoders return bytes; writing them durably is up to the caller.
+
+May import the top-level modules of `zabcheck.formats` and `zabcheck.formats.streams`.
+"""

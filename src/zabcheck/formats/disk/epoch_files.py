@@ -1,6 +1,7 @@
-"""Files with one number: ``acceptedEpoch``, ``currentEpoch`` and ``myid``.
+"""Files that hold one decimal number: ``acceptedEpoch``, ``currentEpoch`` and ``myid``.
 
-Their number is the first line, without any blank (``QuorumPeer.readLongFromFile``, ``QuorumPeerConfig.setupMyId``).
+The number is the whole first line, without whitespace (``QuorumPeer.readLongFromFile``,
+``QuorumPeerConfig.setupMyId``).
 """
 
 from __future__ import annotations
@@ -19,30 +20,30 @@ if TYPE_CHECKING:
 
 ACCEPTED_EPOCH = "acceptedEpoch"
 CURRENT_EPOCH = "currentEpoch"
+# Marker file that exists while currentEpoch is being updated (UPDATING_EPOCH_FILENAME).
 UPDATING_EPOCH = "updatingEpoch"
-"""A file that exists while the current epoch is about to be written (``UPDATING_EPOCH_FILENAME``)."""
 MYID = "myid"
 
+# In bytes; no valid number is longer.
 MAX_READ_SIZE = 4096
-"""Bytes that are looked at; a longer line is no number."""
 
 
 def read_long(source: Source) -> int:
-    """The number in a file."""
+    """Return the number on the first line of ``source``; raise `UnreadableError` if there is none."""
     with source.open() as stream:
         content = stream.read(MAX_READ_SIZE).decode("utf-8", "replace")
     line = re.split(r"\r\n|\r|\n", content, maxsplit=1)[0]
     if (number := java_compat.parse_int(line)) is None:
-        found = f"not {line[:40]!r}" if content else "it is empty"
-        raise UnreadableError(source.name, None, f"expected a number in the first line, {found}")
+        detail = f"not {line[:40]!r}" if content else "it is empty"
+        raise UnreadableError(source.name, None, f"expected a number in the first line, {detail}")
     return number
 
 
 def read_long_if_exists(path: Path) -> int | None:
-    """The number in the file at ``path``, or ``None`` if there is no such file."""
+    """Return the number in the file at ``path``, or ``None`` if the file does not exist."""
     return read_long(source_from_file(path)) if path.exists() else None
 
 
 def encode_long(number: int) -> bytes:
-    """The content of a file with this number."""
+    """Return the contents of a file that holds ``number``."""
     return str(number).encode()

@@ -1,11 +1,12 @@
-"""A snapshot of ZooKeeper's tree, ``snapshot.<zxid>`` with ``.gz`` or without; read in constant memory.
+"""The snapshot file format (``snapshot.<zxid>``, optionally gzipped), read in constant memory.
 
-In order (``FileSnap.serialize``, ``SerializeUtils.serializeSnapshot``, ``DataTree.serialize``): header, sessions,
-permissions, nodes and a path ``/`` that ends them; then up to three seals, each the checksum of all before it: over
-the tree, over the digest of the tree, and from 3.9 on over the last zxid. Without a digest, one seal is enough.
+A snapshot contains a header, the sessions, the ACL cache and the nodes, terminated by the path ``/``
+(``FileSnap.serialize``, ``SerializeUtils.serializeSnapshot``, ``DataTree.serialize``). Up to three *seals* follow,
+each a checksum of all preceding bytes: after the tree, after the tree's digest and, since 3.9, after the last zxid.
+A snapshot without a digest needs only the first.
 
-Not compared: the digest with the tree, and that every node has a parent. Snapshots may be *fuzzy*: transactions
-go on while one is written, so a node may be newer than the zxid in the name.
+The reader does not verify the digest or that every node has a parent. Snapshots may be *fuzzy*: transactions are
+applied while one is written, so a node may be newer than the zxid in the file name.
 """
 
 from __future__ import annotations
@@ -22,162 +23,162 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
 
 MAGIC = b"ZKSN"
+# Magic, version (ignored), database id.
 FILE_HEADER = Struct(">4siq")
-"""Magic, version (not looked at), id of the database."""
 
 HEADER_BYTES = FILE_HEADER.pack(MAGIC, 2, -1)
-"""The header that a server writes."""
 
 END_OF_NODES = jute.encode_string("/")
 
 _SESSION = Struct(">qi")
 _STAT = Struct(">qqqqiiiqq")
+# Zxid, digest version, digest of the tree at that zxid.
 _DIGEST = Struct(">Qiq")
-"""Zxid, version, and the digest of the tree at that zxid."""
+# Adler-32 checksum, then the string "/".
 _SEAL = Struct(">Qi1s")
-"""Adler-32 and the path ``/``."""
 _LAST_ZXID = Struct(">Q")
 
 
 class StatPersisted(NamedTuple):
-    """The numbers of a node, in their order on the disk (``StatPersisted``)."""
+    """A znode's metadata, with the fields in on-disk order."""
 
     czxid: int
     mzxid: int
     ctime: int
     mtime: int
     version: int
+    # Number of children ever created. Clients see a derived value that also counts deletions.
     cversion: int
-    """the number of children ever created; clients are shown how often the children changed"""
     aversion: int
+    # A session id, a container or TTL marker (EphemeralType), or 0.
     ephemeral_owner: int
-    """a session, or what marks a container or a time to live (``EphemeralType``), or 0"""
     pzxid: int
 
 
 class SnapshotNode(NamedTuple):
-    """A node of the tree, as a snapshot has it."""
+    """A znode as stored in a snapshot."""
 
+    # Empty for the root.
     path: str
-    """the root is the empty text"""
     data: bytes | None
+    # Key into the snapshot's ACL cache.
     acl_key: int
-    """of its permissions"""
     stat: StatPersisted
 
 
-def read_sessions(cursor: JuteReader) -> Iterator[tuple[int, int]]:
-    """Sessions with their time-outs in milliseconds."""
-    for _ in range(cursor.read_int()):
-        yield cursor.read_long(), cursor.read_int()
+def read_sessions(reader: JuteReader) -> Iterator[tuple[int, int]]:
+    """Yield (session id, timeout in milliseconds) for each entry of the session table."""
+    for _ in range(reader.read_int()):
+        yield reader.read_long(), reader.read_int()
 
 
-def read_acl_cache(cursor: JuteReader) -> Iterator[tuple[int, tuple[jute.Acl, ...]]]:
-    """Permissions with the keys that nodes have for them (``ReferenceCountedACLCache.deserialize``)."""
-    for _ in range(cursor.read_int()):
-        yield cursor.read_long(), cursor.read_acl()
+def read_acl_cache(reader: JuteReader) -> Iterator[tuple[int, tuple[jute.Acl, ...]]]:
+    """Yield (key, ACL) for each entry of the ACL cache (``ReferenceCountedACLCache.deserialize``)."""
+    for _ in range(reader.read_int()):
+        yield reader.read_long(), reader.read_acl()
 
 
-def read_nodes(cursor: JuteReader) -> Iterator[SnapshotNode]:
-    """The nodes, parents before their children."""
-    while (path := cursor.read_string()) != "/":
+def read_nodes(reader: JuteReader) -> Iterator[SnapshotNode]:
+    """Yield the nodes, parents before children, and consume the terminator."""
+    while (path := reader.read_string()) != "/":
         yield SnapshotNode(
-            path, cursor.read_buffer(), cursor.read_long(), StatPersisted(*cursor.unpack(_STAT))
+            path, reader.read_buffer(), reader.read_long(), StatPersisted(*reader.unpack(_STAT))
         )
 
 
 def encode_sessions(timeouts: dict[int, int]) -> bytes:
-    """The bytes that `read_sessions` reads."""
-    return jute.encode_vector([_SESSION.pack(*each) for each in timeouts.items()])
+    """Encode the session table from the timeouts by session id."""
+    return jute.encode_vector([_SESSION.pack(*entry) for entry in timeouts.items()])
 
 
 def encode_acl_entry(key: int, acl: tuple[jute.Acl, ...]) -> bytes:
-    """One entry of those that `read_permissions` reads; their number is in front of them."""
+    """Encode one entry of the ACL cache. The caller writes the number of entries first."""
     return jute.encode_long(key) + jute.encode_acl(acl)
 
 
-def encode_node(found: SnapshotNode) -> bytes:
-    """One of the nodes that `read_nodes` reads; `END_OF_NODES` is behind them."""
+def encode_node(node: SnapshotNode) -> bytes:
+    """Encode one node. The caller writes `END_OF_NODES` after the last."""
     return (
-        jute.encode_string(found.path)
-        + jute.encode_buffer(found.data)
-        + jute.encode_long(found.acl_key)
-        + _STAT.pack(*found.stat)
+        jute.encode_string(node.path)
+        + jute.encode_buffer(node.data)
+        + jute.encode_long(node.acl_key)
+        + _STAT.pack(*node.stat)
     )
 
 
-def check_header(cursor: JuteReader) -> None:
-    """A refusal unless a snapshot begins here."""
-    if cursor.unpack(FILE_HEADER)[0] != MAGIC:
-        raise cursor.make_error("this is no snapshot, which begins with ZKSN", back=FILE_HEADER.size)
+def check_header(reader: JuteReader) -> None:
+    """Consume the file header; raise `UnreadableError` if the magic number is wrong."""
+    if reader.unpack(FILE_HEADER)[0] != MAGIC:
+        raise reader.make_error("this is no snapshot, which begins with ZKSN", back=FILE_HEADER.size)
 
 
-def check_seal(cursor: JuteReader) -> None:
-    """A refusal unless the checksum of all before it is here."""
-    checksum = cursor.compute_checksum()
-    if cursor.unpack(_SEAL) != (checksum, 1, b"/"):
-        raise cursor.make_error("the checksum is wrong", back=_SEAL.size)
+def check_seal(reader: JuteReader) -> None:
+    """Consume a seal; raise `UnreadableError` unless it matches the checksum of all preceding bytes."""
+    checksum = reader.compute_checksum()
+    if reader.unpack(_SEAL) != (checksum, 1, b"/"):
+        raise reader.make_error("the checksum is wrong", back=_SEAL.size)
 
 
 def encode_seal(checksum: int) -> bytes:
-    """The end of a part whose Adler-32 this is."""
+    """Encode a seal from the Adler-32 checksum of all preceding bytes."""
     return _SEAL.pack(checksum, 1, b"/")
 
 
 class SnapshotTrailer(NamedTuple):
-    """The parts behind the nodes of a whole snapshot."""
+    """The optional fields that follow the nodes of a snapshot."""
 
     digest_zxid: int | None = None
     digest: int | None = None
     last_zxid: int | None = None
+    # Offset of trailing bytes that no known release writes.
     unknown_data_offset: int | None = None
-    """the offset of bytes that no known release writes"""
 
 
-def read_trailer(cursor: JuteReader) -> SnapshotTrailer:
-    """All behind the nodes; damage is an `UnreadableError` where ZooKeeper passes a snapshot over.
+def read_trailer(reader: JuteReader) -> SnapshotTrailer:
+    """Read the seals, digest and last zxid; raise `UnreadableError` where ZooKeeper would skip the snapshot.
 
-    Older servers and settings leave out either of the later parts. Whatever is there, the last bytes of the file are
-    those of a seal (``SnapStream.isValidSnapshot``).
+    Depending on the release and its settings, the digest or the last zxid may be absent. In every case the file
+    must end like a seal (``SnapStream.isValidSnapshot``).
     """
-    check_seal(cursor)
-    digest_zxid = digest = last_zxid = rest = None
-    if cursor.fill(_DIGEST.size + _SEAL.size) >= _DIGEST.size + _SEAL.size:
-        zxid, _, value = cursor.unpack(_DIGEST)
-        check_seal(cursor)
-        if zxid:  # 0: nothing was applied yet
+    check_seal(reader)
+    digest_zxid = digest = last_zxid = unknown_offset = None
+    if reader.fill(_DIGEST.size + _SEAL.size) >= _DIGEST.size + _SEAL.size:
+        zxid, _, value = reader.unpack(_DIGEST)
+        check_seal(reader)
+        if zxid:  # 0 if no transaction had been applied
             digest_zxid, digest = zxid, value
-    if cursor.fill(_LAST_ZXID.size + _SEAL.size) >= _LAST_ZXID.size + _SEAL.size:
-        (last_zxid,) = cursor.unpack(_LAST_ZXID)
-        check_seal(cursor)
-    if cursor.fill(1):
-        rest, last = cursor.offset, b""
-        while count := cursor.fill(len(END_OF_NODES)):
-            at = cursor.skip(count)
-            last = (last + cursor.data[at : at + count])[-len(END_OF_NODES) :]
-        if last != END_OF_NODES:
-            raise cursor.make_error("it does not end as a snapshot does", back=cursor.offset - rest)
-    return SnapshotTrailer(digest_zxid, digest, last_zxid, rest)
+    if reader.fill(_LAST_ZXID.size + _SEAL.size) >= _LAST_ZXID.size + _SEAL.size:
+        (last_zxid,) = reader.unpack(_LAST_ZXID)
+        check_seal(reader)
+    if reader.fill(1):
+        unknown_offset, tail = reader.offset, b""
+        while count := reader.fill(len(END_OF_NODES)):
+            start = reader.skip(count)
+            tail = (tail + reader.data[start : start + count])[-len(END_OF_NODES) :]
+        if tail != END_OF_NODES:
+            raise reader.make_error("it does not end as a snapshot does", back=reader.offset - unknown_offset)
+    return SnapshotTrailer(digest_zxid, digest, last_zxid, unknown_offset)
 
 
 class SnapshotReader:
-    """The nodes of a snapshot, one after another; sessions are known with the first one, the ending after the last.
+    """An iterable over the nodes of a snapshot file.
 
-    Damage is an `UnreadableError`, perhaps only after the last node: the checksum is behind them.
+    ``sessions`` is filled before the first node is yielded, and ``trailer`` after the last. Corruption raises
+    `UnreadableError`, possibly only after the last node, because the checksum follows the nodes.
     """
 
     def __init__(self, source: Source) -> None:
         self.source = source
+        # Timeout in milliseconds by session id.
         self.sessions: dict[int, int] = {}
-        """with their time-outs in milliseconds"""
         self.trailer = SnapshotTrailer()
 
     def __iter__(self) -> Iterator[SnapshotNode]:
         with self.source.open() as stream:
-            cursor = JuteReader(self.source.name, stream=stream)
-            check_header(cursor)
-            self.sessions.update(read_sessions(cursor))
-            for _ in read_acl_cache(cursor):
+            reader = JuteReader(self.source.name, stream=stream)
+            check_header(reader)
+            self.sessions.update(read_sessions(reader))
+            for _ in read_acl_cache(reader):
                 pass
-            yield from read_nodes(cursor)
-            self.trailer = read_trailer(cursor)
+            yield from read_nodes(reader)
+            self.trailer = read_trailer(reader)

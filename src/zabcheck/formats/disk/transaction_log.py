@@ -1,14 +1,13 @@
-"""A file of ZooKeeper's transaction log, ``log.<zxid>``: a header, then records; read in one pass and constant memory.
+"""The transaction log file format (``log.<zxid>``): a header and records, read in one pass and constant memory.
 
-The log ends where a server stops reading it (``FileTxnLog.FileTxnIterator.next``):
+The log ends where ZooKeeper stops reading it (``FileTxnLog.FileTxnIterator.next``):
 
-- at a length of 0, with which the space begins that a server reserves in front of itself, or at the end of the file;
-- at a record that runs over the end, or that lacks the byte behind it: it was being written. `Records.torn` says so.
+- at the end of the file, or at a record length of 0, which starts the preallocated padding;
+- at a *torn* record, one that extends past the end of the file or lacks its end-of-record byte.
 
-A server does not start, and here it is an `UnreadableError`, with a header that is not one, with a checksum that is
-wrong although the byte behind the record is there, and with a length that cannot be. In one case a server goes on
-where this stops: when records follow behind a torn one or behind zeros, it does not look and loses them in silence.
-Nothing that a server writes looks so, therefore it is taken for damage.
+A bad header, an impossible length, or a wrong checksum in a complete record prevents ZooKeeper from starting, and
+raises `UnreadableError` here. The reader is stricter than ZooKeeper in one case: if valid records follow a torn
+record or padding, ZooKeeper silently loses them. No server writes such a file, so it is reported as corrupt.
 """
 
 from __future__ import annotations
@@ -29,35 +28,33 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
 
 MAGIC = b"ZKLG"
+# Magic, version (ignored, as in ZooKeeper), database id.
 FILE_HEADER = Struct(">4siq")
-"""Magic, version (not looked at, as a server does not), id of the database."""
 
+# Adler-32 checksum and length of the payload; 12 bytes.
 RECORD_PREFIX = Struct(">Qi")
-"""Checksum and length, in front of a record."""
 
 END_OF_RECORD = ord("B")
-"""Behind a record."""
 
 HEADER_BYTES = FILE_HEADER.pack(MAGIC, 2, 0)
-"""The header that a server writes."""
 
+# How far past the end of the log to search for valid records.
 MAX_SCAN_BYTES = 2**24
-"""Bytes behind the end of the log in which records are looked for."""
 
 _ZEROS = bytes(CHUNK_SIZE)
 _CHECKSUM_CANDIDATE = re.compile(rb"(?=\0{4}.{0,3}[^\0])", re.DOTALL)
 
 
 def encode_record(payload: bytes) -> bytes:
-    """A transaction as it stands in a log."""
+    """Frame a serialized transaction as a log record: checksum, length, payload and end-of-record byte."""
     return b"%b%b%c" % (RECORD_PREFIX.pack(adler32(payload), len(payload)), payload, END_OF_RECORD)
 
 
 class TxnLogReader:
-    """The records of a file as they lie there: where each begins, its checksum, and its bytes.
+    """An iterable that yields (offset, checksum, payload) for each record of a transaction log file.
 
-    After the last one, ``torn`` is where one is that was not written whole, and ``strange`` where something is
-    that is no record; both are ``None`` in a file that ends as it should.
+    After iteration, ``torn_offset`` is the offset of a partially written last record, and ``garbage_offset`` that
+    of non-zero bytes in the padding. Both are ``None`` if the file ends cleanly.
     """
 
     def __init__(self, source: Source) -> None:
@@ -69,34 +66,34 @@ class TxnLogReader:
         with self.source.open() as stream:
             data = stream.read(CHUNK_SIZE)
             if not data:
-                # A server crashed between making the file and writing its header. The next one did not start with
-                # it, until it was taught to delete it if it is the last (ZOOKEEPER-2332).
+                # The server crashed between creating the file and writing its header. Since ZOOKEEPER-2332, such a
+                # file is deleted at startup if it is the last; before, it prevented the server from starting.
                 self.torn_offset = 0
                 return
             self._check_header(data)
-            at, start, have = FILE_HEADER.size, 0, len(data)
+            position, buffer_offset, available = FILE_HEADER.size, 0, len(data)
             unpack = RECORD_PREFIX.unpack_from
             while True:
-                if at + 12 <= have:
-                    checksum, length = unpack(data, at)
-                    end = at + 12 + length
-                    if at + 12 < end < have:
-                        payload = data[at + 12 : end]
+                if position + 12 <= available:
+                    checksum, length = unpack(data, position)
+                    end = position + 12 + length
+                    if position + 12 < end < available:
+                        payload = data[position + 12 : end]
                         if data[end] == END_OF_RECORD and adler32(payload) == checksum:
-                            yield start + at, checksum, payload
-                            at = end + 1
+                            yield buffer_offset + position, checksum, payload
+                            position = end + 1
                             continue
                         break
                     if not 0 < length <= MAX_BUFFER_SIZE:
                         break
-                    wanted = 13 + length
+                    min_size = 13 + length
                 else:
-                    wanted = 12
-                data = _read_at_least(stream, data[at:], wanted)
-                start, at, have = start + at, 0, len(data)
-                if have < wanted:
+                    min_size = 12
+                data = _read_at_least(stream, data[position:], min_size)
+                buffer_offset, position, available = buffer_offset + position, 0, len(data)
+                if available < min_size:
                     break
-            self._classify_end(stream, data[at:], start + at)
+            self._classify_end(stream, data[position:], buffer_offset + position)
 
     def _check_header(self, data: bytes) -> None:
         name = self.source.name
@@ -108,7 +105,7 @@ class TxnLogReader:
             )
 
     def _classify_end(self, stream: BinaryIO, rest: bytes, offset: int) -> None:
-        """Decide why no record is at the beginning of ``rest``."""
+        """Classify the bytes after the last valid record as padding or a torn record; raise if they are corrupt."""
         checksum, length = RECORD_PREFIX.unpack(rest[:12].ljust(12, b"\0"))
         if not checksum and not length and not rest[:12].strip(b"\0"):
             self._check_padding(stream, rest, offset)
@@ -126,6 +123,7 @@ class TxnLogReader:
         self.torn_offset = offset
 
     def _check_padding(self, stream: BinaryIO, rest: bytes, offset: int) -> None:
+        """Scan the padding to the end of the file; set ``garbage_offset`` if it is not all zeros."""
         while rest and rest == _ZEROS[: len(rest)]:
             offset += len(rest)
             rest = stream.read(CHUNK_SIZE)
@@ -137,37 +135,42 @@ class TxnLogReader:
             self.garbage_offset = offset + len(rest) - len(rest.lstrip(b"\0"))
 
     def _check_no_records_follow(self, rest: bytes, offset: int) -> None:
-        if (found := _find_valid_record(rest)) is not None:
+        """Raise `UnreadableError` if ``rest``, which lies past the end of the log, contains a valid record."""
+        if (record_offset := _find_valid_record(rest)) is not None:
             raise UnreadableError(
                 self.source.name,
                 offset,
-                f"damaged: there are records behind it, from byte {offset + found}, which a server would not see",
+                f"damaged: there are records behind it, from byte {offset + record_offset}, which a server would not see",
             )
 
 
-def _read_at_least(stream: BinaryIO, data: bytes, wanted: int) -> bytes:
-    """``data`` with what follows it, so that there are ``wanted`` bytes or all that there are."""
-    pieces = [data]
-    have = len(data)
-    while have < wanted and (piece := stream.read(CHUNK_SIZE)):
-        pieces.append(piece)
-        have += len(piece)
-    return b"".join(pieces)
+def _read_at_least(stream: BinaryIO, data: bytes, min_size: int) -> bytes:
+    """Extend ``data`` from ``stream`` until it has at least ``min_size`` bytes or the stream ends."""
+    chunks = [data]
+    available = len(data)
+    while available < min_size and (chunk := stream.read(CHUNK_SIZE)):
+        chunks.append(chunk)
+        available += len(chunk)
+    return b"".join(chunks)
 
 
 def _find_valid_record(data: bytes) -> int | None:
-    """The offset of the first whole record. A checksum can begin wherever its upper half, always zeros, fits."""
+    """Return the offset of the first complete record with a valid checksum in ``data``, or ``None``.
+
+    Candidates are found by the upper half of the 64-bit checksum, which is always zero. The search gives up after
+    checksumming `MAX_SCAN_BYTES`, which bounds the time spent on adversarial input.
+    """
     budget = MAX_SCAN_BYTES
     data = data.rstrip(b"\0")
     view = memoryview(data)
     for match in _CHECKSUM_CANDIDATE.finditer(data):
-        at = match.start()
-        if at + RECORD_PREFIX.size + TXN_HEADER.size >= len(data) or budget < 0:
+        position = match.start()
+        if position + RECORD_PREFIX.size + TXN_HEADER.size >= len(data) or budget < 0:
             break
-        checksum, length = RECORD_PREFIX.unpack_from(data, at)
-        end = at + RECORD_PREFIX.size + length
+        checksum, length = RECORD_PREFIX.unpack_from(data, position)
+        end = position + RECORD_PREFIX.size + length
         if length >= TXN_HEADER.size and end < len(data) and data[end] == END_OF_RECORD:
-            if adler32(view[at + RECORD_PREFIX.size : end]) == checksum:
-                return at
+            if adler32(view[position + RECORD_PREFIX.size : end]) == checksum:
+                return position
             budget -= length
     return None

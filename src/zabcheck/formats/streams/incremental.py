@@ -1,7 +1,8 @@
-"""Decoders of byte streams that arrive in pieces: written as if all bytes were there, and waiting where they are not.
+"""A base class for sans-I/O decoders of byte streams that arrive in chunks.
 
-A decoder is a generator that yields how many bytes it needs and gets exactly these. What it recognises it puts in a
-list. It keeps no more than what has arrived: a length that a stream claims is awaited, never allocated.
+A parser is a generator that yields the number of bytes it needs, is sent exactly those bytes, and appends each
+decoded message to a list. Only received bytes are buffered: a length read from the stream never causes an
+allocation.
 """
 
 from __future__ import annotations
@@ -10,16 +11,19 @@ from collections.abc import Callable, Generator
 from typing import Generic, TypeAlias, TypeVar
 
 T = TypeVar("T")
+# Yielding n >= 0 requests n bytes. Yielding -n skips n bytes without buffering them, and receives b"".
 Parser: TypeAlias = Generator[int, bytes, T]
-"""Yields the number of bytes that it needs; a negative one is how many to skip, for which it gets none."""
 
 
 class DecodeError(ValueError):
-    """A stream does not say what its protocol says; nothing after that can be understood."""
+    """A stream violates its protocol. The rest of the stream cannot be decoded."""
 
 
 class IncrementalDecoder(Generic[T]):
-    """One stream and its decoder."""
+    """Drives a generator-based parser over one byte stream.
+
+    ``parser`` is called once with the list to which it must append decoded messages.
+    """
 
     def __init__(self, parser: Callable[[list[T]], Parser[None]]) -> None:
         self._decoded: list[T] = []
@@ -28,36 +32,39 @@ class IncrementalDecoder(Generic[T]):
         self._need = next(self._parser)
 
     def feed(self, data: bytes) -> list[T]:
-        """The items that these bytes complete. After a `DecodeError`, those before it are lost unless `taken`."""
+        """Consume ``data`` and return the messages that it completes.
+
+        If this raises `DecodeError`, `take_decoded` returns the messages that preceded the error.
+        """
         buffer, advance = self._buffer, self._parser.send
         buffer += data
-        at, have, need = 0, len(buffer), self._need
+        position, available, needed = 0, len(buffer), self._need
         try:
-            while need <= have - at:
-                if need < 0:
-                    step = min(-need, have - at)
-                    at += step
-                    need += step
-                    if need < 0:
+            while needed <= available - position:
+                if needed < 0:
+                    skipped = min(-needed, available - position)
+                    position += skipped
+                    needed += skipped
+                    if needed < 0:
                         break
-                    need = advance(b"")
+                    needed = advance(b"")
                 else:
-                    at += need
-                    need = advance(bytes(buffer[at - need : at]))
+                    position += needed
+                    needed = advance(bytes(buffer[position - needed : position]))
         except StopIteration:
             raise DecodeError("something follows the end") from None
         finally:
-            self._need = need
-            del buffer[:at]
+            self._need = needed
+            del buffer[:position]
         return self.take_decoded()
 
     def take_decoded(self) -> list[T]:
-        """The items recognised since the last call."""
-        found = self._decoded[:]
+        """Remove and return the decoded messages that have not been returned yet."""
+        messages = self._decoded[:]
         self._decoded.clear()
-        return found
+        return messages
 
     @property
     def buffered_bytes(self) -> int:
-        """The number of bytes that have arrived and complete nothing yet."""
+        """The number of bytes received but not yet passed to the parser."""
         return len(self._buffer)

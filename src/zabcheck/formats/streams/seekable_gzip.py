@@ -1,8 +1,8 @@
-"""Unpacks gzip as a stream that can be read from anywhere.
+"""A gzip reader with random access.
 
-To get back to a place, `gzip` of the standard library begins again at the beginning, which for an archive with many
-members is most of the time. Here copies of the state are kept on the way, at marks, and a reader that is to go
-somewhere starts from the last mark before it.
+The standard `gzip` module seeks backwards by decompressing from the start, which dominates the time to read an
+archive with many members. This reader saves the decompressor's state at checkpoints, as zlib's ``zran`` example
+does, and resumes from the last checkpoint before the target.
 """
 
 from __future__ import annotations
@@ -15,27 +15,30 @@ from typing import Any, BinaryIO
 
 from zabcheck.formats.errors import UnreadableError
 
+# Compressed bytes read at a time. A checkpoint retains the unconsumed part of a chunk.
 CHUNK_SIZE = 2**15
-"""Bytes that are read at once; a mark keeps what remained of them."""
 
+# Each checkpoint takes about 80 KiB.
 MAX_CHECKPOINTS = 128
-"""Marks that are kept, each about 80 KiB."""
 
 
 @dataclass
 class GzipIndex:
-    """Places in one packed file, shared by its readers."""
+    """The decompression checkpoints of one gzip file, shared by all of its readers."""
 
+    # Minimum number of uncompressed bytes between checkpoints.
     spacing: int = 2**22
-    """unpacked bytes between two of them"""
+    # (uncompressed offset, compressed offset, unconsumed input, decompressor), in ascending order.
     checkpoints: list[tuple[int, int, bytes, Any]] = field(default_factory=list)
-    """of each its place, the place in the packed file, what was read of it and not yet unpacked, and the state"""
 
-    def maybe_add_checkpoint(self, stream: SeekableGzipReader) -> None:
-        """Remember where a stream is, if that is far enough from the last mark."""
-        if stream.position >= (self.checkpoints[-1][0] if self.checkpoints else 0) + self.spacing:
+    def maybe_add_checkpoint(self, reader: SeekableGzipReader) -> None:
+        """Add a checkpoint at the reader's position if it is at least ``spacing`` past the last one.
+
+        Beyond `MAX_CHECKPOINTS`, every other checkpoint is dropped and the spacing doubles.
+        """
+        if reader.position >= (self.checkpoints[-1][0] if self.checkpoints else 0) + self.spacing:
             self.checkpoints.append(
-                (stream.position, stream.compressed.tell(), stream.pending, stream.decompressor.copy())
+                (reader.position, reader.compressed.tell(), reader.pending, reader.decompressor.copy())
             )
             if len(self.checkpoints) > MAX_CHECKPOINTS:
                 del self.checkpoints[::2]
@@ -43,13 +46,16 @@ class GzipIndex:
 
 
 class SeekableGzipReader(io.RawIOBase):
-    """The content of a gzip file, of one or more parts; at most ``limit`` bytes."""
+    """The decompressed contents of a gzip file with one or more members; seekable if given an index.
 
-    def __init__(self, name: str, packed: BinaryIO, limit: int, marks: GzipIndex | None = None) -> None:
+    Reading more than ``limit`` bytes raises `UnreadableError`.
+    """
+
+    def __init__(self, name: str, compressed: BinaryIO, limit: int, index: GzipIndex | None = None) -> None:
         self.name = name
-        self.compressed = packed
+        self.compressed = compressed
         self.limit = limit
-        self.index = marks
+        self.index = index
         self._reset()
 
     def _reset(self) -> None:
@@ -58,46 +64,49 @@ class SeekableGzipReader(io.RawIOBase):
         self.decompressor: Any = None
 
     def readable(self) -> bool:
-        """True."""
         return True
 
     def seekable(self) -> bool:
-        """True if it keeps marks."""
         return self.index is not None
 
     def tell(self) -> int:
-        """The number of unpacked bytes before it."""
+        """Return the offset in the uncompressed data."""
         return self.position
 
     def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
-        """Go somewhere, from the last mark before it; to the end if that comes first."""
+        """Move to ``offset``, or to the end if that comes first, resuming from the nearest earlier checkpoint."""
         if whence == os.SEEK_CUR:
             offset += self.position
         elif whence != os.SEEK_SET:
             raise io.UnsupportedOperation("seek from the end")
-        kept = self.index.checkpoints if self.index else []
-        place, packed, pending, engine = max(
-            (mark for mark in kept if mark[0] <= offset), default=(0, 0, b"", None), key=lambda mark: mark[0]
+        checkpoints = self.index.checkpoints if self.index else []
+        position, compressed_offset, pending, decompressor = max(
+            (checkpoint for checkpoint in checkpoints if checkpoint[0] <= offset),
+            default=(0, 0, b"", None),
+            key=lambda checkpoint: checkpoint[0],
         )
-        if offset < self.position or place > self.position:
-            self.compressed.seek(packed)
-            self.position, self.pending, self.decompressor = place, pending, engine and engine.copy()
+        if offset < self.position or position > self.position:
+            self.compressed.seek(compressed_offset)
+            self.position, self.pending, self.decompressor = (
+                position,
+                pending,
+                decompressor and decompressor.copy(),
+            )
         while self.position < offset and self._decompress(min(offset - self.position, 2**18)):
             pass
         return self.position
 
     def readinto(self, buffer: Any) -> int:
-        """Fill some of the buffer."""
         target = memoryview(buffer).cast("B")
         data = self._decompress(len(target))
         target[: len(data)] = data
         return len(data)
 
-    def _decompress(self, wanted: int) -> bytes:
-        """Some bytes, ``wanted`` at most; none at the end."""
-        while wanted:
+    def _decompress(self, max_size: int) -> bytes:
+        """Return up to ``max_size`` decompressed bytes; the result is empty at the end of the file."""
+        while max_size:
             if self.decompressor is not None and self.decompressor.eof:
-                self.pending = self.pending.lstrip(b"\0")  # tapes and some tools fill up with zeros
+                self.pending = self.pending.lstrip(b"\0")  # tapes and some tools pad with zeros
                 if self.pending:
                     self.decompressor = None
             self.pending = self.pending or self.compressed.read(CHUNK_SIZE)
@@ -108,12 +117,12 @@ class SeekableGzipReader(io.RawIOBase):
             if self.decompressor is not None and self.decompressor.eof:
                 continue
             self.decompressor = self.decompressor or zlib.decompressobj(31)
-            data: bytes = self.decompressor.decompress(self.pending, wanted)
+            data: bytes = self.decompressor.decompress(self.pending, max_size)
             self.pending = self.decompressor.unconsumed_tail or self.decompressor.unused_data
             self.position += len(data)
             if self.position > self.limit:
-                why = f"more than {self.limit} bytes come out of it; unpack it by hand if it is no trap"
-                raise UnreadableError(self.name, None, why)
+                reason = f"more than {self.limit} bytes come out of it; unpack it by hand if it is no trap"
+                raise UnreadableError(self.name, None, reason)
             if self.index is not None:
                 self.index.maybe_add_checkpoint(self)
             if data:

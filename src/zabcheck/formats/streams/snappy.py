@@ -1,6 +1,6 @@
-"""Unpacks snappy as ZooKeeper writes it: the stream of snappy-java, ``SnappyOutputStream``.
+"""A reader for snappy-java's ``SnappyOutputStream`` framing, which ZooKeeper uses for compressed snapshots.
 
-That is a header, then blocks: four bytes with the length of a block, and the block in snappy's own format.
+The stream is a header followed by blocks, each a 4-byte length and a raw snappy block.
 """
 
 from __future__ import annotations
@@ -17,20 +17,22 @@ from zabcheck.formats.errors import UnreadableError
 if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
 
+# Magic, version, oldest compatible version.
 HEADER = Struct(">8sii")
-"""Magic, version, and the oldest version that can read it."""
 MAGIC = b"\x82SNAPPY\0"
 BLOCK_LENGTH = Struct(">I")
+# In bytes, compressed or not. snappy-java writes 32 KiB blocks.
 MAX_BLOCK_SIZE = 2**25
-"""Bytes of a block at most, packed or not; snappy-java writes 32 KiB."""
 
 
 def decompress_source(source: Source) -> Source:
-    """The content of a file."""
+    """Return a source that decompresses the snappy stream in ``source`` as it is read."""
     return replace(source, size=None, open=lambda: io.BufferedReader(_SnappyReader(source)))
 
 
 class _SnappyReader(io.RawIOBase):
+    """A raw stream that decompresses a snappy-java stream one block at a time."""
+
     def __init__(self, source: Source) -> None:
         self.name = source.name
         self.compressed: BinaryIO = source.open()
@@ -43,25 +45,28 @@ class _SnappyReader(io.RawIOBase):
         return True
 
     def readinto(self, buffer: Any) -> int:
-        while not self.unread and (begin := self.compressed.read(BLOCK_LENGTH.size)):
-            self.unread = self._read_block(begin)
+        while not self.unread and (length_bytes := self.compressed.read(BLOCK_LENGTH.size)):
+            self.unread = self._read_block(length_bytes)
         size = min(len(buffer), len(self.unread))
         buffer[:size], self.unread = self.unread[:size], self.unread[size:]
         return size
 
-    def _read_block(self, begin: bytes) -> bytes:
-        length = BLOCK_LENGTH.unpack(begin)[0] if len(begin) == BLOCK_LENGTH.size else MAX_BLOCK_SIZE
+    def _read_block(self, length_bytes: bytes) -> bytes:
+        """Read and decompress the block whose length field is ``length_bytes``."""
+        length = (
+            BLOCK_LENGTH.unpack(length_bytes)[0] if len(length_bytes) == BLOCK_LENGTH.size else MAX_BLOCK_SIZE
+        )
         block = self.compressed.read(length) if length < MAX_BLOCK_SIZE else b""
         if len(block) != length:
             raise UnreadableError(
                 self.name, self.compressed_offset, "it ends in the middle of what was packed"
             )
         try:
-            made = bytes(cramjam.snappy.decompress_raw(block, max_output_size=MAX_BLOCK_SIZE))
+            decompressed = bytes(cramjam.snappy.decompress_raw(block, max_output_size=MAX_BLOCK_SIZE))
         except (cramjam.DecompressionError, cramjam.OutputLimitExceededError) as error:
             raise UnreadableError(self.name, self.compressed_offset, f"damaged: {error}") from error
         self.compressed_offset += BLOCK_LENGTH.size + length
-        return made
+        return decompressed
 
     def close(self) -> None:
         self.compressed.close()

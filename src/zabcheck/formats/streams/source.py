@@ -1,7 +1,7 @@
-"""Sources of bytes: files in a folder, and members of archives there.
+"""Byte sources: regular files, gzipped files, and members of tar and zip archives.
 
-A source is a name and a way to open it. Nothing is extracted to a disk, so a member called ``../../etc/passwd`` is
-only a name here; what is packed is read piece by piece, and no more of it than a recording could be.
+Archives are streamed and never extracted, so a member name such as ``../../etc/passwd`` is harmless. Decompressed
+sizes are limited to guard against decompression bombs.
 """
 
 from __future__ import annotations
@@ -23,53 +23,51 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
+# Bytes read at a time.
 CHUNK_SIZE = 2**20
-"""Bytes that are read at once."""
 
+# In bytes, per file.
 MAX_DECOMPRESSED_SIZE = 2**38
-"""Bytes that come out of a packed file at most."""
 
+# The ratio applies only above MIN_DECOMPRESSION_LIMIT bytes of output. Preallocated transaction logs are 64 MiB of
+# mostly zeros, so ratios of 1000 are normal for small archives.
 MAX_COMPRESSION_RATIO = 200
-"""The factor by which a packed file may grow once it is larger than `UNSUSPICIOUS`.
-
-Preallocated transaction logs are nearly all zeros, 64 MiB each, so that a thousand times is usual for small ones.
-"""
 
 MIN_DECOMPRESSION_LIMIT = 2**33
 
+# Limit on a tar long-name or pax header, in bytes, because tarfile reads it into memory.
 MAX_TAR_NAME_SIZE = 2**20
-"""Bytes of a tar header that gives a long name; it is read at once."""
 
+# Raised by the standard library for corrupt or encrypted files and unknown compression methods.
 CORRUPTION_ERRORS = (OSError, EOFError, ValueError, OverflowError, RuntimeError, zlib.error)
-"""Errors of the libraries on files that are damaged, encrypted, or packed in a way that they do not know."""
 
 ARCHIVE_SUFFIXES = (".tar", ".tar.gz", ".tgz", ".zip")
 
 
 @dataclass(frozen=True)
 class Source:
-    """A named sequence of bytes; opened each time that it is read."""
+    """A named byte sequence that can be opened any number of times."""
 
+    # Printable path; an archive member is named "archive/member".
     name: str
-    """folders, archive and member with ``/`` between, printable"""
+    # In bytes, according to the directory or archive; None for an individually compressed file.
     size: int | None
-    """in bytes, as its folder or archive says; unknown if it is packed by itself"""
+    # Returns a stream, which the caller must close. Read errors are raised as UnreadableError.
     open: Callable[[], BinaryIO] = field(repr=False)
-    """gives the bytes, which the caller closes; errors while reading are `UnreadableError`"""
 
     @property
     def basename(self) -> str:
-        """The last part of the name."""
+        """The last component of the name."""
         return self.name.rpartition("/")[2]
 
 
 def source_from_bytes(name: str, data: bytes) -> Source:
-    """A source of what is in memory."""
+    """Return a source that reads ``data`` from memory."""
     return Source(name, len(data), lambda: io.BytesIO(data))
 
 
 def source_from_file(path: Path) -> Source:
-    """The file at ``path``, unpacked as it is read if its name ends in ``.gz``."""
+    """Return a source for the file at ``path``, which decompresses it if the name ends in ``.gz``."""
     try:
         size = path.stat().st_size
     except OSError as error:
@@ -78,11 +76,13 @@ def source_from_file(path: Path) -> Source:
 
 
 def walk_sources(path: Path, unread: list[str] | None = None) -> Iterator[Source]:
-    """All files at or under ``path`` in the order of their names; of an archive, its members in their own order.
+    """Yield a source for each file at or under ``path``, in name order, and for each member of an archive.
 
-    A file whose name ends in ``.gz`` is unpacked as it is read; archives in archives are not looked into. Links are
-    followed, but no folder is entered twice. Devices, pipes and sockets are left out. What is wrong with a damaged
-    archive, or a folder that may not be read, is added to ``unread`` if that is given, and the other files follow.
+    Files ending in ``.gz`` are decompressed on the fly. Nested archives are not expanded. Symbolic links are
+    followed, but each directory is visited once. Devices, pipes and sockets are skipped.
+
+    If ``unread`` is given, a corrupt archive or unreadable subdirectory appends a message to it instead of raising
+    `UnreadableError`, and the walk continues.
     """
     for name, file, size in _walk_files(path, unread):
         try:
@@ -93,37 +93,38 @@ def walk_sources(path: Path, unread: list[str] | None = None) -> Iterator[Source
             unread.append(str(error))
 
 
-def _walk_files(top: Path, unread: list[str] | None) -> Iterator[tuple[str, Path, int]]:
-    """Names, paths and sizes."""
+def _walk_files(root: Path, unread: list[str] | None) -> Iterator[tuple[str, Path, int]]:
+    """Yield (printable name, path, size) for each regular file at or under ``root``, depth first."""
     seen: set[tuple[int, int]] = set()
-    todo = [(escape_unprintable(str(top)), top)]
-    while todo:
-        name, path = todo.pop()
+    stack = [(escape_unprintable(str(root)), root)]
+    while stack:
+        name, path = stack.pop()
         try:
-            what = path.stat()
+            status = path.stat()
         except (OSError, ValueError) as error:
-            if path is not top and path.is_symlink():
-                continue  # it leads nowhere
+            if path is not root and path.is_symlink():
+                continue  # dangling link
             raise _make_unreadable_error(str(path), None, error) from error
-        if stat.S_ISREG(what.st_mode):
-            yield name, path, what.st_size
-        if not stat.S_ISDIR(what.st_mode) or (what.st_dev, what.st_ino) in seen:
+        if stat.S_ISREG(status.st_mode):
+            yield name, path, status.st_size
+        if not stat.S_ISDIR(status.st_mode) or (status.st_dev, status.st_ino) in seen:
             continue
-        if path is not top and path.is_symlink() and path.resolve().is_relative_to(top.resolve()):
-            continue  # it is entered under its own name
-        seen.add((what.st_dev, what.st_ino))
+        if path is not root and path.is_symlink() and path.resolve().is_relative_to(root.resolve()):
+            continue  # the target is visited under its real name
+        seen.add((status.st_dev, status.st_ino))
         try:
             entries = sorted(path.iterdir(), reverse=True)
         except OSError as error:
-            refused = _make_unreadable_error(str(path), None, error)
-            if path is top or unread is None:
-                raise refused from error
-            unread.append(str(refused))
+            unreadable = _make_unreadable_error(str(path), None, error)
+            if path is root or unread is None:
+                raise unreadable from error
+            unread.append(str(unreadable))
             continue
-        todo += [(f"{name}/{escape_unprintable(entry.name)}", entry) for entry in entries]
+        stack += [(f"{name}/{escape_unprintable(entry.name)}", entry) for entry in entries]
 
 
 def _iter_file_sources(name: str, path: Path, size: int) -> Iterator[Source]:
+    """Yield the members of the file at ``path`` if it is an archive, else the file itself."""
     lower = name.lower()
     if lower.endswith(".zip"):
         yield from _iter_zip_sources(name, path)
@@ -140,53 +141,58 @@ def _make_file_source(name: str, path: Path, size: int) -> Source:
 
 
 def _open_regular_file(name: str, path: Path) -> BinaryIO:
-    """A file, if it is one: between a look at it and its opening it may have become a pipe, which would block."""
+    """Open a regular file without blocking, in case it was replaced by a pipe after the directory walk."""
     try:
-        number = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
-        if not stat.S_ISREG(os.fstat(number).st_mode):
-            os.close(number)
+        fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+        if not stat.S_ISREG(os.fstat(fd).st_mode):
+            os.close(fd)
             raise UnreadableError(name, None, "this is not a file")
-        return _guard_stream(name, os.fdopen(number, "rb", buffering=0), None)
+        return _guard_stream(name, os.fdopen(fd, "rb", buffering=0), None)
     except (OSError, ValueError) as error:
         raise _make_unreadable_error(name, None, error) from error
 
 
-def _open_gzip(name: str, packed: BinaryIO, size: int, marks: GzipIndex | None = None) -> BinaryIO:
-    """The unpacked bytes of ``packed``, which has this ``size``."""
+def _open_gzip(name: str, compressed: BinaryIO, size: int, index: GzipIndex | None = None) -> BinaryIO:
+    """Return a stream that decompresses ``compressed``, a gzip stream of ``size`` bytes, and closes it when closed."""
     return _guard_stream(
-        name, SeekableGzipReader(name, packed, compute_decompression_limit(size), marks), None, packed
+        name, SeekableGzipReader(name, compressed, compute_decompression_limit(size), index), None, compressed
     )
 
 
 def compute_decompression_limit(size: int) -> int:
-    """The most bytes that may come out of a file of this size."""
+    """Return the maximum number of bytes that a compressed file of ``size`` bytes may expand to."""
     return min(MAX_DECOMPRESSED_SIZE, max(MIN_DECOMPRESSION_LIMIT, MAX_COMPRESSION_RATIO * size))
 
 
 def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
-    marks = None if name.lower().endswith(".tar") else GzipIndex()
+    """Yield a source for each regular file in a tar archive. The members of a gzipped archive share one index."""
+    index = None if name.lower().endswith(".tar") else GzipIndex()
 
-    def opener(member: str, info: tarfile.TarInfo, *, packed: bool) -> Callable[[], BinaryIO]:
-        def opened() -> BinaryIO:
-            tar = _open_tar(name, path, size, marks)
+    def make_opener(member: str, info: tarfile.TarInfo, *, is_gzipped: bool) -> Callable[[], BinaryIO]:
+        def open_member() -> BinaryIO:
+            tar = _open_tar(name, path, size, index)
             content = tar.extractfile(info)
             if content is None:
                 raise AssertionError(info)
             stream = _guard_stream(member, content, size, tar)
-            return _open_gzip(member, stream, info.size) if packed else stream
+            return _open_gzip(member, stream, info.size) if is_gzipped else stream
 
-        return opened
+        return open_member
 
-    with _open_tar(name, path, size, marks) as tar:
+    with _open_tar(name, path, size, index) as tar:
         for info in _iter_tar_members(name, tar):
             if info.isreg():
                 member = f"{name}/{escape_unprintable(info.name)}"
-                packed = member.lower().endswith(".gz")
-                yield Source(member, None if packed else info.size, opener(member, info, packed=packed))
+                is_gzipped = member.lower().endswith(".gz")
+                yield Source(
+                    member,
+                    None if is_gzipped else info.size,
+                    make_opener(member, info, is_gzipped=is_gzipped),
+                )
 
 
 class _BoundedTarInfo(tarfile.TarInfo):
-    """A header of a tar archive; one that is followed by a name longer than any is refused before it is read."""
+    """A tar header that rejects an oversized long name before `tarfile` reads it into memory."""
 
     @classmethod
     def frombuf(cls, buf: bytes | bytearray, encoding: str, errors: str) -> _BoundedTarInfo:
@@ -197,6 +203,8 @@ class _BoundedTarInfo(tarfile.TarInfo):
 
 
 class _OwningTarFile(tarfile.TarFile):
+    """A tar archive that closes its underlying stream when closed."""
+
     members: list[tarfile.TarInfo]
     owned_stream: BinaryIO
 
@@ -205,10 +213,10 @@ class _OwningTarFile(tarfile.TarFile):
         self.owned_stream.close()
 
 
-def _open_tar(name: str, path: Path, size: int, marks: GzipIndex | None) -> _OwningTarFile:
+def _open_tar(name: str, path: Path, size: int, index: GzipIndex | None) -> _OwningTarFile:
     stream = _open_regular_file(name, path)
-    if marks is not None:
-        stream = _open_gzip(name, stream, size, marks)
+    if index is not None:
+        stream = _open_gzip(name, stream, size, index)
     try:
         tar = _OwningTarFile.open(fileobj=stream, mode="r:", tarinfo=_BoundedTarInfo)
         tar.owned_stream = stream
@@ -219,7 +227,7 @@ def _open_tar(name: str, path: Path, size: int, marks: GzipIndex | None) -> _Own
 
 
 def _iter_tar_members(name: str, tar: _OwningTarFile) -> Iterator[tarfile.TarInfo]:
-    """Its members one after another, none of them kept."""
+    """Yield the member headers in order, without letting `tarfile` accumulate them."""
     while True:
         try:
             info = tar.next()
@@ -232,8 +240,10 @@ def _iter_tar_members(name: str, tar: _OwningTarFile) -> Iterator[tarfile.TarInf
 
 
 def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
-    def opener(member: str, info: zipfile.ZipInfo) -> Callable[[], BinaryIO]:
-        def opened() -> BinaryIO:
+    """Yield a source for each regular file in a zip archive."""
+
+    def make_opener(member: str, info: zipfile.ZipInfo) -> Callable[[], BinaryIO]:
+        def open_member() -> BinaryIO:
             if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
                 raise UnreadableError(member, None, f"packed by method {info.compress_type}, not by deflate")
             archive = _open_zip(name, path)
@@ -245,22 +255,24 @@ def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
             stream = _guard_stream(member, content, info.compress_size, archive)
             return _open_gzip(member, stream, info.file_size) if member.lower().endswith(".gz") else stream
 
-        return opened
+        return open_member
 
     with _open_zip(name, path) as archive:
         infos = archive.infolist()
     for info in infos:
-        kind = info.external_attr >> 16
-        if not info.is_dir() and (stat.S_IFMT(kind) == 0 or stat.S_ISREG(kind)):
+        mode = info.external_attr >> 16
+        if not info.is_dir() and (stat.S_IFMT(mode) == 0 or stat.S_ISREG(mode)):
             member = f"{name}/{escape_unprintable(info.filename)}"
             size = None if member.lower().endswith(".gz") else info.file_size
-            yield Source(member, size, opener(member, info))
+            yield Source(member, size, make_opener(member, info))
 
 
 class _OwningZipFile(zipfile.ZipFile):
-    def __init__(self, under: BinaryIO) -> None:
-        self.owned_stream = under
-        super().__init__(under)
+    """A zip archive that closes its underlying stream when closed."""
+
+    def __init__(self, stream: BinaryIO) -> None:
+        self.owned_stream = stream
+        super().__init__(stream)
 
     def close(self) -> None:
         super().close()
@@ -289,14 +301,16 @@ class _Readable(_Closable, Protocol):
 
 
 class _GuardedReader(io.RawIOBase):
-    """A stream that says which file is damaged, and that ends when more comes out than can have been packed."""
+    """A stream wrapper that raises read errors as `UnreadableError` and enforces the decompression limit."""
 
-    def __init__(self, name: str, inner: _Readable, packed: int | None, held: ExitStack) -> None:
+    def __init__(
+        self, name: str, inner: _Readable, compressed_size: int | None, resources: ExitStack
+    ) -> None:
         self.name = name
         self.inner = inner
-        self.resources = held
+        self.resources = resources
         self.position = 0
-        self.limit = None if packed is None else compute_decompression_limit(packed)
+        self.limit = None if compressed_size is None else compute_decompression_limit(compressed_size)
 
     def readable(self) -> bool:
         return True
@@ -315,14 +329,14 @@ class _GuardedReader(io.RawIOBase):
             data = self.inner.read(len(target)) or b""
         self.position += len(data)
         if self.limit is not None and self.position > self.limit:
-            why = f"more than {self.limit} bytes come out of it; unpack it by hand if it is no trap"
-            raise UnreadableError(self.name, None, why)
+            reason = f"more than {self.limit} bytes come out of it; unpack it by hand if it is no trap"
+            raise UnreadableError(self.name, None, reason)
         target[: len(data)] = data
         return len(data)
 
     @contextmanager
     def _translate_errors(self) -> Iterator[None]:
-        """Turn errors of the libraries into one that names the file."""
+        """Convert I/O and archive errors to an `UnreadableError` with this stream's name and position."""
         try:
             yield
         except UnreadableError:
@@ -336,19 +350,25 @@ class _GuardedReader(io.RawIOBase):
         super().close()
 
 
-def _guard_stream(name: str, inner: _Readable, packed: int | None, *held: _Closable) -> BinaryIO:
-    """The stream ``inner``, perhaps out of ``packed`` bytes; ``held`` is closed with it."""
+def _guard_stream(
+    name: str, inner: _Readable, compressed_size: int | None, *resources: _Closable
+) -> BinaryIO:
+    """Wrap ``inner`` in a buffered `_GuardedReader`, which closes ``inner`` and ``resources`` when closed.
+
+    ``compressed_size`` determines the decompression limit; ``None`` disables it.
+    """
     stack = ExitStack()
-    for item in reversed((inner, *held)):
+    for item in reversed((inner, *resources)):
         stack.callback(item.close)
-    return io.BufferedReader(_GuardedReader(name, inner, packed, stack), CHUNK_SIZE // 4)
+    return io.BufferedReader(_GuardedReader(name, inner, compressed_size, stack), CHUNK_SIZE // 4)
 
 
 def escape_unprintable(name: str) -> str:
-    """A name of a file as it can be printed: a terminal obeys control characters."""
+    """Escape control characters and other unprintable characters, so that ``name`` is safe to print."""
     return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in name)
 
 
-def _make_unreadable_error(name: str, where: int | None, error: BaseException) -> UnreadableError:
+def _make_unreadable_error(name: str, offset: int | None, error: BaseException) -> UnreadableError:
+    """Convert a library exception to an `UnreadableError` for the file ``name``."""
     reason = (isinstance(error, OSError) and error.strerror) or str(error) or type(error).__name__
-    return UnreadableError(name, where, escape_unprintable(str(reason)))
+    return UnreadableError(name, offset, escape_unprintable(str(reason)))

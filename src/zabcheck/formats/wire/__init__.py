@@ -1,1 +1,6 @@
-"""The package ``zabcheck.formats.wire``."""
+"""Codecs for the two server-to-server protocols: election messages and quorum packets.
+
+The decoders are incremental and do no I/O, so they work on both live sockets and packet captures.
+
+May import `zabcheck.formats.jute` and `zabcheck.formats.streams`.
+"""

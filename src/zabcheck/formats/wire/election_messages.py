@@ -1,7 +1,8 @@
-"""Messages on an election connection: a handshake of the side that connected, then notifications both ways.
+"""The election port protocol: a handshake from the initiator, then notifications in both directions.
 
-As ``QuorumCnxManager`` frames them and ``FastLeaderElection`` fills them. A notification has 28 bytes in the oldest
-releases, 40 with the peer's epoch, and a version and the configuration behind that since 3.4.6.
+``QuorumCnxManager`` defines the framing and ``FastLeaderElection`` the contents. A notification has 28 bytes in the
+oldest releases and 40 with the peer epoch. Since 3.4.6 it carries a version, which may be followed by the
+configuration.
 """
 
 from __future__ import annotations
@@ -16,63 +17,65 @@ from zabcheck.formats.streams.incremental import DecodeError, IncrementalDecoder
 if TYPE_CHECKING:
     from zabcheck.formats.streams.incremental import Parser
 
+# Handshake with one address or several (PROTOCOL_VERSION_V1 and PROTOCOL_VERSION_V2).
 PROTOCOL_VERSIONS = (-65536, -65535)
-"""Of the handshake: with one address, or with several (``PROTOCOL_VERSION_V1`` and ``V2``)."""
 MAX_ADDRESS_SIZE = 2048
+# QuorumCnxManager.PACKETMAXSIZE.
 MAX_MESSAGE_SIZE = 512 * 1024
-"""``PACKETMAXSIZE``."""
+# The first 8 bytes of a QuorumAuth packet.
 SASL_MAGIC = -0xA0DBCAFECAFE1234 % 2**64
-"""The first bytes of a packet of ``QuorumAuth``."""
+# Indexed by the state's wire value (FastLeaderElection.buildMsg).
 SERVER_STATES = ("looking", "following", "leading", "observing")
-"""The states of a server, by their numbers (``FastLeaderElection.buildMsg``)."""
 
 _LONG = struct.Struct(">q")
 _INT = struct.Struct(">i")
+# State, leader, zxid, election round.
 _NOTIFICATION_PREFIX = struct.Struct(">iqQQ")
+# The same, then peer epoch, version and configuration length.
 _NOTIFICATION_V2 = struct.Struct(">iqQQqii")
 _NOTIFICATION_VERSION = 2
+# Protocol version, sid, length of the address that follows.
 INITIAL_MESSAGE_HEADER = struct.Struct(">qqi")
-"""The beginning of a greeting: version, sid, and the length of the address that follows."""
 
 
 @dataclass(frozen=True, slots=True)
 class InitialMessage:
-    """The greeting of the server that connected (``QuorumCnxManager.InitialMessage``)."""
+    """The handshake sent by the server that opened the connection (``QuorumCnxManager.InitialMessage``)."""
 
     sid: int
+    # The sender's election addresses as "host:port", separated by "|"; empty in old releases.
     address: str
-    """its own election port, ``host:port``, several with ``|`` between; empty in old releases"""
 
 
 @dataclass(frozen=True, slots=True)
 class VoteMessage:
-    """A notification: the sender's state and vote. Zxid and round are 64 bits without a sign."""
+    """A notification with the sender's state and vote. ``zxid`` and ``round`` are unsigned 64-bit values."""
 
+    # One of SERVER_STATES.
     state: str
-    """one of `STATES`"""
     leader: int
     zxid: int
     round: int
     epoch: int
+    # The sender's configuration string; empty before notification version 2.
     config: str = ""
-    """the configuration that the sender has, as in a file; from version 2 on"""
 
 
 @dataclass(frozen=True, slots=True)
 class IgnoredMessage:
-    """A message that a server ignores."""
+    """A malformed notification, which ZooKeeper discards without closing the connection."""
 
     reason: str
 
 
 def encode_initial_message(sid: int, host: str, port: int) -> bytes:
-    """The greeting of a server that listens at one address (``QuorumCnxManager.initiateConnection``)."""
+    """Encode the handshake of a server with one election address (``QuorumCnxManager.initiateConnection``)."""
     address = (f"[{host}]:{port}" if ":" in host else f"{host}:{port}").encode()
     return INITIAL_MESSAGE_HEADER.pack(PROTOCOL_VERSIONS[0], sid, len(address)) + address
 
 
 def encode_vote(vote: VoteMessage) -> bytes:
-    """A notification with its length in front (``FastLeaderElection.buildMsg``)."""
+    """Encode a length-prefixed notification (``FastLeaderElection.buildMsg``)."""
     state, config = SERVER_STATES.index(vote.state), vote.config.encode()
     numbers = vote.leader, vote.zxid, vote.round % 2**64, vote.epoch
     body = _NOTIFICATION_V2.pack(state, *numbers, _NOTIFICATION_VERSION, len(config)) + config
@@ -80,28 +83,29 @@ def encode_vote(vote: VoteMessage) -> bytes:
 
 
 class ElectionDecoder(IncrementalDecoder[InitialMessage | VoteMessage | IgnoredMessage]):
-    """One direction of an election connection; only the side that ``connected`` says hello."""
+    """Decodes one direction of an election connection, which starts with a handshake if ``from_initiator``."""
 
     def __init__(self, *, from_initiator: bool) -> None:
         super().__init__(partial(_parse_messages, from_initiator))
 
 
 def _parse_messages(
-    connected: bool, found: list[InitialMessage | VoteMessage | IgnoredMessage]
-) -> Parser[None]:  # noqa: FBT001 - given above
-    if connected:
-        found.append((yield from _parse_initial_message()))
+    from_initiator: bool, messages: list[InitialMessage | VoteMessage | IgnoredMessage]
+) -> Parser[None]:
+    """Parse the handshake, if one is expected, and then notifications, appending each to ``messages``."""
+    if from_initiator:
+        messages.append((yield from _parse_initial_message()))
     while True:
         (length,) = _INT.unpack((yield 4))
         if length == SASL_MAGIC >> 32:
             raise DecodeError("the servers authenticate each other by SASL, which is not read")
         if not 0 < length <= MAX_MESSAGE_SIZE:
             raise DecodeError(f"a message cannot have {length} bytes")
-        found.append(_decode_vote((yield length)))
+        messages.append(_decode_vote((yield length)))
 
 
 def _parse_initial_message() -> Parser[InitialMessage]:
-    """``InitialMessage.parse``; before 3.5 there was only the sid."""
+    """Parse the handshake (``InitialMessage.parse``). Before 3.5 it consisted of the sid alone."""
     (version,) = _LONG.unpack((yield 8))
     if version >= 0:
         return InitialMessage(version, "")
@@ -114,7 +118,7 @@ def _parse_initial_message() -> Parser[InitialMessage]:
 
 
 def _decode_vote(message: bytes) -> VoteMessage | IgnoredMessage:
-    """``WorkerReceiver.run``."""
+    """Decode the body of a notification of any version (``WorkerReceiver.run``)."""
     if len(message) < 28:
         return IgnoredMessage(f"a notification of {len(message)} bytes")
     state, leader, zxid, election_epoch = _NOTIFICATION_PREFIX.unpack_from(message)

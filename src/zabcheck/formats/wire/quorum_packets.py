@@ -1,7 +1,7 @@
-"""Packets on a quorum connection, between a leader and a learner, as ``QuorumPacket`` of jute writes them.
+"""The quorum port protocol between a leader and a learner: a sequence of jute ``QuorumPacket`` records.
 
-They follow one another without a frame. After SNAP comes a whole database, in which nothing says how long it is: it
-must be read through (``LearnerHandler.run``, ``SerializeUtils.serializeSnapshot``).
+Packets are not framed. SNAP is followed by a snapshot without a length prefix, so the decoder must parse the
+snapshot to find the next packet (``LearnerHandler.run``, ``SerializeUtils.serializeSnapshot``).
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.incremental import Parser
 
+# The packet type constants of Leader.java.
 TYPE_NAMES = {
     1: "REQUEST",
     2: "PROPOSAL",
@@ -40,58 +41,60 @@ TYPE_NAMES = {
     18: "ACKEPOCH",
     19: "INFORMANDACTIVATE",
 }
-"""The names that ``Leader`` gives to the types of packets."""
-TYPE_CODES = {name: kind for kind, name in TYPE_NAMES.items()}
+TYPE_CODES = {name: code for code, name in TYPE_NAMES.items()}
+# Limit on the length of a vector or table.
 MAX_ENTRIES = 1 << 24
-"""No vector and no table is longer."""
+# Follows the snapshot in SNAP.
 SIGNATURE = b"BenWasHere"
 
+# Type, zxid, length of the data.
 _PACKET_HEADER = struct.Struct(">iQi")
-"""Type, zxid, and the length of the data."""
 _INT = struct.Struct(">i")
 _LONG = struct.Struct(">q")
+# A node's ACL key and StatPersisted, which follow its data.
 _NODE_METADATA_SIZE = 8 + 60
-"""A node's key in the table of ACLs, and its ``StatPersisted``."""
 
 
 class QuorumPacket(NamedTuple):
-    """A packet as it is on the wire."""
+    """A decoded quorum packet, with its data still in wire format."""
 
+    # A name from TYPE_NAMES, or the number of an unknown type as a string.
     type: str
-    """a name of `TYPES`, or the number of a type that has none"""
+    # Unsigned 64-bit value; a placeholder in packets that do not refer to a zxid.
     zxid: int
-    """64 bits without a sign; a filler in packets that are about no zxid"""
     data: bytes | None = None
+    # (scheme, id) pairs of the client that sent a REQUEST.
     identities: tuple[tuple[str, str], ...] = ()
-    """scheme and identity of the client that a request is of"""
+    # The snapshot that follows SNAP, including the signature.
     database: bytes = b""
-    """the database behind SNAP, with its signature"""
 
     @property
     def sid(self) -> int | None:
-        """The server that connects, in FOLLOWERINFO and OBSERVERINFO (``LearnerInfo``)."""
+        """The learner's id in FOLLOWERINFO and OBSERVERINFO (``LearnerInfo``), else ``None``."""
         return self._unpack_leading_int(_LONG) if self.type in ("FOLLOWERINFO", "OBSERVERINFO") else None
 
     @property
     def epoch(self) -> int | None:
-        """The learner's current epoch in ACKEPOCH, or -1 if it had accepted the new one before."""
+        """The learner's current epoch in ACKEPOCH, else ``None``. It is -1 if the new epoch was already accepted."""
         return self._unpack_leading_int(_INT) if self.type == "ACKEPOCH" else None
 
     @property
     def transaction(self) -> bytes | None:
-        """The transaction of a proposal, in the bytes of a record in a log."""
+        """The serialized transaction in PROPOSAL, INFORM and INFORMANDACTIVATE, else ``None``."""
         if self.data is None or self.type not in ("PROPOSAL", "INFORM", "INFORMANDACTIVATE"):
             return None
         return self.data[8:] if self.type == "INFORMANDACTIVATE" else self.data
 
-    def _unpack_leading_int(self, form: struct.Struct) -> int | None:
+    def _unpack_leading_int(self, layout: struct.Struct) -> int | None:
+        """Return the integer at the start of ``data``, or ``None`` if ``data`` is null or too short."""
         return (
-            None if self.data is None or len(self.data) < form.size else int(form.unpack_from(self.data)[0])
+            None
+            if self.data is None or len(self.data) < layout.size
+            else int(layout.unpack_from(self.data)[0])
         )
 
 
 def encode_packet(packet: QuorumPacket) -> bytes:
-    """The bytes of a packet."""
     data, identities = packet.data, packet.identities
     length = -1 if data is None else len(data)
     return b"".join(
@@ -106,67 +109,68 @@ def encode_packet(packet: QuorumPacket) -> bytes:
 
 
 def append_signature(database: Iterable[bytes]) -> Iterator[bytes]:
-    """A database, in the pieces of a snapshot's body, as it follows SNAP."""
+    """Return the chunks of a snapshot body followed by the signature, as sent after SNAP."""
     return chain(database, [jute.encode_buffer(SIGNATURE)])
 
 
 class QuorumDecoder(IncrementalDecoder[QuorumPacket]):
-    """One direction of a quorum connection.
+    """Decodes one direction of a quorum connection.
 
-    A ``whole`` packet has identities and database; an observer of long captures leaves them out, and needs no memory
-    for them.
+    Unless ``keep_payloads`` is set, client identities and SNAP snapshots are skipped, so that long captures can be
+    decoded in little memory.
     """
 
     def __init__(self, *, keep_payloads: bool) -> None:
         super().__init__(partial(_parse_packets, keep_payloads))
 
 
-def _parse_packets(whole: bool, found: list[QuorumPacket]) -> Parser[None]:  # noqa: FBT001 - given above
+def _parse_packets(keep_payloads: bool, packets: list[QuorumPacket]) -> Parser[None]:  # noqa: FBT001 - bound by partial
+    """Parse packets until the stream ends, appending each to ``packets``."""
     while True:
-        kind, zxid, length = _PACKET_HEADER.unpack((yield _PACKET_HEADER.size))
-        if not 0 < kind < 256:
-            raise DecodeError(f"there is no packet of type {kind}")
-        rest = yield max(_check_length(length), 0) + 4  # with the number of identities
+        type_code, zxid, length = _PACKET_HEADER.unpack((yield _PACKET_HEADER.size))
+        if not 0 < type_code < 256:
+            raise DecodeError(f"there is no packet of type {type_code}")
+        rest = yield max(_check_length(length), 0) + 4  # the data and the identity count
         data = rest[:-4] if length >= 0 else None
-        name = TYPE_NAMES.get(kind, str(kind))
+        name = TYPE_NAMES.get(type_code, str(type_code))
         if rest.endswith(jute.NULL) and name != "SNAP":
-            found.append(QuorumPacket(name, zxid, data))
+            packets.append(QuorumPacket(name, zxid, data))
             continue
-        texts = []
+        strings = []
         for _ in range(2 * _decode_count(rest[-4:], null=True)):
-            if whole:
-                texts.append(((yield from _parse_buffer()) or b"").decode(errors="replace"))
+            if keep_payloads:
+                strings.append(((yield from _parse_buffer()) or b"").decode(errors="replace"))
             else:
                 yield from _skip_buffer()
-        pieces: list[bytes] = []
-        if name == "SNAP" and whole:
-            yield from _capture_input(_skip_snapshot(), pieces)
-        identities = tuple(zip(texts[::2], texts[1::2], strict=True))
-        found.append(QuorumPacket(name, zxid, data, identities, b"".join(pieces)))
-        if name == "SNAP" and not whole:
+        chunks: list[bytes] = []
+        if name == "SNAP" and keep_payloads:
+            yield from _capture_input(_skip_snapshot(), chunks)
+        identities = tuple(zip(strings[::2], strings[1::2], strict=True))
+        packets.append(QuorumPacket(name, zxid, data, identities, b"".join(chunks)))
+        if name == "SNAP" and not keep_payloads:
             yield from _skip_snapshot()
 
 
-def _capture_input(parser: Parser[None], pieces: list[bytes]) -> Parser[None]:
-    """A parser that skips what it does not look at, with all bytes put into ``pieces``."""
-    need = next(parser)
+def _capture_input(parser: Parser[None], chunks: list[bytes]) -> Parser[None]:
+    """Run ``parser`` and append all the input that it consumes to ``chunks``, including skipped bytes."""
+    needed = next(parser)
     while True:
-        data = yield abs(need)
-        pieces.append(data)
+        data = yield abs(needed)
+        chunks.append(data)
         try:
-            need = parser.send(b"" if need < 0 else data)
+            needed = parser.send(b"" if needed < 0 else data)
         except StopIteration:
             return
 
 
 def _skip_snapshot() -> Parser[None]:
-    """The database behind SNAP: sessions, table of ACLs, nodes until ``/``, signature."""
+    """Skip the snapshot after SNAP: sessions, ACL cache, nodes up to the path ``/``, and signature."""
     for _ in range((yield from _parse_count())):
-        yield -12
+        yield -12  # session id, timeout
     for _ in range((yield from _parse_count())):
-        yield -8
+        yield -8  # ACL key
         for _ in range((yield from _parse_count(null=True))):
-            yield -4
+            yield -4  # permissions; scheme and id follow
             yield from _skip_buffer()
             yield from _skip_buffer()
     while (yield from _parse_buffer()) != b"/":
@@ -177,12 +181,13 @@ def _skip_snapshot() -> Parser[None]:
 
 
 def _parse_length() -> Parser[int]:
-    """The length of what follows; -1 for a null."""
+    """Parse the length prefix of a buffer; -1 means null."""
     (length,) = _INT.unpack((yield 4))
     return _check_length(length)
 
 
 def _check_length(length: int) -> int:
+    """Return ``length``; raise `DecodeError` if it is not a valid buffer length."""
     if not -1 <= length <= jute.MAX_BUFFER_SIZE:
         raise DecodeError(f"a buffer cannot have {length} bytes")
     return length
@@ -200,11 +205,13 @@ def _skip_buffer() -> Parser[None]:
 
 
 def _parse_count(*, null: bool = False) -> Parser[int]:
+    """Parse the item count of a vector or table. With ``null``, -1 is accepted and read as 0."""
     return _decode_count((yield 4), null=null)
 
 
-def _decode_count(number: bytes, *, null: bool) -> int:
-    (count,) = _INT.unpack(number)
+def _decode_count(data: bytes, *, null: bool) -> int:
+    """Decode a 4-byte item count; raise `DecodeError` if it is out of range. With ``null``, -1 reads as 0."""
+    (count,) = _INT.unpack(data)
     if not (-1 if null else 0) <= count <= MAX_ENTRIES:
         raise DecodeError(f"there cannot be {count} entries")
     return max(int(count), 0)
