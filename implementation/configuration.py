@@ -151,7 +151,8 @@ def _parse_client_settings(
         line_address = (own_server.client[0] or ANY_HOST, own_server.client[1])
         if (port and port != line_address[1]) or host not in ("", ANY_HOST, line_address[0]):
             raise ServerError(
-                f"{settings.path}: clientPort and clientPortAddress are not those in server.{own_server.sid}; remove them"
+                f"{settings.path}: clientPort and clientPortAddress are not those in "
+                f"server.{own_server.sid}; remove them"
             )
         host, port = own_server.client
     if not port:

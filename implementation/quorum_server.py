@@ -16,6 +16,7 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.peer_configuration import build_peer_configuration
 from zabcheck.implementation.quorum.peer import QuorumPeer
 from zabcheck.implementation.quorum.reconfig_request import prepare_reconfig
+from zabcheck.implementation.status_lines import format_status_prefix
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
@@ -54,7 +55,8 @@ class QuorumPeerMain:
 
     async def run(self, log: Callable[[str], None] = lambda _: None) -> None:
         """Run the server until `stop` is called, passing a line to ``log`` on each role change and on exit."""
-        self._log = self._client_port.log = lambda message: log(f"server {self.peer.server_id}: {message}")
+        prefix = format_status_prefix(self.peer.server_id)
+        self._log = self._client_port.log = lambda message: log(prefix + message)
         self._task = asyncio.create_task(self.peer.run())
         try:
             with suppress(asyncio.CancelledError):

@@ -38,7 +38,8 @@ def _run_srvr(port: ClientPort) -> str:
 def _run_stat(port: ClientPort) -> str:
     """Return the output of ``stat``: that of ``srvr`` plus one line per connection."""
     clients = [
-        f" {client.peer}[{int(client.established)}](queued={client.outstanding},recved={client.received},sent={client.sent})\n"
+        f" {client.peer}[{int(client.established)}]"
+        f"(queued={client.outstanding},recved={client.received},sent={client.sent})\n"
         for client in port.connections
     ]
     return _format_version_line() + "Clients:\n" + "".join(clients) + "\n" + _format_server_stats(port)

@@ -41,7 +41,6 @@ class TxnResult:
         """Encode this result as one element of a multi response."""
         if self.type == OpCode.ERROR:
             return encode_error_result(self.code)
-        opcode = (
-            OpCode.CREATE_2 if self.type in CREATE_WITH_STAT_OPCODES else self.type
-        )  # all are sent as a CreateResult
+        # Every create that returns a Stat is sent as a CreateResult with the create2 opcode.
+        opcode = OpCode.CREATE_2 if self.type in CREATE_WITH_STAT_OPCODES else self.type
         return encode_multi_header(opcode) + self.encode_response()

@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
 def read_epoch_files(directory: Path) -> tuple[int | None, int | None]:
     """Return the accepted and current epochs, each ``None`` if its file does not exist."""
-    return epoch_files.read_long_if_exists(
-        directory / epoch_files.ACCEPTED_EPOCH
-    ), epoch_files.read_long_if_exists(directory / epoch_files.CURRENT_EPOCH)
+    accepted = epoch_files.read_long_if_exists(directory / epoch_files.ACCEPTED_EPOCH)
+    current = epoch_files.read_long_if_exists(directory / epoch_files.CURRENT_EPOCH)
+    return accepted, current
 
 
 class Storage:
@@ -116,7 +116,8 @@ class Storage:
             )
         if self._log.read_last_zxid():
             raise ServerError(
-                f"{self.snap_dir}: no snapshot, but {self._log.log_dir} has transactions; the snapshot was lost: restore it"
+                f"{self.snap_dir}: no snapshot, but {self._log.log_dir} has transactions; "
+                "the snapshot was lost: restore it"
             )
         snapshot_files.write_snapshot(self.snap_dir, 0, machine.serialize())
         return 0

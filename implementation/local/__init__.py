@@ -4,6 +4,6 @@
 processes; `apache` substitutes Apache ZooKeeper servers. Servers reach each other through a TCP `proxy` (a *relay*
 in user messages), which can block each directed *link* between two servers and capture the traffic.
 
-May import ``configuration``, ``disk``, ``errors`` and ``wire`` from `zabcheck.implementation`, and
-`zabcheck.checker`, `zabcheck.formats`, `zabcheck.model`, `zabcheck.traces` and dpkt.
+May import ``configuration``, ``disk``, ``errors``, ``status_lines`` and ``wire`` from `zabcheck.implementation`,
+and `zabcheck.checker`, `zabcheck.formats`, `zabcheck.model`, `zabcheck.traces` and dpkt.
 """

@@ -22,11 +22,14 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.layout import HOST
 from zabcheck.implementation.local.links import ProxyThread
+from zabcheck.implementation.status_lines import format_status_prefix
 
 if TYPE_CHECKING:
     from zabcheck.implementation.local.layout import EnsembleLayout
 
 SERVER_COMMAND = (sys.executable, "-m", "zabcheck", "server")
+# The command line adds this to every line that a server prints.
+CLI_PREFIX = "zabcheck: "
 # Seconds to wait for the response to a four-letter command.
 COMMAND_TIMEOUT = 2.0
 # Seconds to wait for started servers to respond. One that is still running by then is assumed to be loading data.
@@ -217,9 +220,9 @@ class LocalEnsemble:
         if status <= 0:
             return f"somebody ended it with {signal.Signals(-status or signal.SIGTERM).name}"
         last_line = (self._read_output(sid) or [""])[-1]
-        if not last_line or last_line.startswith(f"zabcheck: server {sid}: "):  # a status line, not an error
+        if not last_line or last_line.startswith(CLI_PREFIX + format_status_prefix(sid)):
             return f"it could not say why; see whether {self.layout.home(sid)} is there and has room"
-        return last_line.removeprefix("zabcheck: ")
+        return last_line.removeprefix(CLI_PREFIX)
 
     def _read_output(self, sid: int) -> list[str]:
         """Return the lines that a server has printed since its last start."""

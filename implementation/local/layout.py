@@ -124,7 +124,8 @@ class EnsembleLayout:
             own, proxied = self._allocate_addresses()
         elif (existing.servers, existing.observers) != (self.servers, self.observers):
             raise ServerError(
-                f"{self.folder} has another ensemble, of {existing.servers} servers and {existing.observers} observers; "
+                f"{self.folder} has another ensemble, of {existing.servers} servers and "
+                f"{existing.observers} observers; "
                 "go on with that, or take an empty folder"
             )
         elif existing.client_port != self.client_port:

@@ -43,9 +43,8 @@ class ElectionDriver:
         notification = notifications.decode_notification(vote, with_configuration=bool(self._me.membership))
         if notification is None:
             return
-        election.ensure_round_started(
-            self._me, self._out
-        )  # the previous event in this batch may have ended the server's role
+        # The previous event in this batch may have ended the server's role.
+        election.ensure_round_started(self._me, self._out)
         self._tracer.trace_state_changes(self._me)
         self._tracer.on_notification(self._me, sender, notification)
         # Only voters reset the timer; replies from non-voters could postpone the timeout forever.

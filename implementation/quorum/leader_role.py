@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.clients.opcodes import OpCode
+from zabcheck.implementation.quorum.base_role import BaseRole
 from zabcheck.implementation.replication import Request
 from zabcheck.implementation.wire.quorum_connection import QuorumConnection
 from zabcheck.implementation.wire.quorum_messages import (
@@ -32,15 +33,10 @@ from zabcheck.model.zookeeper.state.server import Handler, Phase, Stage
 from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
 
-    from zabcheck.formats.config.ensemble import PeerAddress
-    from zabcheck.implementation.quorum.outbox import PeerOutbox
-    from zabcheck.implementation.replication import StateMachine
-    from zabcheck.implementation.tracing.tracer import Tracer
     from zabcheck.implementation.wire.quorum_messages import QuorumMessage
     from zabcheck.model.transaction import Txn, Zxid
-    from zabcheck.model.zookeeper.state.server import Server
 
 # The stages in which ZooKeeper's LearnerHandler has started its sender thread, and so can send pings.
 PINGED_STAGES = (Stage.NEWLEADER, Stage.WAITING, Stage.ACTIVE)
@@ -48,28 +44,16 @@ PINGED_STAGES = (Stage.NEWLEADER, Stage.WAITING, Stage.ACTIVE)
 MAX_UNIDENTIFIED_CONNECTIONS = 64
 
 
-class LeaderRole:
+class LeaderRole(BaseRole):
     """The leader's I/O: the quorum port, connections of unidentified learners, and pending ``sync`` responses."""
 
-    def __init__(
-        self,
-        me: Server,
-        out: PeerOutbox,
-        machine: StateMachine,
-        tracer: Tracer,
-        endpoints: Mapping[int, PeerAddress],
-    ) -> None:
-        self._me = me
-        self._out = out
-        self._machine = machine
-        self._tracer = tracer
-        self._endpoints = endpoints
-        self.touch_session = machine.touch_session
+    def __post_init__(self) -> None:
+        self.touch_session = self._machine.touch_session
         self._listener: asyncio.Server | None = None
         self._unidentified: set[QuorumConnection] = set()
         # Each callback sends a sync response, and runs once its zxid is committed.
         self._pending_syncs: deque[tuple[Zxid, Callable[[], None]]] = deque()
-        out.on_commit = self._complete_syncs
+        self._out.on_commit = self._complete_syncs
 
     # Client requests
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.implementation.clients.opcodes import OpCode
+from zabcheck.implementation.quorum.base_role import BaseRole
 from zabcheck.implementation.wire.quorum_connection import QuorumConnection
 from zabcheck.implementation.wire.quorum_messages import (
     Ping,
@@ -28,37 +29,22 @@ from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
 
     from zabcheck.formats.config.ensemble import PeerAddress
-    from zabcheck.implementation.quorum.outbox import PeerOutbox
-    from zabcheck.implementation.replication import Request, StateMachine
-    from zabcheck.implementation.tracing.tracer import Tracer
+    from zabcheck.implementation.replication import Request
     from zabcheck.implementation.wire.quorum_messages import QuorumMessage
     from zabcheck.model.transaction import Txn
-    from zabcheck.model.zookeeper.state.server import Server
 
 CONNECT_ATTEMPTS = 5
 # In seconds. A newly elected leader may not be listening yet.
 CONNECT_RETRY_DELAY = 0.2
 
 
-class LearnerRole:
+class LearnerRole(BaseRole):
     """The learner's I/O: the connection attempt, forwarded client requests, and session activity reports."""
 
-    def __init__(
-        self,
-        me: Server,
-        out: PeerOutbox,
-        machine: StateMachine,
-        tracer: Tracer,
-        endpoints: Mapping[int, PeerAddress],
-    ) -> None:
-        self._me = me
-        self._out = out
-        self._machine = machine
-        self._tracer = tracer
-        self._endpoints = endpoints
+    def __post_init__(self) -> None:
         self._connect_task: asyncio.Task[None] | None = None
         # Forwarded sync requests, in the order in which the leader will respond.
         self._pending_syncs: deque[Request] = deque()
@@ -200,9 +186,9 @@ class LearnerRole:
         learner.leave_leader(self._me, self._out)
 
 
-async def connect_to_leader(address: PeerAddress, timeout: float) -> QuorumConnection | None:
-    """Connect to the leader's quorum port, with retries; return ``None`` on failure or after ``timeout`` seconds."""
-    deadline = time.monotonic() + timeout
+async def connect_to_leader(address: PeerAddress, max_seconds: float) -> QuorumConnection | None:
+    """Connect to the leader's quorum port, with retries; return ``None`` on failure or after ``max_seconds``."""
+    deadline = time.monotonic() + max_seconds
     for attempt in range(CONNECT_ATTEMPTS):
         remaining = deadline - time.monotonic()
         if remaining <= 0:

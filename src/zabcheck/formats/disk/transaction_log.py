@@ -140,7 +140,8 @@ class TxnLogReader:
             raise UnreadableError(
                 self.source.name,
                 offset,
-                f"damaged: there are records behind it, from byte {offset + record_offset}, which a server would not see",
+                f"damaged: there are records behind it, from byte {offset + record_offset}, "
+                "which a server would not see",
             )
 
 

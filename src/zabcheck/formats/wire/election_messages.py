@@ -90,7 +90,8 @@ class ElectionDecoder(IncrementalDecoder[InitialMessage | VoteMessage | IgnoredM
 
 
 def _parse_messages(
-    from_initiator: bool, messages: list[InitialMessage | VoteMessage | IgnoredMessage]
+    from_initiator: bool,  # noqa: FBT001 - bound by partial
+    messages: list[InitialMessage | VoteMessage | IgnoredMessage],
 ) -> Parser[None]:
     """Parse the handshake, if one is expected, and then notifications, appending each to ``messages``."""
     if from_initiator:
