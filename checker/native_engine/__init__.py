@@ -10,8 +10,8 @@ Terms:
 - *slot*: a field, or a projection (``view``) of a field. Trees branch on the value ids of slots.
 - *miss*: a state for which the tables have no entry yet, so that Python must evaluate the instance.
 - *hit*: a state that decides a property.
-- *record*: the fields of one dataclass or family member. A *block* is a group of records, and a *row* is an interned
-  value of a block.
+- *record*: the fields under one key of a fixed dict, or all fields outside such dicts. A *block* is a group of
+  records, and a *row* is an interned value of a block.
 - *journal*: the list of table updates, from which a new core can rebuild the tables.
 - *phase*: one call into the core, during which Python does not run.
 
