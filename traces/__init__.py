@@ -1,5 +1,17 @@
-"""Evidence of real ensembles, read as events and held against the model.
+"""Trace validation: checks evidence from real ensembles against the model.
 
-`event` is the schema, `recording` opens what lies in a folder, `validator` holds it against the rules of `rules`, and
-`stepwise` looks for a run of a model that explains its recorded steps.
+Terms:
+
+- A *recording* is the evidence from one ensemble: server logs, data directories, packet captures and client
+  histories.
+- An *event* is one observation from a recording (`event`). `jsonl` stores events.
+- A *track* is the ordered event stream of one source, such as one server's log.
+- A *view* is a recording with one log selected for each server, since a server may have several.
+- A *finding* is a property violation, with the events that show it.
+
+`ingest` finds the files of a recording and `readers` parse them into events. `rule_engine` passes the events to
+`rules`, and `diagnosis` explains the findings. The entry points are `validate` and, for logs that are still being
+written, `live`. `step_matching` validates recordings of a model's own steps.
+
+May import `checker`, `model`, `formats` and msgspec.
 """

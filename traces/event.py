@@ -1,12 +1,15 @@
-"""Events of a recording: one class per kind, each with only what was observed.
+"""The event schema: one class for each kind of observation in a recording.
 
-An event belongs to a *track*: one thing that was written in order, such as the log of a server, what is on its disk,
-one direction of a connection, the history of a client. Inside a track events are ordered and numbered without gaps,
-so that a lost one shows. Nothing else is ordered: what is on two tracks is related by what the events say (a vote, a
-packet, a zxid), never by clocks. Only the tracks of one capture, ``wire/...``, come in the order of its frames.
+Each event belongs to a *track*: the ordered event stream of one source, such as a server's log, its disk, one
+direction of a connection, or a client's history. Events in a track are numbered consecutively, so a lost event is
+detectable. Tracks are not ordered relative to each other: events on different tracks are related by their contents
+(a vote, a packet, a zxid), never by timestamps. The exception is the tracks of one capture, ``wire/...``, which are
+interleaved in frame order.
 
-Zxids, rounds and session ids are hexadecimal strings in JSON (``0x100000003``), as in ZooKeeper's logs, and integers
-here: the upper 32 bits of a zxid are the epoch. ``None`` means that a field was not observed.
+Zxids, rounds and session ids are integers here and hexadecimal strings in JSON (``0x100000003``), as in ZooKeeper's
+logs. The upper 32 bits of a zxid are the epoch. ``None`` means that a field was not observed.
+
+Tags and field names are part of the file format. Class docstrings are copied to ``docs/event.schema.json``.
 """
 
 from __future__ import annotations
@@ -18,11 +21,11 @@ import msgspec
 from zabcheck.format_versions import EVENT_LOG
 
 SCHEMA = EVENT_LOG.version
-"""The version of the schema. It grows when a field or a kind changes its meaning or goes away."""
+"""The schema version. Incremented when a field or kind is removed or changes its meaning."""
 
 
 class Hex(int):
-    """An integer that is written in hexadecimal."""
+    """An integer that is printed and serialized in hexadecimal."""
 
     def __str__(self) -> str:
         return hex(self)
@@ -43,113 +46,119 @@ class Base(
     forbid_unknown_fields=True,
     kw_only=True,
 ):
-    """The fields that every event has."""
+    """The fields common to all events."""
 
     track: str
-    """the sequence that it belongs to; by custom ``s1/log``, ``s1/disk``, ``wire/3``, ``client/a``; ``s1/2/log`` for
-    the second log of a server, so that a track and a number name one event of a recording"""
+    """The name of the event's track.
+
+    By convention ``s1/log``, ``s1/disk``, ``wire/3`` or ``client/a``. A server's second log is ``s1/2/log``, so
+    that ``(track, seq)`` is unique in a recording.
+    """
     seq: int
-    """its number in the track: 0, 1, 2, ... without a gap"""
+    """The position in the track: 0, 1, 2, ... without gaps."""
     server: int | None = None
-    """the server (sid) that it is about"""
+    """The id (sid) of the server that the event concerns."""
     wall: float | None = None
-    """a clock: seconds since 1970 as the writer took them, in its own time zone. Orders nothing."""
+    """Seconds since 1970 on the writer's clock, in the writer's time zone. Does not define an order."""
     at: str = ""
-    """the place where it was found: file and line, or file and byte"""
+    """The source location: a file and a line, frame or byte offset."""
 
 
 class Recording(Base):
-    """First event of a recording that is kept: what was recorded."""
+    """The header of a stored recording, which describes the recorded ensemble."""
 
     schema: int = SCHEMA
     release: str | None = None
     voters: tuple[int, ...] = ()
     observers: tuple[int, ...] = ()
     groups: dict[int, tuple[int, ...]] = {}
-    """members of each group of a hierarchical quorum"""
+    """The members of each group of a hierarchical quorum."""
     weights: dict[int, int] = {}
     made_by: str | None = None
     model: str | None = None
-    """for a recording of a model's own steps: which one"""
+    """The model's name, if the recording consists of a model's own steps."""
     bounds: dict[str, int | str] = {}
-    """and the options of its scope"""
+    """The scope options of that model."""
     logs: dict[int, int] = {}
-    """the number of logs of each server that has several: they tell of the same things, so each is judged alone"""
+    """The number of logs of each server that has several. They overlap, so each is validated separately."""
 
 
 class Unrecognised(Base):
-    """Something of the source that no reader understands."""
+    """Input that no reader could interpret."""
 
     what: str
 
 
 class Missing(Base):
-    """From here on the source lacks something: a log that begins in the middle, a file that was rotated away."""
+    """A gap in the source, such as a log that starts mid-run or a file that was deleted by rotation."""
 
     what: str
 
 
 class Damaged(Missing):
-    """A file on a disk that a server does not start with, or not every release; ``last`` is the zxid before that."""
+    """A damaged file that prevents some or all releases from starting.
+
+    ``last`` is the last zxid before the damage.
+    """
 
     last: Hex | None = None
 
 
-# The life of a server, from its log
+# Server lifecycle, from text logs
 
 
 class Started(Base):
-    """A process began. What was before ended somehow: in a stop or in a crash."""
+    """A server process started. Any previous process has stopped or crashed."""
 
     release: str | None = None
 
 
 class Refused(Base):
-    """A server did not start, because of what it found on its disk or in its configuration."""
+    """A server refused to start because of its stored data or its configuration."""
 
     reason: str
 
 
 class Loaded(Base):
-    """The database was read from disk: at a start, or again after TRUNC. ``zxid`` is the last one there."""
+    """The database was loaded from disk, at startup or after TRUNC. ``zxid`` is its last zxid."""
 
     zxid: Hex
     digest: int | None = None
 
 
 class Looking(Base):
-    """A server looks for a leader; it had none, or left its role."""
+    """A server entered the LOOKING state, at startup or after leaving its role."""
 
 
 class ElectionBegan(Base):
-    """A new round begins, with this zxid in the vote for oneself (``lookForLeader``)."""
+    """An election round began (``lookForLeader``). ``zxid`` is the zxid in the server's vote for itself."""
 
     zxid: Hex
 
 
 class Steered(Base):
-    """A debugger set the round of the next election (``replay --on apache``): its votes follow from no earlier ones."""
+    """A debugger set the next election round (``replay --on apache``), so its votes do not follow from earlier ones."""
 
 
 class Notified(Base):
-    """A server received a notification; from itself too: that is the record of its own votes."""
+    """A server received an election notification. Notifications from itself are the record of its own votes."""
 
     sender: int
     state: RoleName
-    """of the sender"""
+    """The sender's state."""
     leader: int
     zxid: Hex
     epoch: Hex
-    """``peerEpoch``"""
+    """``peerEpoch``."""
     round: Hex
     my_state: RoleName | None = None
-    """of the receiver"""
+    """The receiver's state."""
     version: Hex | None = None
-    """of the sender's configuration, unless that has none"""
+    """The version of the sender's configuration, if it has one."""
 
 
 class NotificationSent(Base):
-    """A server sent a notification, or put it in the queue for another."""
+    """A server sent an election notification or queued it for sending."""
 
     to: int
     leader: int
@@ -160,20 +169,20 @@ class NotificationSent(Base):
 
 
 class VoteTimeout(Base):
-    """Nothing came for a while, so the current vote was sent again."""
+    """No notification arrived within the timeout, so the server resent its vote."""
 
     milliseconds: int
 
 
 class RoleTaken(Base):
-    """An election is over, with this role."""
+    """An election ended and the server took this role."""
 
     role: RoleName
     leader: int | None = None
 
 
 class PhaseEntered(Base):
-    """A server is in this phase of its role (``QuorumPeer.ZabState``)."""
+    """A server entered a phase of the protocol (``QuorumPeer.ZabState``)."""
 
     phase: PhaseName
     role: RoleName | None = None
@@ -181,14 +190,14 @@ class PhaseEntered(Base):
 
 
 class Connected(Base):
-    """A learner reached its leader."""
+    """A learner connected to its leader."""
 
     address: str | None = None
     leader: int | None = None
 
 
 class LearnerCame(Base):
-    """A leader got FOLLOWERINFO or OBSERVERINFO."""
+    """A leader received FOLLOWERINFO or OBSERVERINFO."""
 
     learner: int
     observer: bool = False
@@ -196,7 +205,7 @@ class LearnerCame(Base):
 
 
 class SyncInputs(Base):
-    """The inputs of a leader's decision how to synchronize a learner."""
+    """The zxids from which a leader chooses DIFF, TRUNC or SNAP for a learner."""
 
     learner: int
     max_committed: Hex
@@ -206,33 +215,33 @@ class SyncInputs(Base):
 
 
 class SyncSent(Base):
-    """A leader's way to synchronize a learner."""
+    """A leader began to synchronize a learner by DIFF, TRUNC or SNAP."""
 
     learner: int
     mode: ModeName
     zxid: Hex | None = None
-    """end of the DIFF, where to cut, or the database that is sent"""
+    """The end of the DIFF, the truncation point, or the snapshot's zxid."""
     source: Literal["nothing", "memory", "disk"] | None = None
-    """of a DIFF: it is empty, the proposals are kept in memory, or read from the log on disk"""
+    """The source of a DIFF's proposals: none (an empty DIFF), the committed log in memory, or the log on disk."""
     crosses_epoch: bool = False
-    """SNAP because a TRUNC would have cut across the beginning of an epoch"""
+    """Whether SNAP was chosen because a TRUNC would have crossed an epoch boundary."""
 
 
 class SyncReceived(Base):
-    """A learner's way of being synchronized."""
+    """A learner received DIFF, TRUNC or SNAP."""
 
     mode: ModeName
     zxid: Hex
 
 
 class NewleaderReceived(Base):
-    """A learner got NEWLEADER."""
+    """A learner received NEWLEADER."""
 
     epoch: Hex | None = None
 
 
 class EpochSet(Base):
-    """A server wrote its current epoch."""
+    """A server wrote its ``currentEpoch`` file."""
 
     epoch: Hex
 
@@ -244,25 +253,28 @@ class NewleaderAcked(Base):
 
 
 class Activated(Base):
-    """A quorum acknowledged NEWLEADER: the leader's epoch is established."""
+    """A quorum acknowledged NEWLEADER, which establishes the leader's epoch."""
 
     epoch: Hex
     supporters: tuple[int, ...] = ()
-    """the leader among them"""
+    """The servers that acknowledged, including the leader."""
 
 
 class UptodateReceived(Base):
-    """A learner got UPTODATE: it serves clients from now on."""
+    """A learner received UPTODATE and now serves clients."""
 
 
 class FirstProposal(Base):
-    """The first proposal after joining, which the log names."""
+    """A learner received its first proposal after joining a leader."""
 
     zxid: Hex
 
 
 class Unreached(Base):
-    """A server could not connect to another, for an election or to follow it; or not listen, then ``to`` is itself."""
+    """A server failed to connect to an election peer or to its leader.
+
+    If ``to`` is the server itself, it failed to listen on its election port.
+    """
 
     to: int | None = None
     address: str | None = None
@@ -270,41 +282,41 @@ class Unreached(Base):
 
 
 class Left(Base):
-    """A server gave up its role."""
+    """A server stopped leading, following or observing."""
 
     role: RoleName | None = None
     reason: str | None = None
 
 
 class LearnerLost(Base):
-    """A leader lost a learner."""
+    """A leader's connection to a learner closed."""
 
     learner: int | None = None
     address: str | None = None
 
 
 class SnapshotTaken(Base):
-    """A snapshot was begun at this zxid."""
+    """A server began to write a snapshot at this zxid."""
 
     zxid: Hex
     file: str | None = None
 
 
 class LogFileOpened(Base):
-    """A file of the transaction log was begun, with this zxid as its first."""
+    """A server created a transaction log file whose first record has this zxid."""
 
     zxid: Hex
 
 
 class LoggedAgain(Base):
-    """A record was logged whose zxid is not larger than the last one's."""
+    """A server logged a transaction whose zxid is not greater than the last logged zxid."""
 
     zxid: Hex
     last: Hex
 
 
 class Alarm(Base):
-    """The server itself says that something is wrong."""
+    """A server reported a serious error."""
 
     what: Literal[
         "log thread died",
@@ -321,23 +333,23 @@ class Alarm(Base):
 
 
 class Configured(Base):
-    """A configuration with a version, from a file, a transaction, a packet, or a server's own word."""
+    """A versioned configuration, read from a file, a transaction or a packet, or reported by a server."""
 
     version: Hex
-    """the zxid of the change that made it"""
+    """The zxid of the reconfiguration that created it."""
     voters: tuple[int, ...]
     observers: tuple[int, ...] = ()
     groups: dict[int, tuple[int, ...]] = {}
     weights: dict[int, int] = {}
     committed: bool = False
-    """true if some server went by it; false if it may have stayed a proposal"""
+    """True if some server activated the configuration; false if it may only have been proposed."""
 
 
 class ElectionRestarted(Base):
-    """A server goes by other members from now on, and counts its rounds from the start (``restartLeaderElection``)."""
+    """A server changed its membership and reset its election round (``restartLeaderElection``)."""
 
 
-# Single transactions, from a log at a low level or from an implementation that records itself
+# Individual transactions, from DEBUG or TRACE logs or from a server that records its own events
 
 
 class Proposed(Base):
@@ -345,127 +357,127 @@ class Proposed(Base):
 
     zxid: Hex
     body: Hex | None = None
-    """checksum of the record, see `Record`"""
+    """The record's checksum; see `Record`."""
 
 
 class Logged(Base):
-    """A server has a transaction on disk."""
+    """A server persisted a transaction to its log."""
 
     zxid: Hex
     body: Hex | None = None
 
 
 class Counted(Base):
-    """A leader counted an acknowledgement; its own has its own sid as ``sender``."""
+    """A leader received an acknowledgement. For the leader's own acknowledgement, ``sender`` is its own sid."""
 
     zxid: Hex
     sender: int | None = None
 
 
 class Committed(Base):
-    """A server learned that a transaction is committed; a leader decided it."""
+    """A leader committed a transaction, or a learner was informed of the commit."""
 
     zxid: Hex
 
 
 class Applied(Base):
-    """A server applied a transaction to its tree."""
+    """A server applied a transaction to its data tree."""
 
     zxid: Hex
     digest: int | None = None
-    """of the tree afterwards"""
+    """The digest of the data tree after the transaction."""
 
 
-# What is on a disk
+# Contents of a data directory
 
 
 class Image(Base):
-    """A disk at one moment, the end or that of a named copy; the rest of the track is what was on it."""
+    """The start of a disk image: the final disk or a named copy. The rest of the track lists its contents."""
 
     name: str = ""
-    """of the copy; empty for the final state"""
+    """The name of the copy; empty for the final disk."""
 
 
 class Snapshot(Base):
-    """A snapshot on disk. ``zxid`` is where its writing began; effects of later ones may be in it."""
+    """A snapshot file. Snapshots are fuzzy: writing began at ``zxid``, and later transactions may be included."""
 
     zxid: Hex
     valid: bool = True
     digest: int | None = None
-    """of the tree at ``digest_zxid``"""
+    """The digest of the data tree at ``digest_zxid``."""
     digest_zxid: Hex | None = None
 
 
 class LogFile(Base):
-    """A file of the transaction log; its records follow."""
+    """A transaction log file. Its records follow on the track."""
 
     zxid: Hex
-    """in its name"""
+    """The zxid in the file name."""
 
 
 class Record(Base):
-    """A record of a transaction log."""
+    """A record in a transaction log."""
 
     zxid: Hex
     body: Hex
-    """a checksum of its bytes (Adler-32 and length, as one number), the same for the same record everywhere"""
+    """The record's Adler-32 checksum and length as one number. Equal for all copies of the record."""
     type: int | None = None
     session: Hex | None = None
     cxid: int | None = None
     digest: int | None = None
-    """of the tree, as the leader foresaw it"""
+    """The digest of the data tree after the transaction, as computed by the leader."""
     path: str | None = None
     value: Hex | None = None
-    """a checksum of the data written, as `body`; only for what a client history is compared with"""
+    """The checksum of the data written, computed like `body`. Set only for comparison with a client history."""
     made: tuple[str, ...] = ()
-    """the nodes that it makes, also as parts of a multi; as `value`, or for the line of a `lock`"""
+    """The znodes created, including those in a multi. Set only for a client history or a `Lock` queue."""
     gone: tuple[str, ...] = ()
-    """and those that it deletes"""
+    """The znodes deleted. Set under the same conditions as `made`."""
 
 
 class Torn(Base):
-    """The last record of a file is cut off or was never written whole. A server ignores it."""
+    """A torn write: the last record of a log file is incomplete. Servers ignore such a record."""
 
 
 class Epochs(Base):
-    """The epoch files."""
+    """The contents of the ``acceptedEpoch`` and ``currentEpoch`` files."""
 
     accepted: int | None = None
     current: int | None = None
     updating: bool = False
-    """true if the current epoch was about to be written: the next start takes the accepted one for it"""
+    """Whether ``updatingEpoch`` exists, in which case the next start adopts the accepted epoch as current."""
 
 
 # Packets between servers
 
 
 class Handshake(Base):
-    """The first message on an election connection: who connects."""
+    """The first message on an election connection, which identifies the connecting server."""
 
     sender: int
     address: str | None = None
 
 
 class Sent(Base):
-    """A packet on a quorum connection, seen between the two: ``server`` sent it to ``to``.
+    """A captured packet on a quorum connection, sent by ``server`` to ``to``.
 
-    Its track is one direction of one connection, so packets of a track arrived in this order.
+    The track is one direction of one connection, so its packets arrived in track order.
     """
 
     connection: str
-    """the same for both directions of a connection"""
+    """The connection's name, which is the same for both directions."""
     type: str
-    """as in ``Leader.java``: FOLLOWERINFO, LEADERINFO, ACKEPOCH, DIFF, ... ; a number if it is none of those"""
+    """The name from ``Leader.java`` (FOLLOWERINFO, LEADERINFO, ACKEPOCH, DIFF, ...), or the number if unknown."""
     to: int | None = None
     zxid: Hex | None = None
     epoch: int | None = None
-    """of ACKEPOCH: the current epoch, or -1"""
+    """For ACKEPOCH: the sender's current epoch, or -1."""
     body: Hex | None = None
-    """checksum of a proposal's bytes, see `Record`"""
+    """The checksum of a proposal; see `Record`."""
 
 
 class Ballot(Base):
-    """A notification on an election connection, seen between the two."""
+    """A captured notification on an election connection."""
 
     state: RoleName
     leader: int
@@ -476,7 +488,7 @@ class Ballot(Base):
 
 
 class Closed(Base):
-    """A connection ended, seen from outside."""
+    """One direction of a captured connection was closed."""
 
     connection: str
 
@@ -485,81 +497,80 @@ class Closed(Base):
 
 
 class Operation(Base):
-    """A request of a client, and the reply. ``server`` is the one it was connected to."""
+    """A client request and its response. ``server`` is the server that the client was connected to."""
 
     client: str
     op: str
     start: float | None = None
     end: float | None = None
     ok: bool | None = None
-    """``None``: the client does not know whether it happened"""
+    """``None`` if the client does not know whether the operation took effect."""
     path: str | None = None
     value: str | None = None
-    """written, or read"""
+    """The data written or read."""
     version: int | None = None
     zxid: Hex | None = None
-    """of the write that this was"""
+    """For a write: its zxid."""
     seen: Hex | None = None
-    """zxid in the header of the reply: the latest that the server had applied"""
+    """The zxid in the reply header, which is the last zxid that the server had applied."""
     mzxid: Hex | None = None
-    """of a read: the write that it saw"""
+    """For a read: the zxid of the write that it observed."""
     czxid: Hex | None = None
     error: str | None = None
     session: Hex | None = None
 
 
 class Claim(Base):
-    """A client says what it believes from now on, such as that it holds a lock, or that it does so no longer."""
+    """A client asserts or withdraws a claim, such as holding a lock."""
 
     client: str
     belief: str
     of: str
-    """the path of what stands for it: beliefs of one path exclude each other"""
+    """The znode path that the claim concerns. Claims on the same path are mutually exclusive."""
     holds: bool
-    """false: it believes that no longer"""
+    """False if the client withdraws the claim."""
     seen: Hex
-    """the latest state that it has been shown"""
+    """The last zxid that the client has seen."""
     session: Hex
     promise: str = "MutualExclusion"
-    """the property that clients keep by it"""
+    """The name of the property that conflicting claims violate."""
     token: int = 0
-    """a number that is larger for each client that comes to believe it"""
+    """A fencing token, which must increase from one claimant to the next."""
     shared: bool = False
-    """true if others may believe the same"""
+    """Whether other clients may hold the claim at the same time."""
 
 
 class Lock(Base):
-    """A node below which clients stand in line for a lock, as somebody says who knows them."""
+    """A user's declaration that the children of this znode form a lock queue."""
 
     path: str
 
 
 class SessionState(Base):
-    """A client's connection changed its state."""
+    """A client's connection state changed."""
 
     client: str
     state: str
     session: Hex | None = None
 
 
-# The model itself
+# Steps of a model
 
 
 class Step(Base):
-    """A step of the model, written by a simulation or by an implementation that runs the model's functions.
+    """A model step, recorded by a simulation or by an implementation that runs the model's functions.
 
-    It is on the track of who takes it (`zabcheck.traces.step_matching.recorder`). A number that is left out is a
-    step that was not
-    observed; so is a step without a transition, which says that there was one at the end of a track.
+    The step is on the track of its actor. A skipped sequence number is an unobserved step. So is a step without a
+    transition, which marks an unobserved step at the end of a track.
     """
 
     transition: str | None = None
     arguments: dict[str, str] = {}
-    """by the names of the transition's parameters, values as shown; those that were observed"""
+    """The observed arguments as formatted values, by parameter name."""
     choices: tuple[int, ...] | None = None
-    """the options that it took, where the model leaves it open"""
+    """The branch taken at each nondeterministic choice."""
     seen: dict[str, str] = {}
-    """fields of the state after the step that were observed: path in the state, and value as shown"""
+    """The observed fields of the resulting state as formatted values, by field path."""
 
 
 Event = (

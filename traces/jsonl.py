@@ -1,4 +1,4 @@
-"""Recordings as JSON Lines: one event to a line, in the versioned schema of `event`."""
+"""Reads and writes recordings as JSON Lines, one event per line, in the versioned schema of `event`."""
 
 from __future__ import annotations
 
@@ -18,11 +18,12 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
 
+# Far above the size of any event; bounds memory use on bad input.
 MAX_LINE_BYTES = 1 << 24
-"""Bytes of a line; no event is near that long."""
 
 
 def _decode_hex(kind: type[Any], value: Any) -> Any:
+    """Decode a hexadecimal string to `Hex`. This is msgspec's ``dec_hook``."""
     if kind is Hex and isinstance(value, str) and value.startswith(("0x", "-0x")):
         return Hex(value, 16)
     raise ValueError(f"expected a hexadecimal number such as '0x100000003', got {value!r}")
@@ -33,9 +34,12 @@ _encoder = msgspec.json.Encoder(enc_hook=hex)
 
 
 def read(stream: BinaryIO, name: str) -> Iterator[Base]:
-    """The events of a recording; raises `UnreadableError` with the line that is none.
+    """Yield the events in ``stream``. ``name`` is the file name for error messages.
 
-    Of a file that is still being written the last line may be cut off: that is no event, and no error.
+    A final line without a newline is ignored, because the file may still be being written.
+
+    Raises:
+        UnreadableError: a line is not a valid event.
     """
     number = 0
     while line := stream.readline(MAX_LINE_BYTES):
@@ -58,6 +62,7 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
 
 
 def _decode_event(line: bytes) -> Base:
+    """Decode one line, and check the schema version if it is a header."""
     try:
         event: Base = _decoder.decode(line)
     except msgspec.ValidationError:
@@ -81,17 +86,17 @@ def _add_versions(event: Base) -> object:
 
 
 def line(event: Base) -> bytes:
-    """An event as a line."""
+    """Encode an event as one newline-terminated line."""
     return _encoder.encode(_add_versions(event)) + b"\n"
 
 
 def lines(events: Iterable[Base]) -> bytes:
-    """Events as lines."""
+    """Encode events as newline-terminated lines."""
     return _encoder.encode_lines(map(_add_versions, events))
 
 
 def write(events: Iterable[Base], stream: BinaryIO) -> int:
-    """Write events, a line each; the number of them."""
+    """Write one line per event and return the number of events."""
     count = 0
     for event in events:
         stream.write(line(event))
@@ -100,20 +105,20 @@ def write(events: Iterable[Base], stream: BinaryIO) -> int:
 
 
 def schema() -> dict[str, Any]:
-    """The schema of an event as JSON Schema (2020-12)."""
+    """Return the JSON Schema (draft 2020-12) of an event."""
 
-    def hexadecimal(kind: type[Any]) -> dict[str, Any]:
+    def describe_hex(kind: type[Any]) -> dict[str, Any]:
         if kind is not Hex:
             raise NotImplementedError
         return {"type": "string", "pattern": "^-?0x[0-9a-f]+$"}
 
-    made = msgspec.json.schema(Event, schema_hook=hexadecimal)
-    made["$defs"]["Recording"]["properties"][TOOL_KEY] = {"type": "string"}
-    for kind in made["$defs"].values():  # releases of msgspec differ in the indentation
+    document = msgspec.json.schema(Event, schema_hook=describe_hex)
+    document["$defs"]["Recording"]["properties"][TOOL_KEY] = {"type": "string"}
+    for kind in document["$defs"].values():  # releases of msgspec differ in the indentation
         if "description" in kind:
             kind["description"] = cleandoc(kind["description"])
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": f"zabcheck event, schema {SCHEMA}",
-        **made,
+        **document,
     }

@@ -1,6 +1,6 @@
-"""Servers that are followed through their logs while these are written: the same rules, asked again and again.
+"""Incremental validation of logs that are still being written (``validate --follow``).
 
-The rules keep little of what they have seen, so a copy of them says what would be known if the logs ended here.
+The rules keep little state, so an interim outcome is computed by finishing a deep copy of them.
 """
 
 from __future__ import annotations
@@ -33,14 +33,14 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.files import ServerLog
     from zabcheck.traces.results.outcome import Outcome
 
+# The number of recent start and role events that are retained. Also bounds the number of inferred servers.
 MAX_CONTEXT_EVENTS = 1000
-"""Starts and roles that are remembered."""
+# After this much silence, events that the parser holds back for a later line are emitted as they are.
 FLUSH_AFTER_SECONDS = 5.0
-"""Seconds without a line after which an event lacks nothing that a later line would add."""
 
 
 class _LiveLog:
-    """The log of one server: files that are complete, and the one that it writes, if that is still there."""
+    """One server's log: the rotated files, which are read once, and the current file, which is tailed."""
 
     def __init__(self, sid: int, files: Sequence[ServerLog]) -> None:
         order = sort_rotated_files({file.name for file in files})
@@ -57,11 +57,11 @@ class _LiveLog:
 
     @property
     def is_caught_up(self) -> bool:
-        """True if all that was written is read."""
+        """Whether all lines written so far have been read."""
         return self._tailer is None or self._tailer.is_caught_up
 
-    def read_new_events(self, at_once: float) -> Iterator[Base]:
-        """The events that are new, out of so many lines."""
+    def read_new_events(self, max_lines: float) -> Iterator[Base]:
+        """Yield the events of unread rotated files, then those of up to ``max_lines`` new lines."""
         while self._rotated_files:
             try:
                 for line in self._rotated_files.pop(0).read_lines(LOGGER_CLASSES):
@@ -69,18 +69,18 @@ class _LiveLog:
             except UnreadableError as error:
                 yield from self._parser.report_gap(error)
         if self._tailer is not None:
-            for line in self._tailer.read_new_lines(at_once):
+            for line in self._tailer.read_new_lines(max_lines):
                 self._last_line_time = time.monotonic()
                 yield from self._parser.parse_line(line)
         if time.monotonic() - self._last_line_time >= FLUSH_AFTER_SECONDS:
             yield from self._parser.flush()
 
     def flush(self) -> list[Base]:
-        """The events that were kept back."""
+        """Return the events that the parser was holding back."""
         return [*self._parser.flush()]
 
     def switch_to_newest(self, files: Sequence[ServerLog]) -> None:
-        """Read on in the newest of these files, if it is none that was read."""
+        """Start tailing the newest of ``files``, unless it is compressed or is already being tailed."""
         last = max(files, key=lambda file: sort_rotated_files({f.name for f in files}).index(file.name))
         if not COMPRESSED_SUFFIX_PATTERN.search(last.name) and not (
             self._tailer and self._tailer.is_reading(last.name)
@@ -89,25 +89,28 @@ class _LiveLog:
 
 
 class LiveValidator:
-    """The servers of a recording whose logs go on."""
+    """A validator that tails the server logs of a recording and can report an outcome at any time."""
 
-    def __init__(self, whole: OpenRecording) -> None:
-        self.recording = whole
-        self._validator = Validator(whole.members, unknown_membership_reason=whole.membership_conflict)
+    def __init__(self, recording: OpenRecording) -> None:
+        self.recording = recording
+        self._validator = Validator(
+            recording.members, unknown_membership_reason=recording.membership_conflict
+        )
         self._logs = {
-            sid: _LiveLog(sid, families[min(families)]) for sid, families in whole.files.logs.items()
+            sid: _LiveLog(sid, rotation_groups[min(rotation_groups)])
+            for sid, rotation_groups in recording.files.logs.items()
         }
         self._max_lines: float = math.inf
+        # Leader sid -> learner sid -> whether the learner is still connected.
         self._learners: dict[int | None, dict[int, bool]] = {}
-        """by leader, the servers that came to it, and whether it still has them"""
 
     @property
     def is_caught_up(self) -> bool:
-        """True if all that was written is read."""
+        """Whether all lines written so far have been read."""
         return all(log.is_caught_up for log in self._logs.values())
 
     def poll_events(self) -> Iterator[Base]:
-        """The events that are new, after the rules have taken them; the first time all that was written before."""
+        """Yield new events after passing each to the rules. The first call reads the whole backlog."""
         for event in merge_by_wall_clock(
             [log.read_new_events(self._max_lines) for log in self._logs.values()]
         ):
@@ -117,11 +120,12 @@ class LiveValidator:
         self._max_lines = LINES_PER_POLL
         landmarks = self._validator.context_events
         if len(landmarks) > 2 * MAX_CONTEXT_EVENTS:
+            # Bound memory use, but keep the earliest event of each server.
             first = {event.server: event for event in reversed(landmarks)}
             landmarks[:-MAX_CONTEXT_EVENTS] = first.values()
 
     def _update_peers(self, event: Base) -> None:
-        """Take note of servers that the ensemble has, and that a leader has."""
+        """Track each leader's learners and, if there is no zoo.cfg, infer voters from notifications."""
         if isinstance(event, (Started, Left)):
             self._learners.pop(event.server, None)
         elif isinstance(event, (LearnerCame, LearnerLost)) and event.learner is not None:
@@ -133,37 +137,45 @@ class LiveValidator:
                 and event.sender not in known.sids
                 and len(known.sids) < MAX_CONTEXT_EVENTS
             ):
-                more = build_recorded_ensemble(
+                extended = build_recorded_ensemble(
                     frozenset({*known.voters, event.sender}), release=known.release
                 )
-                self._validator.members = self._validator.context.members = more
+                self._validator.members = self._validator.context.members = extended
 
-    def add_new_logs(self, whole: OpenRecording) -> None:
-        """Take in logs that were begun since."""
-        for sid, families in whole.files.logs.items():
-            files = families[min(families)]
+    def add_new_logs(self, recording: OpenRecording) -> None:
+        """Start tailing the logs that are new in ``recording``, a later scan of the same paths."""
+        for sid, rotation_groups in recording.files.logs.items():
+            files = rotation_groups[min(rotation_groups)]
             if sid in self._logs:
                 self._logs[sid].switch_to_newest(files)
             else:
                 self._logs[sid] = _LiveLog(sid, files)
-        self.recording = whole
+        self.recording = recording
 
     def finish(self) -> Outcome:
-        """The outcome at the end of the logs."""
+        """Flush the logs and return the final outcome."""
         for log in self._logs.values():
             self._validator.feed(log.flush())
         return add_ingest_remarks(self.recording, add_finding_events(self.compute_outcome()))
 
     def compute_outcome(self) -> Outcome:
-        """The outcome if the logs end here. A server that its leader has lost does not follow."""
-        unchanged = {id(self._validator.members): self._validator.members}
-        outcome = deepcopy(self._validator, unchanged).build_outcome()
-        found = outcome.incident
-        if found is None or found.leader is None:
+        """Return the outcome as if the logs ended now.
+
+        The incident's followers are corrected from the leader's log: lost learners are removed, and connected
+        learners whose own state is unknown are added.
+        """
+        memo = {id(self._validator.members): self._validator.members}
+        outcome = deepcopy(self._validator, memo).build_outcome()
+        incident = outcome.incident
+        if incident is None or incident.leader is None:
             return outcome
-        learners = self._learners.get(found.leader, {})
-        heard = {sid for sid in self.recording.files.logs if sid in found.followers or sid in found.out}
-        following = {sid for sid, is_there in learners.items() if is_there and sid not in heard}
-        lost = {sid for sid, is_there in learners.items() if not is_there}
-        followers = tuple(sorted((following | {*found.followers}) - lost))
-        return replace(outcome, incident=replace(found, followers=followers))
+        learners = self._learners.get(incident.leader, {})
+        with_known_state = {
+            sid for sid in self.recording.files.logs if sid in incident.followers or sid in incident.out
+        }
+        following = {
+            sid for sid, is_connected in learners.items() if is_connected and sid not in with_known_state
+        }
+        lost = {sid for sid, is_connected in learners.items() if not is_connected}
+        followers = tuple(sorted((following | {*incident.followers}) - lost))
+        return replace(outcome, incident=replace(incident, followers=followers))

@@ -1,4 +1,4 @@
-"""A track under construction: numbers the events of one source."""
+"""Track names and the numbering of events within a track."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ _LOG_TRACK_PATTERN = re.compile(r"s(\d+)/(?:(\d+)/)?log")
 
 
 def format_log_track(sid: int, number: int) -> str:
-    """The track of a server's log; ``number`` counts its logs from 1."""
+    """Return the track name of a server's log. ``number`` counts the server's logs from 1."""
     return f"s{sid}/log" if number == 1 else f"s{sid}/{number}/log"
 
 
 def parse_log_track(track: str) -> tuple[int, int] | None:
-    """The server and the number of the log that a track is; ``None`` if it is something else."""
-    found = _LOG_TRACK_PATTERN.fullmatch(track)
-    return (int(found[1]), int(found[2] or 1)) if found else None
+    """Return the server id and log number in a track name, or ``None`` if the track is not a server log."""
+    match = _LOG_TRACK_PATTERN.fullmatch(track)
+    return (int(match[1]), int(match[2] or 1)) if match else None
 
 
 @dataclass
 class Track:
-    """The name of a track, the server that it is about if there is one, and how many events it has."""
+    """An event factory that assigns consecutive sequence numbers on one track."""
 
     name: str
     server: int | None = None
     length: int = 0
 
     def create_event(self, kind: type[E], at: str, **fields: Any) -> E:
-        """The next event of the track, of class ``kind``, found ``at`` this place."""
+        """Create the track's next event, of class ``kind``, with source location ``at``."""
         fields.setdefault("server", self.server)
-        made = kind(track=self.name, seq=self.length, at=at, **fields)
+        event = kind(track=self.name, seq=self.length, at=at, **fields)
         self.length += 1
-        return made
+        return event

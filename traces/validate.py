@@ -1,4 +1,4 @@
-"""A recording held against the model: every view of it, within limits, each finding with as little as shows it."""
+"""The entry point of trace validation: runs the rules on each view, then shrinks and explains the findings."""
 
 from __future__ import annotations
 
@@ -24,45 +24,47 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.config_history import ConfigHistory
     from zabcheck.traces.results.outcome import Outcome
 
+# Default limit of the step matching search.
 DEFAULT_MAX_STATES = 1_000_000
-"""States that the search for a run of the model may visit, if no limit is given."""
 MAX_LISTED_CONFIGS = 3
-"""Configurations that are named."""
+# In events.
 LIMIT_CHECK_INTERVAL = 4096
-"""Events between two looks at the limits."""
 
 
 def validate_recording(
-    whole: OpenRecording, limits: Limits | None = None, listener: Callable[[int, Base], None] | None = None
+    recording: OpenRecording,
+    limits: Limits | None = None,
+    listener: Callable[[int, Base], None] | None = None,
 ) -> Outcome:
-    """The outcome of all views of a recording.
+    """Validate every view of a recording and return the combined outcome.
 
     Args:
-        whole: the recording.
-        limits: seconds and memory, at which the verdict becomes inconclusive; states, for a recording of a model's own
-            steps.
-        listener: called every `CHECKED` events with their number so far and the next one; `Stop` out of it ends the
-            validation with what was found.
+        recording: the recording to validate.
+        limits: reaching the time or memory limit makes the verdict inconclusive. The state limit applies only to
+            recordings of a model's own steps.
+        listener: called every `LIMIT_CHECK_INTERVAL` events with the event count and the next event. It may raise
+            `Stop` to end the validation with the findings so far.
     """
     limits = limits or Limits()
-    if whole.model_name is not None:
-        require_known(whole.model_name, MODEL_NAMES, "model", "zabcheck")
+    if recording.model_name is not None:
+        require_known(recording.model_name, MODEL_NAMES, "model", "zabcheck")
         states = DEFAULT_MAX_STATES if limits.states is None else limits.states
         return validate_step_recording(
-            shipped(whole.model_name), list(whole.read_events()), replace(limits, states=states)
+            shipped(recording.model_name), list(recording.read_events()), replace(limits, states=states)
         )
-    begun, outcomes, unfinished = time.monotonic(), [], None
-    for view in range(whole.view_count):
+    start_time, outcomes, unfinished = time.monotonic(), [], None
+    for view in range(recording.view_count):
         validator, unfinished = (
-            Validator(whole.members, unknown_membership_reason=whole.membership_conflict),
+            Validator(recording.members, unknown_membership_reason=recording.membership_conflict),
             None,
         )
         try:
-            validator.feed(_iter_within_limits(whole.read_events(view), limits, begun, listener))
-            if (learned := validator.discovered_members) != whole.members:
-                whole = replace(whole, members=learned)
-                validator = Validator(learned, unknown_membership_reason=whole.membership_conflict)
-                validator.feed(_iter_within_limits(whole.read_events(view), limits, begun, listener))
+            validator.feed(_iter_within_limits(recording.read_events(view), limits, start_time, listener))
+            if (learned := validator.discovered_members) != recording.members:
+                # The events revealed reconfigurations, so repeat the pass with the full configuration history.
+                recording = replace(recording, members=learned)
+                validator = Validator(learned, unknown_membership_reason=recording.membership_conflict)
+                validator.feed(_iter_within_limits(recording.read_events(view), limits, start_time, listener))
         except StopSearch as stop:
             unfinished = stop.reason
         outcomes.append(shrink_findings(validator, validator.build_outcome(unfinished)))
@@ -70,59 +72,65 @@ def validate_recording(
             break
     outcome = merge_outcomes(outcomes)
     return add_ingest_remarks(
-        whole, add_finding_events(outcome) if unfinished else add_root_cause(outcome, whole)
+        recording, add_finding_events(outcome) if unfinished else add_root_cause(outcome, recording)
     )
 
 
-def add_ingest_remarks(whole: OpenRecording, outcome: Outcome) -> Outcome:
-    """The outcome with what was noted when the recording was opened. What could not be read may change the verdict."""
-    if whole.read_errors and outcome.verdict == "conforms":
+def add_ingest_remarks(recording: OpenRecording, outcome: Outcome) -> Outcome:
+    """Add the recording's read errors, notes and configuration history to the outcome's remarks.
+
+    A conforming verdict becomes inconclusive if any file could not be read.
+    """
+    if recording.read_errors and outcome.verdict == "conforms":
         outcome = replace(outcome, verdict="inconclusive", reason="what can be judged conforms")
     return replace(
         outcome,
         remarks=(
-            *(why for why in whole.read_errors if why != whole.membership_conflict),
+            *(error for error in recording.read_errors if error != recording.membership_conflict),
             *outcome.remarks,
-            *_describe_config_history(whole.members.config_history),
-            *whole.notes,
+            *_describe_config_history(recording.members.config_history),
+            *recording.notes,
         ),
     )
 
 
-def _describe_config_history(succession: ConfigHistory | None) -> Iterator[str]:
-    """The configurations that the recording was judged by, if it has several: the last few."""
-    if succession and len(succession.configurations) > 1:
-        told = (
-            f"{replace(each, version=ZERO_ZXID)} from {zxids.pack_zxid(each.version):#x}"
-            + " (proposed)" * (each.version not in succession.committed_versions)
-            for each in succession.configurations[-MAX_LISTED_CONFIGS:]
+def _describe_config_history(history: ConfigHistory | None) -> Iterator[str]:
+    """Yield a remark that lists the latest configurations, if there was more than one."""
+    if history and len(history.configurations) > 1:
+        descriptions = (
+            f"{replace(config, version=ZERO_ZXID)} from {zxids.pack_zxid(config.version):#x}"
+            + " (proposed)" * (config.version not in history.committed_versions)
+            for config in history.configurations[-MAX_LISTED_CONFIGS:]
         )
-        number = len(succession.configurations)
-        yield f"judged by {number} configurations: {'…, ' * (number > MAX_LISTED_CONFIGS)}{', '.join(told)}"
+        count = len(history.configurations)
+        yield f"judged by {count} configurations: {'…, ' * (count > MAX_LISTED_CONFIGS)}{', '.join(descriptions)}"
 
 
-def validate_partial(whole: OpenRecording, events: Iterable[Base], unfinished: str) -> Outcome:
-    """The outcome of some events of a recording; ``unfinished`` says which."""
-    validator = Validator(whole.members, unknown_membership_reason=whole.membership_conflict)
+def validate_partial(recording: OpenRecording, events: Iterable[Base], unfinished: str) -> Outcome:
+    """Validate a subset of a recording's events, skipping the end-of-recording checks.
+
+    ``unfinished`` describes the subset and becomes the reason for an inconclusive verdict.
+    """
+    validator = Validator(recording.members, unknown_membership_reason=recording.membership_conflict)
     validator.feed(events)
     return validator.build_outcome(unfinished)
 
 
 def _iter_within_limits(
-    events: Iterator[Base], limits: Limits, begun: float, listener: Callable[[int, Base], None] | None
+    events: Iterator[Base], limits: Limits, start_time: float, listener: Callable[[int, Base], None] | None
 ) -> Iterator[Base]:
-    """The events, until a limit is reached."""
+    """Yield ``events``, periodically checking the limits and calling ``listener``."""
     for number, event in enumerate(events):
         if number % LIMIT_CHECK_INTERVAL == 0:
-            check_limits(limits, begun)
+            check_limits(limits, start_time)
             if listener is not None:
                 listener(number, event)
         yield event
 
 
-def check_limits(limits: Limits, begun: float) -> None:
-    """Raise `Stop` when the seconds since ``begun`` or the memory have reached their limit."""
-    if limits.seconds is not None and time.monotonic() - begun > limits.seconds:
+def check_limits(limits: Limits, start_time: float) -> None:
+    """Raise `Stop` if the time since ``start_time`` (monotonic clock) or the memory use exceeds its limit."""
+    if limits.seconds is not None and time.monotonic() - start_time > limits.seconds:
         raise StopSearch(f"{limits.seconds:g} seconds were over")
     if limits.memory is not None and read_current_memory() > limits.memory:
         raise StopSearch(f"the limit of {limits.memory:,} bytes of memory was reached")

@@ -1,4 +1,4 @@
-"""Events and findings of a recording in words."""
+"""Formats the events and findings of a recording as text."""
 
 from __future__ import annotations
 
@@ -19,38 +19,36 @@ _MAX_VALUE_CHARS = 60
 
 
 def describe_event(event: Base) -> str:
-    """The event as a sentence: its server, its kind, and every observed field."""
+    """Return a one-line description of an event: its server, its kind, and its observed fields."""
     server = f"server {event.server}" if event.server is not None else ""
     return " ".join(filter(None, (server, format_event_kind(event), format_event_fields(event))))
 
 
 def format_event_kind(event: Base) -> str:
-    """The kind of an event, in words."""
+    """Return the event's tag with spaces, such as ``role taken``."""
     return str(type(event).__struct_config__.tag).replace("_", " ")
 
 
-def format_event_fields(event: Base, known: frozenset[str] = frozenset()) -> str:
-    """Every observed field that is not ``known``, with its value; not those that are as always."""
-    given = serialize_event(event).items()
+def format_event_fields(event: Base, exclude: frozenset[str] = frozenset()) -> str:
+    """Return ``name=value`` for each field that is specific to the event's kind, not default, and not in ``exclude``."""
+    fields = serialize_event(event).items()
     return " ".join(
-        f"{name}={_format_value(value)}" for name, value in given if name not in _COMMON_FIELDS | known
+        f"{name}={_format_value(value)}" for name, value in fields if name not in _COMMON_FIELDS | exclude
     )
 
 
 def format_time_of_day(wall: float | None) -> str:
-    """The time of day as logs write it; empty if there is none."""
-    return (
-        "" if (moment := _to_datetime(wall)) is None else f"{moment:%H:%M:%S}.{moment.microsecond // 1000:03}"
-    )
+    """Format a timestamp as ``HH:MM:SS.mmm``. Empty if it is absent or out of range."""
+    return "" if (time := _to_datetime(wall)) is None else f"{time:%H:%M:%S}.{time.microsecond // 1000:03}"
 
 
 def format_date(wall: float | None) -> str:
-    """The date; empty if there is none, or if the log writes times without dates."""
-    return "" if (moment := _to_datetime(wall)) is None or moment.year == 1970 else f"{moment:%Y-%m-%d}"
+    """Format a timestamp's date. Empty if it is absent, or if the log has no dates (year 1970)."""
+    return "" if (time := _to_datetime(wall)) is None or time.year == 1970 else f"{time:%Y-%m-%d}"
 
 
 def _to_datetime(wall: float | None) -> datetime | None:
-    """The time, or none if no calendar has it."""
+    """Convert a timestamp to a UTC datetime, or ``None`` if it is absent or out of range."""
     try:
         return None if wall is None else datetime.fromtimestamp(wall, UTC)
     except (ValueError, OverflowError, OSError):
@@ -58,14 +56,15 @@ def _to_datetime(wall: float | None) -> datetime | None:
 
 
 def _format_value(value: object) -> str:
-    if isinstance(value, float):  # all of them are times
+    """Format a field value for display, truncating it if it is long."""
+    if isinstance(value, float):  # Every float field is a timestamp.
         return format_time_of_day(value)
     text = ",".join(map(str, value)) if isinstance(value, (list, tuple)) else str(value)
     return text if len(text) <= _MAX_VALUE_CHARS else text[: _MAX_VALUE_CHARS - 1] + "…"
 
 
 def format_track_title(event: Base) -> str:
-    """The track of an event in words: whose it is, and what kind of evidence."""
+    """Return a readable title for the event's track, such as ``server 1, log`` or ``s1 → s2, connection 3``."""
     _, *parts = event.track.split("/")
     if isinstance(event, (Sent, Ballot)):
         return f"s{event.server or '?'} → s{event.to or '?'}, connection {parts[0] if parts else event.track}"
@@ -75,7 +74,7 @@ def format_track_title(event: Base) -> str:
 
 
 def list_finding_facts(finding: Finding) -> list[tuple[str, str]]:
-    """The facts of a finding, each with its label; those that are empty are left out."""
+    """Return the (label, text) pairs that describe a finding, omitting empty ones."""
     facts = (
         ("observed", finding.observed),
         ("allowed", finding.allowed),
@@ -83,11 +82,11 @@ def list_finding_facts(finding: Finding) -> list[tuple[str, str]]:
         ("unless", finding.doubt),
         ("looks like", describe_known_bug(finding)),
     )
-    return [(label, words) for label, words in facts if words]
+    return [(label, text) for label, text in facts if text]
 
 
 def describe_consistent_prefix(finding: Finding) -> str:
-    """The last event of each track up to which a recording is consistent."""
+    """Describe the last event of each track up to which the recording is consistent with the property."""
     titles = {event.track: format_track_title(event) for event in finding.events}
     before = [
         f"{seq} of {titles[track]}" for track, seq in find_consistent_prefix(finding).items() if seq >= 0
@@ -96,6 +95,6 @@ def describe_consistent_prefix(finding: Finding) -> str:
 
 
 def serialize_event(event: Base) -> dict[str, object]:
-    """The event as it stands in a recording, as plain JSON values."""
-    made: dict[str, object] = msgspec.to_builtins(event, enc_hook=str)
-    return made
+    """Return the event as JSON-compatible values, as stored in a recording."""
+    fields: dict[str, object] = msgspec.to_builtins(event, enc_hook=str)
+    return fields

@@ -1,4 +1,4 @@
-"""The answer to an operator: is there a leader, is anything lost, why, and what to do next, in a few sentences."""
+"""The operator's summary of an incident: leadership, data loss, causes, and the recommended next step."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.incident import Incident, ReportedError
     from zabcheck.traces.results.outcome import Outcome
 
+# The JSON report lists all errors.
 MAX_ERROR_GROUPS = 4
-"""Reasons that are said; JSON has all."""
 
+# A leader's errors for lacking a quorum. During an outage they are the symptom, not the cause.
 NO_QUORUM_PATTERN = re.compile(
     "Not sufficient followers|Only [0-9]+ followers|epoch from quorum|acked by quorum"
 )
-"""The reasons of a leader that has no quorum: that is the outage itself."""
 
 RESOLVE = "make {host} resolve where server {server} runs."
 
@@ -32,9 +32,9 @@ class Remedy(NamedTuple):
     """matched against the `Complaint` as ``ABOUT REASON ADDRESS``"""
     step: str
 
-    def matches(self, complaint: ReportedError) -> bool:
+    def matches(self, error: ReportedError) -> bool:
         """Return whether this remedy applies to the complaint."""
-        return bool(re.search(self.pattern, f"{complaint.about} {complaint.reason} {complaint.address}"))
+        return bool(re.search(self.pattern, f"{error.about} {error.reason} {error.address}"))
 
 
 REMEDIES = (
@@ -86,12 +86,13 @@ stored data: an error message cannot show that another server has a complete cop
 
 
 def describe_incident(outcome: Outcome) -> tuple[str, ...]:
-    """The sentences, the first one about the leader and losses; none if no log tells."""
-    found = outcome.incident
-    return () if found is None else tuple(_generate_sentences(found, outcome))
+    """Return the summary as sentences, the first on leadership and data loss. Empty if there is no incident."""
+    incident = outcome.incident
+    return () if incident is None else tuple(_generate_sentences(incident, outcome))
 
 
-def _generate_sentences(found: Incident, outcome: Outcome) -> Iterator[str]:
+def _generate_sentences(incident: Incident, outcome: Outcome) -> Iterator[str]:
+    """Yield the sentences of the summary: status, replaced and damaged disks, errors, quorum size, and advice."""
     missing = (
         f for f in outcome.findings if f.property == "P1s" and not f.doubt and not outcome.has_returned
     )
@@ -99,54 +100,56 @@ def _generate_sentences(found: Incident, outcome: Outcome) -> Iterator[str]:
     loss = "a write that was discarded is back" if outcome.has_returned else "nothing is known to be lost"
     if lost or outcome.has_lost:
         loss = "committed data is lost"
-    if found.is_outage and len(found.voters) == 1:
-        yield f"The server is down{_format_time_clause(' since', found.since)}; {loss}."
-    elif found.is_outage:
-        yield f"No leader{_format_time_clause(' since', found.since)}; {loss}."
-    elif found.leader is not None:
-        yield f"Server {found.leader} leads; {loss}."
+    if incident.is_outage and len(incident.voters) == 1:
+        yield f"The server is down{_format_time_clause(' since', incident.since)}; {loss}."
+    elif incident.is_outage:
+        yield f"No leader{_format_time_clause(' since', incident.since)}; {loss}."
+    elif incident.leader is not None:
+        yield f"Server {incident.leader} leads; {loss}."
     else:
         yield f"No leader yet when the logs end; {loss}."
-    if found.leader is not None:
-        follow = (
-            f"{format_servers(found.followers)} {_verb(found.followers, 'follow')} it"
-            if found.followers
+    if incident.leader is not None:
+        followers_clause = (
+            f"{format_servers(incident.followers)} {_verb(incident.followers, 'follow')} it"
+            if incident.followers
             else ""
         )
-        yield f"{follow or 'It leads'}{_format_time_clause(', since', found.since)}."
-        for sid, when in found.parted:
+        yield f"{followers_clause or 'It leads'}{_format_time_clause(', since', incident.since)}."
+        for sid, when in incident.parted:
             yield f"Server {sid} followed it{_format_time_clause(' until', when)}, and did not come back."
     if lost:
         yield f"{lost.observed}."
-    yield from _describe_replaced_disks(found)
-    damaged = {damage.server: damage for damage in found.damages}
-    grouped = _group_errors(
-        c for c in _filter_root_errors(found) if c.about != "start" or c.server not in damaged
+    yield from _describe_replaced_disks(incident)
+    damaged = {damage.server: damage for damage in incident.damages}
+    groups = _group_errors(
+        c for c in _filter_root_errors(incident) if c.about != "start" or c.server not in damaged
     )
     for damage in damaged.values():
         before = f", after {damage.last}" if damage.last else ""
-        verb = "does not start" if damage.server in found.out else "has a damaged file"
+        verb = "does not start" if damage.server in incident.out else "has a damaged file"
         yield f"Server {damage.server} {verb}: {damage.what}{before}."
-    if found.sound:
-        sid, end = found.sound
-        whole = all(damage.last is None or damage.last <= end for damage in found.damages)
-        yield f"Server {sid} has {'all that can be read there' if whole else 'less'}, up to {end}."
+    if incident.sound:
+        sid, end = incident.sound
+        is_complete = all(damage.last is None or damage.last <= end for damage in incident.damages)
+        yield f"Server {sid} has {'all that can be read there' if is_complete else 'less'}, up to {end}."
     yield from (
-        _describe_error_group(same, found.since.rpartition(" ")[0]) for same in grouped[:MAX_ERROR_GROUPS]
+        _describe_error_group(group, incident.since.rpartition(" ")[0]) for group in groups[:MAX_ERROR_GROUPS]
     )
-    if len(grouped) > MAX_ERROR_GROUPS:
-        yield f"There are {len(grouped) - MAX_ERROR_GROUPS} more reasons, which --json FILE lists."
-    yield from _describe_one_way_partitions(found)
-    if found.changed and (found.needs_help or any(f.doubt == found.changed for f in outcome.findings)):
-        differ = "name different" in found.changed
-        word, space, more = found.changed.partition(" ")
+    if len(groups) > MAX_ERROR_GROUPS:
+        yield f"There are {len(groups) - MAX_ERROR_GROUPS} more reasons, which --json FILE lists."
+    yield from _describe_one_way_partitions(incident)
+    if incident.changed and (
+        incident.needs_help or any(f.doubt == incident.changed for f in outcome.findings)
+    ):
+        differ = "name different" in incident.changed
+        word, space, rest = incident.changed.partition(" ")
         step = ": unless somebody reconfigured it, give all servers the same list" if differ else ""
-        yield f"{word.capitalize() if word.isalpha() else word}{space}{more}{step}."
-    if found.is_outage and not found.needed:
-        yield f"{format_servers(found.left)} may be up: no quorum, which is a majority in each of most groups."
-    if found.is_outage and found.needed > 1:
-        yield f"A leader needs {found.needed} of the servers {join_with_and(found.voters)}."
-    step = recommend_next_step(found, grouped)
+        yield f"{word.capitalize() if word.isalpha() else word}{space}{rest}{step}."
+    if incident.is_outage and not incident.needed:
+        yield f"{format_servers(incident.left)} may be up: no quorum, which is a majority in each of most groups."
+    if incident.is_outage and incident.needed > 1:
+        yield f"A leader needs {incident.needed} of the servers {join_with_and(incident.voters)}."
+    step = recommend_next_step(incident, groups)
     if (lost or outcome.has_lost) and not step:
         step = "copy all data directories now: one of them, or a backup, may have it."
     if step:
@@ -154,109 +157,116 @@ def _generate_sentences(found: Incident, outcome: Outcome) -> Iterator[str]:
 
 
 def _format_time_clause(word: str, time: str) -> str:
-    """A word and a time; nothing if the logs have no times."""
+    """Return ``" since 12:00:00"`` or similar, or an empty string if the time is unknown."""
     return f"{word} {time}" if time else ""
 
 
-def _filter_root_errors(found: Incident) -> Iterator[ReportedError]:
-    """The complaints that are not due to a server that is down, which another one is about."""
-    down = {c.server for c in found.complaints if c.about in ("start", "stop")}
-    for complaint in found.complaints:
-        if complaint.to not in down and not (found.is_outage and NO_QUORUM_PATTERN.search(complaint.reason)):
-            yield complaint
+def _filter_root_errors(incident: Incident) -> Iterator[ReportedError]:
+    """Yield the errors that may be causes.
+
+    Omits failures to reach a server that reports its own fatal error and, during an outage, a leader's lack of
+    quorum.
+    """
+    down = {c.server for c in incident.complaints if c.about in ("start", "stop")}
+    for error in incident.complaints:
+        if error.to not in down and not (incident.is_outage and NO_QUORUM_PATTERN.search(error.reason)):
+            yield error
 
 
-def _describe_one_way_partitions(found: Incident) -> Iterator[str]:
-    """Connections that are possible in one direction only."""
-    blocked = {(c.server, c.to) for c in found.complaints if c.about == "reach" and "refused" not in c.reason}
-    for server, to in sorted((a, b) for a, b in blocked if b in found.out and (b, a) not in blocked):
+def _describe_one_way_partitions(incident: Incident) -> Iterator[str]:
+    """Yield a sentence for each pair of servers whose connections fail in one direction only."""
+    blocked = {
+        (c.server, c.to) for c in incident.complaints if c.about == "reach" and "refused" not in c.reason
+    }
+    for server, to in sorted((a, b) for a, b in blocked if b in incident.out and (b, a) not in blocked):
         yield f"Server {to} does reach server {server}: the way from {server} to {to} is blocked."
 
 
-def _describe_replaced_disks(found: Incident) -> Iterator[str]:
-    for disk, why in (
+def _describe_replaced_disks(incident: Incident) -> Iterator[str]:
+    """Yield sentences on servers that restarted with empty or older disks, and on the resulting data loss."""
+    for disk, explanation in (
         ("empty", "deleted, or started without the volume"),
         ("older", "a backup, or another volume"),
     ):
-        back = [r for r in found.replaced if bool(r.has) == (disk == "older")]
-        if back:
-            sids = tuple(sorted(r.server for r in back))
+        replaced = [r for r in incident.replaced if bool(r.has) == (disk == "older")]
+        if replaced:
+            sids = tuple(sorted(r.server for r in replaced))
             disks = f"{disk} disks" if len(sids) > 1 else f"an {disk} disk"
-            yield f"{format_servers(sids)} came back with {disks}{_format_time_clause(' at', min(r.when for r in back))}: {why}."
-    if found.loss:
+            yield f"{format_servers(sids)} came back with {disks}{_format_time_clause(' at', min(r.when for r in replaced))}: {explanation}."
+    if incident.loss:
         yield (
-            f"What came after {found.loss.after} is gone{_format_time_clause(' since', found.loss.when)}, "
-            f"at least up to {found.loss.until}, the last that the logs show."
+            f"What came after {incident.loss.after} is gone{_format_time_clause(' since', incident.loss.when)}, "
+            f"at least up to {incident.loss.until}, the last that the logs show."
         )
 
 
-def _group_errors(complaints: Iterable[ReportedError]) -> list[list[ReportedError]]:
-    """The complaints that differ only in who cannot reach whom, together; they come last."""
+def _group_errors(errors: Iterable[ReportedError]) -> list[list[ReportedError]]:
+    """Group errors by server, kind and reason. Connection errors are grouped across servers and sorted last."""
 
-    def key(complaint: ReportedError) -> tuple[int, str, str]:
-        return 1 << 64 if complaint.about == "reach" else complaint.server, complaint.about, complaint.reason
+    def key(error: ReportedError) -> tuple[int, str, str]:
+        return 1 << 64 if error.about == "reach" else error.server, error.about, error.reason
 
-    return [list(same) for _, same in groupby(sorted(complaints, key=key), key)]
+    return [list(group) for _, group in groupby(sorted(errors, key=key), key)]
 
 
-def _describe_error_group(same: list[ReportedError], day: str) -> str:
-    """The sentence for complaints of one kind; times of this day are without it."""
-    one, times = same[0], sum(c.times for c in same)
+def _describe_error_group(group: list[ReportedError], day: str) -> str:
+    """Return one sentence for a group of equal errors, with their count and times. The date ``day`` is omitted."""
+    error, times = group[0], sum(c.times for c in group)
     first, last = (
-        time.removeprefix(day).lstrip() for time in (min(c.first for c in same), max(c.last for c in same))
+        time.removeprefix(day).lstrip() for time in (min(c.first for c in group), max(c.last for c in group))
     )
     when = [f"{times} times"] if times > 1 else []
     if first:
         when.append(
             f"at {first}" if times == 1 else first + _format_time_clause(" to", last if first != last else "")
         )
-    what = {
+    predicate = {
         "start": "does not start",
         "stop": "ended by itself",
         "join": "cannot join",
-        "reach": _describe_unreachable_peers(same),
+        "reach": _describe_unreachable_peers(group),
         "listen": "cannot listen for elections",
         "id": "is not alone",
-    }[one.about]
-    often = f" ({', '.join(when)})" if when else ""
-    return f"Server {one.server} {what}: {one.reason}{often}."
+    }[error.about]
+    occurrences = f" ({', '.join(when)})" if when else ""
+    return f"Server {error.server} {predicate}: {error.reason}{occurrences}."
 
 
-def _describe_unreachable_peers(same: list[ReportedError]) -> str:
+def _describe_unreachable_peers(group: list[ReportedError]) -> str:
     """The servers that cannot reach others, and those others, without the first word and number."""
     by_server = {
-        server: [c for c in same if c.server == server] for server in sorted({c.server for c in same})
+        server: [c for c in group if c.server == server] for server in sorted({c.server for c in group})
     }
-    clauses = [f"{server} cannot reach {_format_targets(found)}" for server, found in by_server.items()]
+    clauses = [f"{server} cannot reach {_format_targets(incident)}" for server, incident in by_server.items()]
     return (
         ", ".join(clauses)
-        .removeprefix(f"{same[0].server} ")
+        .removeprefix(f"{group[0].server} ")
         .replace(" servers ", " ")
         .replace(" server ", " ")
     )
 
 
-def _format_targets(same: list[ReportedError]) -> str:
+def _format_targets(group: list[ReportedError]) -> str:
     """The servers that another cannot reach, or an address where no server is named."""
-    sids = tuple(sorted({c.to for c in same if c.to is not None}))
-    return format_servers(sids).lower() if sids else join_with_and(sorted({str(c.address) for c in same}))
+    sids = tuple(sorted({c.to for c in group if c.to is not None}))
+    return format_servers(sids).lower() if sids else join_with_and(sorted({str(c.address) for c in group}))
 
 
-def recommend_next_step(found: Incident, grouped: list[list[ReportedError]]) -> str:
+def recommend_next_step(incident: Incident, groups: list[list[ReportedError]]) -> str:
     """Return the next safe step, or an empty string if none is needed or the cause is unknown."""
-    if found.changed and "a myid of its own" in found.changed:
+    if incident.changed and "a myid of its own" in incident.changed:
         return ""
-    if found.loss and found.loss.still_on:
-        having = format_servers(found.loss.still_on).lower()
+    if incident.loss and incident.loss.still_on:
+        having = format_servers(incident.loss.still_on).lower()
         return f"stop the clients and back up all data directories: the lost writes are still on {having}."
-    if found.loss:
+    if incident.loss:
         return "stop the clients, back up all data directories, and keep every remaining volume and backup."
-    if any(damage.server in found.out for damage in found.damages):
+    if any(damage.server in incident.out for damage in incident.damages):
         return "back up all data directories before you change any of them."
-    unknown = [c for same in grouped for c in same if not any(remedy.matches(c) for remedy in REMEDIES)]
+    unknown = [c for group in groups for c in group if not any(remedy.matches(c) for remedy in REMEDIES)]
     for remedy in REMEDIES:
-        for same in grouped:
-            fitting = [c for c in same if remedy.matches(c) and not _is_superseded(c, unknown)]
+        for group in groups:
+            fitting = [c for c in group if remedy.matches(c) and not _is_superseded(c, unknown)]
             fitting = [c for c in fitting if c.server == fitting[0].server]
             if fitting:
                 addresses = sorted({str(c.address) for c in fitting})
@@ -269,19 +279,20 @@ def recommend_next_step(found: Incident, grouped: list[list[ReportedError]]) -> 
     return ""
 
 
-def _is_superseded(complaint: ReportedError, others: Iterable[ReportedError]) -> bool:
+def _is_superseded(error: ReportedError, others: Iterable[ReportedError]) -> bool:
     """Return whether the server later reported a fatal error, or another error for the same connection."""
     return any(
-        other.about in ("start", "stop") or (other.about == "reach" and other.to == complaint.to)
+        other.about in ("start", "stop") or (other.about == "reach" and other.to == error.to)
         for other in others
-        if other.server == complaint.server and other.first > complaint.last
+        if other.server == error.server and other.first > error.last
     )
 
 
 def format_servers(sids: tuple[int, ...]) -> str:
-    """Some servers, as the beginning of a sentence."""
+    """Return ``Server 1`` or ``Servers 1, 2 and 3``, capitalized to start a sentence."""
     return f"Server{'s' * (len(sids) > 1)} {join_with_and(sids)}"
 
 
 def _verb(sids: tuple[int, ...], verb: str) -> str:
+    """Conjugate a regular verb for one server or several."""
     return verb if len(sids) > 1 else f"{verb}s"

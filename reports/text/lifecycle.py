@@ -1,7 +1,7 @@
-"""The course of a transaction or a lock in sentences: the same for the terminal, for CI, for pages and pictures.
+"""Describes the lifecycle of a transaction or lock in sentences, for terminals, CI reports, pages and diagrams.
 
-Each sentence says what changed since the moment before. The step itself stands in front where that does not explain it:
-a crash, a loss, and the step that is the mistake.
+Each sentence states what changed since the previous event. The step that caused the change is named only where the
+change alone would be unclear: for a crash, a lost copy, and the root cause.
 """
 
 from __future__ import annotations
@@ -20,103 +20,106 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent
 
+# A longer lifecycle has its consecutive minor events merged.
 MAX_UNMERGED_EVENTS = 10
-"""Moments that are told one by one; of more, neighbours that say little are told together."""
 ROOT_CAUSE_LABEL = "here it goes wrong"
 EXPECTED_LABEL = "should have been"
 
 
-def format_lifecycle(followed: Lifecycle, width: int) -> list[str]:
-    """The course in lines of plain text, wrapped at words: a heading, the moments, and what should have happened.
+def format_lifecycle(lifecycle: Lifecycle, width: int) -> list[str]:
+    """Return the lifecycle as wrapped lines: a heading, one entry per event, and the expected behavior.
 
-    A line that begins with ``^``, and with `MISTAKE`, says why the step above it is the mistake.
+    The root cause is followed by a line that starts with ``^`` and gives the reason.
     """
-    moments = describe_lifecycle_events(followed)
-    column = max((len(format_event_time(moment)) for moment, _ in moments), default=1)
-    made = textwrap.wrap(format_lifecycle_heading(followed), width)
-    for moment, sentence in moments:
-        made += _wrap_with_prefix(f"  {format_event_time(moment):>{column}}  ", sentence, width)
-        if moment.number == followed.turning_point:
-            made += _wrap_with_prefix(f"  {'^':>{column}}  ", format_root_cause(followed), width)
-    if followed.expected:
-        made += _wrap_with_prefix("  ", f"{EXPECTED_LABEL}: {sanitize_line(followed.expected)}", width)
-    return made
+    events = describe_lifecycle_events(lifecycle)
+    column = max((len(format_event_time(event)) for event, _ in events), default=1)
+    output = textwrap.wrap(format_lifecycle_heading(lifecycle), width)
+    for event, sentence in events:
+        output += _wrap_with_prefix(f"  {format_event_time(event):>{column}}  ", sentence, width)
+        if event.number == lifecycle.turning_point:
+            output += _wrap_with_prefix(f"  {'^':>{column}}  ", format_root_cause(lifecycle), width)
+    if lifecycle.expected:
+        output += _wrap_with_prefix("  ", f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}", width)
+    return output
 
 
-def format_lifecycle_heading(followed: Lifecycle) -> str:
-    """The question that the course answers, with the meaning of the name in it, and of the times."""
-    asked = f"What became of {followed.subject}" if followed.subject else "What happened"
-    meaning = "; ".join(filter(None, (followed.meaning, followed.clock)))
-    return sanitize_line(f"{asked} ({meaning})" if meaning else asked)
+def format_lifecycle_heading(lifecycle: Lifecycle) -> str:
+    """Return the heading, which names and explains the subject and gives the date and time zone."""
+    title = f"What became of {lifecycle.subject}" if lifecycle.subject else "What happened"
+    details = "; ".join(filter(None, (lifecycle.meaning, lifecycle.clock)))
+    return sanitize_line(f"{title} ({details})" if details else title)
 
 
-def format_subject(followed: Lifecycle) -> str:
-    """The name of what is followed within a sentence: of a transaction its zxid alone."""
-    return sanitize_line(followed.subject.removeprefix("transaction "))
+def format_subject(lifecycle: Lifecycle) -> str:
+    """Return the subject's short name for use in a sentence. For a transaction, that is its zxid."""
+    return sanitize_line(lifecycle.subject.removeprefix("transaction "))
 
 
-def format_root_cause(followed: Lifecycle) -> str:
-    """The remark at the turning point."""
-    return f"{ROOT_CAUSE_LABEL}: {sanitize_line(followed.reason)}" if followed.reason else ROOT_CAUSE_LABEL
+def format_root_cause(lifecycle: Lifecycle) -> str:
+    """Return the remark that marks the root cause, with its reason if there is one."""
+    return f"{ROOT_CAUSE_LABEL}: {sanitize_line(lifecycle.reason)}" if lifecycle.reason else ROOT_CAUSE_LABEL
 
 
-def describe_lifecycle_events(followed: Lifecycle) -> list[tuple[LifecycleEvent, str]]:
-    """The moments that are worth a line, each with its sentence."""
-    moments = list(followed.moments)
-    for is_little in (_changes_only_roles, _loses_nothing):
-        if len(moments) > MAX_UNMERGED_EVENTS:
-            moments = _merge_minor_events(moments, is_little, followed.turning_point)
-    teller = _ChangeDescriber(followed)
-    begin = tuple(s if s.active or s.place else Standing() for s in moments[0].standings)
-    nothing = replace(moments[0], standings=(Standing(),) * len(begin), status="")
-    first = teller.describe_change(nothing, replace(moments[0], standings=begin))
-    sentences = [f"at first, {first}" if first else "", *starmap(teller.describe_change, pairwise(moments))]
-    return [(moment, said) for moment, said in zip(moments, sentences, strict=True) if said]
+def describe_lifecycle_events(lifecycle: Lifecycle) -> list[tuple[LifecycleEvent, str]]:
+    """Return the events to display, each with its sentence. Minor events of a long lifecycle are merged."""
+    events = list(lifecycle.moments)
+    for is_minor in (_changes_only_roles, _loses_nothing):
+        if len(events) > MAX_UNMERGED_EVENTS:
+            events = _merge_minor_events(events, is_minor, lifecycle.turning_point)
+    describer = _ChangeDescriber(lifecycle)
+    initial_states = tuple(s if s.active or s.place else Standing() for s in events[0].standings)
+    empty = replace(events[0], standings=(Standing(),) * len(initial_states), status="")
+    first = describer.describe_change(empty, replace(events[0], standings=initial_states))
+    sentences = [f"at first, {first}" if first else "", *starmap(describer.describe_change, pairwise(events))]
+    return [(event, sentence) for event, sentence in zip(events, sentences, strict=True) if sentence]
 
 
-def format_event_time(moment: LifecycleEvent) -> str:
-    """The time of a moment on the clock, or the number of its step; empty for how it began."""
-    return sanitize_line(moment.time) or str(moment.number or "")
+def format_event_time(event: LifecycleEvent) -> str:
+    """Return the event's time, or else its step number. Empty for the initial state."""
+    return sanitize_line(event.time) or str(event.number or "")
 
 
-def is_relied_on(moment: LifecycleEvent) -> bool:
-    """True if somebody counts on the thing: who has it no longer has lost it. Nobody misses what was discarded."""
-    return moment.status not in {"", "discarded"}
+def is_relied_on(event: LifecycleEvent) -> bool:
+    """Return whether the subject is relied on, as a committed transaction is, so that dropping a copy is a loss."""
+    return event.status not in {"", "discarded"}
 
 
-def format_actor(lane: str) -> str:
-    """The name of who acts: a server by its number, anybody else as the model has it."""
-    number = lane.removeprefix("s")
-    return f"server {number}" if number.isdecimal() else sanitize_line(lane)
+def format_actor(actor_name: str) -> str:
+    """Return an actor's display name: ``server 3`` for ``s3`` or ``3``, otherwise the model's own name."""
+    number = actor_name.removeprefix("s")
+    return f"server {number}" if number.isdecimal() else sanitize_line(actor_name)
 
 
-def _wrap_with_prefix(front: str, text: str, width: int) -> list[str]:
-    """``text`` behind ``front``, and below itself where it needs more than a line."""
+def _wrap_with_prefix(prefix: str, text: str, width: int) -> list[str]:
+    """Wrap ``text`` after ``prefix``, with a hanging indent of the prefix's width."""
     return textwrap.wrap(
-        text, max(width, len(front) + 20), initial_indent=front, subsequent_indent=" " * len(front)
+        text, max(width, len(prefix) + 20), initial_indent=prefix, subsequent_indent=" " * len(prefix)
     )
 
 
 def _merge_minor_events(
-    moments: Sequence[LifecycleEvent],
-    is_little: Callable[[LifecycleEvent, LifecycleEvent], bool],
-    turning_point: int | None,
+    events: Sequence[LifecycleEvent],
+    is_minor: Callable[[LifecycleEvent, LifecycleEvent], bool],
+    root_cause_number: int | None,
 ) -> list[LifecycleEvent]:
-    """``moments`` without those that say little, where the next one says as little: it tells of both."""
-    kept = [moments[0]]
-    for before, moment, after in zip(moments, moments[1:], moments[2:], strict=False):
-        is_turn = turning_point in (moment.number, after.number)
-        if is_turn or not (is_little(before, moment) and is_little(moment, after)):
-            kept.append(moment)
-    return [*kept, *moments[1:][-1:]]
+    """Drop each minor event that is followed by another minor event, whose sentence then covers both.
+
+    The first and last events, the root cause and its predecessor are always kept.
+    """
+    kept = [events[0]]
+    for before, event, after in zip(events, events[1:], events[2:], strict=False):
+        is_near_root_cause = root_cause_number in (event.number, after.number)
+        if is_near_root_cause or not (is_minor(before, event) and is_minor(event, after)):
+            kept.append(event)
+    return [*kept, *events[1:][-1:]]
 
 
 def _loses_nothing(before: LifecycleEvent, after: LifecycleEvent) -> bool:
-    """True if nobody crashes, loses the thing or looks for it in vain, and its status stays."""
-    is_missed_now = bool(after.time) and after.happening.startswith("client ")
+    """Return whether the status is unchanged, no actor crashes or loses its copy, and no recorded client acts."""
+    is_client_event = bool(after.time) and after.happening.startswith("client ")
     return (
         before.status == after.status
-        and not is_missed_now
+        and not is_client_event
         and not any(
             (new.down and not old.down) or (old.place and not new.place)
             for old, new in zip(before.standings, after.standings, strict=True)
@@ -125,48 +128,48 @@ def _loses_nothing(before: LifecycleEvent, after: LifecycleEvent) -> bool:
 
 
 def _changes_only_roles(before: LifecycleEvent, after: LifecycleEvent) -> bool:
-    """True if nothing changes but who plays which part."""
-    places = [[standing.place for standing in moment.standings] for moment in (before, after)]
+    """Return whether the event leaves all copies in place and is otherwise minor, so that only roles change."""
+    places = [[state.place for state in event.standings] for event in (before, after)]
     return places[0] == places[1] and _loses_nothing(before, after)
 
 
 class _ChangeDescriber:
-    """The sentences of one course."""
+    """Generates the sentence for each change between consecutive events of one lifecycle."""
 
-    def __init__(self, followed: Lifecycle) -> None:
-        self._actors = tuple(map(format_actor, followed.lanes))
-        self._subject = format_subject(followed)
-        self._root_cause_number = followed.turning_point
+    def __init__(self, lifecycle: Lifecycle) -> None:
+        self._actors = tuple(map(format_actor, lifecycle.lanes))
+        self._subject = format_subject(lifecycle)
+        self._root_cause_number = lifecycle.turning_point
 
     def describe_change(self, before: LifecycleEvent, after: LifecycleEvent) -> str:
-        """The difference, with its cause where that says more.
+        """Return a sentence on the difference between two events, preceded by its cause if that adds information.
 
-        Parts on which nobody else depends are named where nothing else happens.
+        Changes to passive roles, such as following, are mentioned only if nothing else changed.
         """
         changed = [
-            (lane, old, new)
-            for lane, old, new in zip(self._actors, before.standings, after.standings, strict=True)
+            (actor_name, old, new)
+            for actor_name, old, new in zip(self._actors, before.standings, after.standings, strict=True)
             if old != new
         ]
         loses = f"{'loses' if is_relied_on(before) else 'no longer has'} {self._subject}"
-        lost = [(lane, loses) for lane, old, new in changed if old.place and not new.place]
+        lost = [(actor_name, loses) for actor_name, old, new in changed if old.place and not new.place]
         active = [
             (
-                lane,
+                actor_name,
                 "still " * old.role.startswith(f"{new.role} ")
-                + self._describe_new_role(lane, before, after, new),
+                + self._describe_new_role(actor_name, before, after, new),
             )
-            for lane, old, new in changed
+            for actor_name, old, new in changed
             if new.active and new.role != old.role
         ]
         gained = [
-            (lane, f"has {self._subject} {new.place}")
-            for lane, old, new in changed
+            (actor_name, f"has {self._subject} {new.place}")
+            for actor_name, old, new in changed
             if new.place not in ("", old.place)
         ]
         others = [
-            (lane, new.role)
-            for lane, old, new in changed
+            (actor_name, new.role)
+            for actor_name, old, new in changed
             if new.role not in ("", old.role) and not new.active
         ]
         status = "" if after.status == before.status else after.status or f"no longer {before.status}"
@@ -174,44 +177,46 @@ class _ChangeDescriber:
             active = gained = others = []
         elif after.happening and any(old.down != new.down for _, old, new in changed):
             others = []
-        said = _group_by_action([*lost, *active, *gained]) or _group_by_action(others)
-        effect = "; ".join(filter(None, (", ".join(said), status)))
-        goes_on = any(old.active and new.active and old.role != new.role for _, old, new in changed)
-        falls = any(new.down and not old.down for _, old, new in changed)
-        is_explained = lost or falls or goes_on or after.number == self._root_cause_number or not said
-        return sanitize_line(self._join_cause_and_effect(after.happening, effect) if is_explained else effect)
+        clauses = _group_by_action([*lost, *active, *gained]) or _group_by_action(others)
+        effect = "; ".join(filter(None, (", ".join(clauses), status)))
+        stays_active = any(old.active and new.active and old.role != new.role for _, old, new in changed)
+        crashes = any(new.down and not old.down for _, old, new in changed)
+        needs_cause = (
+            lost or crashes or stays_active or after.number == self._root_cause_number or not clauses
+        )
+        return sanitize_line(self._join_cause_and_effect(after.happening, effect) if needs_cause else effect)
 
     def _join_cause_and_effect(self, cause: str, effect: str) -> str:
-        """Both in one sentence; who is the subject of both is named once, and nothing said twice."""
+        """Join a cause and its effect in one sentence, without repeating a shared subject or the effect."""
         if effect and effect in cause:
             return cause
-        for lane in self._actors:
-            if cause.startswith(f"{lane} ") and effect.startswith(f"{lane} "):
-                return f"{cause}{',' * (' and ' in cause)} and{effect.removeprefix(lane)}"
+        for actor_name in self._actors:
+            if cause.startswith(f"{actor_name} ") and effect.startswith(f"{actor_name} "):
+                return f"{cause}{',' * (' and ' in cause)} and{effect.removeprefix(actor_name)}"
         return ": ".join(filter(None, (cause, effect)))
 
     def _describe_new_role(
-        self, who: str, before: LifecycleEvent, after: LifecycleEvent, new: Standing
+        self, subject_actor: str, before: LifecycleEvent, after: LifecycleEvent, new: Standing
     ) -> str:
-        """The part that somebody begins to play, and what is wrong with it at a glance."""
+        """Describe an actor's new role, noting if it lacks the subject or if another actor is still active."""
         if new.active and is_relied_on(before) and not new.place:
             return f"{new.role} without {self._subject}"
         others = [
-            f"{lane} {other.role}"
-            for lane, old, other in zip(self._actors, before.standings, after.standings, strict=True)
-            if new.active and old.active and other.active and lane != who
+            f"{actor_name} {other.role}"
+            for actor_name, old, other in zip(self._actors, before.standings, after.standings, strict=True)
+            if new.active and old.active and other.active and actor_name != subject_actor
         ]
         return f"{new.role} while {' and '.join(others)}" if others else new.role
 
 
-def _group_by_action(said: Iterable[tuple[str, str]]) -> list[str]:
-    """Sentences of who does what; those who do the same stand together."""
-    doing: dict[str, list[str]] = {}
-    for lane, what in said:
-        doing.setdefault(what, []).append(lane)
+def _group_by_action(actions: Iterable[tuple[str, str]]) -> list[str]:
+    """Return one clause per distinct action in (actor, action) pairs, naming all actors that perform it."""
+    actors_by_action: dict[str, list[str]] = {}
+    for actor_name, action in actions:
+        actors_by_action.setdefault(action, []).append(actor_name)
     return [
-        f"{first} {what}" + (f", {format_actors(more)} too" if more else "")
-        for what, (first, *more) in doing.items()
+        f"{first} {action}" + (f", {format_actors(others)} too" if others else "")
+        for action, (first, *others) in actors_by_action.items()
     ]
 
 

@@ -1,4 +1,4 @@
-"""Changes in an ensemble that is followed, a sentence each."""
+"""One-sentence status updates for ``validate --follow``."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def describe_status_change(event: Base) -> str:
-    """The change that an event is; empty if it is none that an operator asks for."""
+    """Return a sentence for a start, a role change or a lost learner, or an empty string for any other event."""
     match event:
         case Started(server=server, release=release):
             return f"Server {server} starts{f', release {release}' if release else ''}."
@@ -32,7 +32,9 @@ def describe_status_change(event: Base) -> str:
 
 
 def describe_violations(outcome: Outcome) -> set[str]:
-    """The violations that were found, a sentence each."""
+    """Return one sentence for each conclusive finding."""
     return {
-        f"{found.property} is violated: {found.observed}." for found in outcome.findings if not found.doubt
+        f"{finding.property} is violated: {finding.observed}."
+        for finding in outcome.findings
+        if not finding.doubt
     }

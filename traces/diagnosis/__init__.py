@@ -1,1 +1,9 @@
-"""The package ``zabcheck.traces.diagnosis``."""
+"""Explains the findings of a validation. Nothing here affects the verdict.
+
+`shrink` minimizes the events of each finding. `happens_before` estimates clock skew, and `timeline` merges all
+tracks into one order. `lifecycle` follows the *subject* of a finding (a transaction or a lock) along that timeline,
+and `root_cause` selects the first faulty step.
+
+May import `checker`, `model`, msgspec and, within `traces`, the event schema, `ingest`, `results` and
+`rule_engine`.
+"""

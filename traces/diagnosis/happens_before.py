@@ -1,8 +1,12 @@
-"""Causes between servers, and the skew of their clocks that follows from them.
+"""Happens-before edges between tracks (Lamport), and the clock skew that they imply.
 
-A vote is received after it was cast, a packet after it was seen on its way, a synchronization after the leader's
-decision, UPTODATE after a quorum acknowledged the epoch. Causes in both directions bound how far two clocks are apart,
-as in NTP. What a clock says is believed unless that is impossible.
+Edges come from matching a cause with its effect: a vote is cast before it is received, a notification is captured
+before it is received, a leader chooses DIFF, TRUNC or SNAP before the learner receives it, and a write is proposed
+between the client's request and the response. An edge is sound only if its cause is unambiguous, so causes that
+occur more than once are discarded. The relation is therefore incomplete.
+
+Each edge gives a lower bound on the offset between two clocks. Edges in both directions give an interval, as in
+NTP. If the interval contains zero the clocks are assumed to agree; otherwise its midpoint is the skew.
 """
 
 from __future__ import annotations
@@ -17,22 +21,22 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 
+# Causes and effects beyond this number are ignored, so only the start of a long recording is used.
 MAX_TRACKED_EVENTS = 200_000
-"""Causes and effects that are remembered, of the beginning of a recording."""
+# Synchronized clocks can appear this far apart, because threads write their log lines late.
 SKEW_TOLERANCE_SECONDS = 0.1
-"""Seconds by which clocks that agree may seem apart, since threads write late."""
+# An effect may be logged this long before its cause. A larger inversion indicates a wrong match.
 MAX_INVERSION_SECONDS = 1.0
-"""Seconds that an effect may be written before its cause; more of it is another one's effect."""
+# All time zone offsets are multiples of 15 minutes.
 UTC_OFFSET_STEP_SECONDS = 900
-"""Seconds that time zones differ by, or a multiple."""
 
 
+# Server logs are in local time; these clocks are not.
 UTC_CLOCKS = ("client", "wire")
-"""Clocks that do not depend on a zone."""
 
 
 class TimedEvent(NamedTuple):
-    """An event, and the time that its own clock showed."""
+    """An event's identity and its uncorrected timestamp."""
 
     track: str
     seq: int
@@ -40,25 +44,25 @@ class TimedEvent(NamedTuple):
 
     @property
     def clock(self) -> str:
-        """The clock that was read."""
+        """The name of the clock that produced the timestamp."""
         return get_clock_name(self.track)
 
 
 def get_clock_name(track: str) -> str:
-    """The clock of a track: that of the server ``s1``, of all clients, or of a capture."""
+    """Return the name of a track's clock: one per server (``s1``), one per capture, and one for all clients."""
     return track.partition("/")[0]
 
 
 class HappensBefore:
-    """Causes in a recording, and their effects on other tracks."""
+    """The cause-effect pairs between the tracks of a recording, and the clock corrections derived from them."""
 
     def __init__(self, events: Iterable[e.Base]) -> None:
         self._causes: dict[tuple[Any, ...], TimedEvent] = {}
+        # A cause that occurs more than once is ambiguous and yields no edge.
         self._cause_counts: Counter[tuple[Any, ...]] = Counter()
-        """the number of times that there was such a cause; of several, nobody knows which it was"""
         self._effects: dict[tuple[Any, ...], TimedEvent] = {}
+        # The event that triggered each vote: the start of the election, or the first receipt of that vote.
         self._vote_triggers: dict[tuple[Any, ...], TimedEvent] = {}
-        """the reason why a server votes as it does: it began an election, or heard of such a vote"""
         self._log_file_openings: dict[int, TimedEvent] = {}
         self._utc_offset_counts: Counter[int] = Counter()
         for event in events:
@@ -69,22 +73,22 @@ class HappensBefore:
             for (*parts, clock), effect in self._effects.items()
             if self._cause_counts[key := tuple(parts)] == 1 and self._causes[key].clock != clock
         ]
+        # Seconds to add to each clock's timestamps.
         self.skews = _estimate_skews(pairs)
-        """seconds to add to what each clock shows"""
+        # Seconds by which log timestamps are ahead of UTC, if known.
         self.utc_offset = self._estimate_utc_offset()
-        """seconds that the logs' times are ahead of UTC, if that is known"""
         for clock in UTC_CLOCKS:
             self.skews.setdefault(clock, self.utc_offset or 0)
+        # Effect -> cause, as (track, seq), for the pairs that corrected timestamps alone would misorder.
         self.ordering_constraints = {
             (effect.track, effect.seq): (cause.track, cause.seq)
             for cause, effect in pairs
             if 0 <= self.correct_time(cause) - self.correct_time(effect) < MAX_INVERSION_SECONDS
         }
-        """the cause of each effect that clocks do not put behind it"""
 
     @property
     def significant_skews(self) -> dict[int, float]:
-        """The skews of the servers whose clocks are noticeably wrong."""
+        """The skew in seconds, by server id, of each clock that is off by at least the tolerance."""
         servers = {
             name[1:]: skew
             for name, skew in self.skews.items()
@@ -92,89 +96,94 @@ class HappensBefore:
         }
         return {int(sid): skew for sid, skew in servers.items() if sid.isdigit()}
 
-    def correct_time(self, moment: TimedEvent) -> float:
-        """The time of a moment by a common clock."""
-        return moment.time + self.skews.get(moment.clock, 0)
+    def correct_time(self, timed: TimedEvent) -> float:
+        """Return the event's timestamp corrected for clock skew."""
+        return timed.time + self.skews.get(timed.clock, 0)
 
     def _estimate_utc_offset(self) -> int | None:
-        """The zone by the records of transactions, whose times are in UTC, or else by a capture or by clients."""
+        """Estimate the logs' UTC offset from transaction records, which are in UTC, or else from captures or clients."""
         if self._utc_offset_counts:
             return self._utc_offset_counts.most_common(1)[0][0]
         known = [self.skews[clock] for clock in UTC_CLOCKS if clock in self.skews and len(self.skews) > 1]
         return round(known[0] / UTC_OFFSET_STEP_SECONDS) * UTC_OFFSET_STEP_SECONDS if known else None
 
-    def _index_event(self, event: e.Base, moment: TimedEvent) -> None:
+    def _index_event(self, event: e.Base, timed: TimedEvent) -> None:
+        """Register the event as a cause, an effect, or both, keyed by the message that it concerns."""
         if isinstance(event, e.ElectionBegan):
-            self._vote_triggers[event.server, event.server] = moment
+            self._vote_triggers[event.server, event.server] = timed
         elif isinstance(event, e.Notified):
             vote = (event.leader, event.zxid, event.epoch, event.round)
             if event.sender != event.server:
-                self._vote_triggers.setdefault((event.server, *vote), moment)
-                self._add_effect(moment, "vote", event.sender, event.state, *vote)
-                self._add_effect(moment, "ballot", event.sender, event.server, event.state, *vote)
+                self._vote_triggers.setdefault((event.server, *vote), timed)
+                self._add_effect(timed, "vote", event.sender, event.state, *vote)
+                self._add_effect(timed, "ballot", event.sender, event.server, event.state, *vote)
             else:
                 own = (event.server,) if event.leader == event.server else vote
-                if reason := self._vote_triggers.get((event.server, *own)):
-                    self._add_cause(reason, "vote", event.sender, event.state, *vote)
+                if trigger := self._vote_triggers.get((event.server, *own)):
+                    self._add_cause(trigger, "vote", event.sender, event.state, *vote)
         elif isinstance(event, (e.NotificationSent, e.Ballot)):
             ballot = (event.state, event.leader, event.zxid, event.epoch, event.round)
-            self._add_cause(moment, "ballot", event.server, event.to, *ballot)
+            self._add_cause(timed, "ballot", event.server, event.to, *ballot)
             if isinstance(event, e.Ballot):
-                self._add_effect(moment, "vote", event.server, *ballot)
+                self._add_effect(timed, "vote", event.server, *ballot)
         elif isinstance(event, e.Operation):
             if event.zxid and event.start is not None:
-                self._add_cause(moment._replace(time=event.start), "asked", event.zxid)
-                self._add_effect(moment, "proposed", event.zxid)
+                self._add_cause(timed._replace(time=event.start), "asked", event.zxid)
+                self._add_effect(timed, "proposed", event.zxid)
         elif isinstance(event, e.Sent):
             if event.type == "PROPOSAL":
-                self._add_effect(moment, "asked", event.zxid)
+                self._add_effect(timed, "asked", event.zxid)
                 if ("proposed", event.zxid) not in self._causes:
-                    self._add_cause(moment, "proposed", event.zxid)
+                    self._add_cause(timed, "proposed", event.zxid)
         elif isinstance(event, e.LogFileOpened):
-            self._log_file_openings.setdefault(event.zxid, moment)
+            self._log_file_openings.setdefault(event.zxid, timed)
         elif isinstance(event, e.Record):
             if opened := self._log_file_openings.pop(event.zxid, None):
                 self._utc_offset_counts[
-                    round((opened.time - moment.time) / UTC_OFFSET_STEP_SECONDS) * UTC_OFFSET_STEP_SECONDS
+                    round((opened.time - timed.time) / UTC_OFFSET_STEP_SECONDS) * UTC_OFFSET_STEP_SECONDS
                 ] += 1
         elif isinstance(event, e.SyncSent):
-            self._add_cause(moment, "sync", event.learner, event.mode, event.zxid)
+            self._add_cause(timed, "sync", event.learner, event.mode, event.zxid)
         elif isinstance(event, e.SyncReceived):
-            self._add_effect(moment, "sync", event.server, event.mode, event.zxid)
+            self._add_effect(timed, "sync", event.server, event.mode, event.zxid)
 
-    def _add_cause(self, moment: TimedEvent, *key: Any) -> None:
-        if self._causes.setdefault(key, moment) is moment or self._causes[key] != moment:
+    def _add_cause(self, timed: TimedEvent, *key: Any) -> None:
+        """Register a cause and count the distinct events that share its key."""
+        if self._causes.setdefault(key, timed) is timed or self._causes[key] != timed:
             self._cause_counts[key] += 1
 
-    def _add_effect(self, moment: TimedEvent, *key: Any) -> None:
-        """Only the first of a server counts: the others are repetitions."""
-        self._effects.setdefault((*key, moment.clock), moment)
+    def _add_effect(self, timed: TimedEvent, *key: Any) -> None:
+        """Register an effect. Only the first per clock counts; later ones are retransmissions."""
+        self._effects.setdefault((*key, timed.clock), timed)
 
 
 def _estimate_skews(pairs: Iterable[tuple[TimedEvent, TimedEvent]]) -> dict[str, float]:
-    """Seconds to add to each clock. The clock that most others agree with is right."""
-    ahead: dict[tuple[str, str], float] = {}
-    """seconds by which the first clock is ahead of the second at least"""
+    """Return the seconds to add to each clock, given (cause, effect) pairs.
+
+    The reference is the clock that is comparable with the most others and needs the fewest of them corrected.
+    """
+    # Lower bound on the seconds by which the first clock is ahead of the second.
+    min_offsets: dict[tuple[str, str], float] = {}
     for cause, effect in pairs:
-        clocks, by = (cause.clock, effect.clock), cause.time - effect.time
-        ahead[clocks] = max(ahead.get(clocks, by), by)
-    near: dict[str, dict[str, float]] = {}
-    for (one, other), least in ahead.items():
-        most = -ahead.get((other, one), math.inf)
-        if least <= most + SKEW_TOLERANCE_SECONDS:
-            agree = least <= SKEW_TOLERANCE_SECONDS and most >= -SKEW_TOLERANCE_SECONDS
-            near.setdefault(one, {})[other] = 0 if agree else (least + most) / 2
-    found = [_propagate_skews(root, near) for root in sorted(near)]
-    return min(found, key=lambda skews: (-len(skews), sum(map(bool, skews.values()))), default={})
+        clocks, offset = (cause.clock, effect.clock), cause.time - effect.time
+        min_offsets[clocks] = max(min_offsets.get(clocks, offset), offset)
+    offsets: dict[str, dict[str, float]] = {}
+    for (clock, other), lower in min_offsets.items():
+        upper = -min_offsets.get((other, clock), math.inf)
+        if lower <= upper + SKEW_TOLERANCE_SECONDS:
+            agree = lower <= SKEW_TOLERANCE_SECONDS and upper >= -SKEW_TOLERANCE_SECONDS
+            offsets.setdefault(clock, {})[other] = 0 if agree else (lower + upper) / 2
+    candidates = [_propagate_skews(root, offsets) for root in sorted(offsets)]
+    return min(candidates, key=lambda skews: (-len(skews), sum(map(bool, skews.values()))), default={})
 
 
-def _propagate_skews(root: str, near: dict[str, dict[str, float]]) -> dict[str, float]:
-    """The skews of all clocks that can be compared with this one, directly or by others."""
-    skews, waiting = {root: 0.0}, deque([root])
-    while waiting:
-        one = waiting.popleft()
-        for other, skew in near[one].items():
+def _propagate_skews(root: str, offsets: dict[str, dict[str, float]]) -> dict[str, float]:
+    """Return the skew of every clock relative to ``root``, by breadth-first search over the pairwise offsets."""
+    skews, queue = {root: 0.0}, deque([root])
+    while queue:
+        clock = queue.popleft()
+        for other, skew in offsets[clock].items():
             if other not in skews:
-                skews[other] = skews[one] + skew
-                waiting.append(other)
+                skews[other] = skews[clock] + skew
+                queue.append(other)
     return skews

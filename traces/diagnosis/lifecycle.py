@@ -1,7 +1,7 @@
-"""The course of a transaction through a recording: who led, who had it where, and from when on that was wrong.
+"""Reconstructs the lifecycle of one transaction or lock: each server's role, and which servers held a copy.
 
-Only what the evidence shows is told. An acknowledgement says that a server has it on disk, a start what it read from
-there, and the beginning of an epoch commits all that its leader has.
+Only observed facts are used. An acknowledgement shows that a server has the transaction on disk, a restart shows
+which transactions it recovered, and establishing an epoch commits the leader's whole history.
 """
 
 from __future__ import annotations
@@ -21,23 +21,22 @@ if TYPE_CHECKING:
 MEMORY, DISK, SNAPSHOT = "in memory", "on disk", "in a snapshot"
 COMMITTED = "committed"
 LOOKING = "looks for a leader"
+# The same action by several servers within this time is reported as one step.
 MERGE_WINDOW_SECONDS = 10.0
-"""Seconds within which several servers do something together."""
 
 
 class ProcessStopped(e.Base):
-    """The end of a process, which no log has: a server was last seen to do something."""
+    """A synthetic event for the end of a process, which logs do not record. Its time is the server's last activity."""
 
 
 @dataclass
 class LifecycleStep:
-    """Something that happened, and how all stand afterwards."""
+    """One step of a lifecycle, with the state of all actors after it."""
 
     action: str
-    """the words for it, such as ``starts again``"""
     actors: list[str]
+    # Whether the step changed the subject's location or status.
     affects_subject: bool
-    """true if the transaction is somewhere else afterwards, or another thing is true of it"""
     events: list[Base]
     time: float | None = None
     actor_states: dict[str, Standing] = field(default_factory=dict)
@@ -45,12 +44,11 @@ class LifecycleStep:
 
     @property
     def description(self) -> str:
-        """The sentence."""
         return f"{together(self.actors)} {self.action if len(self.actors) == 1 else of_several(self.action)}".strip()
 
 
 class LifecycleTracker:
-    """One transaction, followed through events that come in the order in which they happened."""
+    """A state machine that follows one transaction (``zxid``) or lock (``path``) through time-ordered events."""
 
     def __init__(
         self,
@@ -60,8 +58,8 @@ class LifecycleTracker:
         path: str | None,
     ) -> None:
         self._is_quorum = is_quorum
+        # Servers that had the transaction on disk at any time.
         self._acknowledged: set[int] = set()
-        """servers that had it on disk at some time"""
         self._zxid = zxid
         self._path = path
         self._actor_states = dict.fromkeys(map(format_server_name, servers), Standing())
@@ -69,160 +67,170 @@ class LifecycleTracker:
         self._status = ""
         self._leader = ""
         self._leader_epochs: dict[str, int] = {}
-        """by server that leads, its epoch"""
+        # Servers that took a snapshot while they had the transaction.
         self._snapshot_holders: set[str] = set()
-        """servers with a snapshot that has it"""
         self._time: float | None = None
+        # Whether the current event created or extended a step.
         self._step_recorded = False
-        """true if the last event made a turn, or is a part of one"""
+        # Only the first read that fails to find the znode is reported.
         self._failed_read_recorded = False
-        """true if a client has looked for it in vain"""
         self.steps: list[LifecycleStep] = []
+        # The actor states before the first step that affects the subject.
         self.initial_states: dict[str, Standing] | None = None
-        """the standings before the first turn that touches the transaction"""
 
     def process_event(self, time: float | None, event: Base) -> None:
-        """Take the next event, with the time that is shown for it."""
-        before, known = dict(self._actor_states), len(self.steps)
+        """Apply the next event. ``time`` is its display time."""
+        before, step_count = dict(self._actor_states), len(self.steps)
         self._step_recorded, self._time = False, time
         EVENT_HANDLERS[type(event)](self, event)
         if not self._step_recorded:
             return
-        turn = self.steps[-1]
-        if len(self.steps) > known:
-            turn.time = time
-        if turn.affects_subject and self.initial_states is None:
+        step = self.steps[-1]
+        if len(self.steps) > step_count:
+            step.time = time
+        if step.affects_subject and self.initial_states is None:
             self.initial_states = before
-        turn.actor_states, turn.status = dict(self._actor_states), self._status
+        step.actor_states, step.status = dict(self._actor_states), self._status
 
     def _is_tracked_zxid(self, zxid: int | None) -> bool:
         return zxid is not None and self._zxid is not None and int(zxid) == self._zxid
 
-    def _has_transaction(self, who: str) -> bool:
-        return bool(self._actor_states[who].place) if who in self._actor_states else False
+    def _has_transaction(self, actor: str) -> bool:
+        return bool(self._actor_states[actor].place) if actor in self._actor_states else False
 
-    def _update_actor(self, who: str, **changes: object) -> None:
-        self._actor_states[who] = replace(self._actor_states.get(who, Standing()), **changes)  # type: ignore[arg-type]
+    def _update_actor(self, actor: str, **changes: object) -> None:
+        self._actor_states[actor] = replace(self._actor_states.get(actor, Standing()), **changes)  # type: ignore[arg-type]
 
-    def _set_location(self, who: str, place: str) -> None:
-        self._update_actor(who, place=place, durable=place in (DISK, SNAPSHOT))
+    def _set_location(self, actor: str, place: str) -> None:
+        """Set where the actor holds the transaction. An empty ``place`` means that it has no copy."""
+        self._update_actor(actor, place=place, durable=place in (DISK, SNAPSHOT))
 
-    def _record_step(self, event: Base, who: str, does: str, *, touches: bool = True) -> None:
-        """Add a turn. Servers that do the same at about one time do it together."""
+    def _record_step(self, event: Base, actor: str, action: str, *, affects_subject: bool = True) -> None:
+        """Append a step, or add the server to the previous step if it did the same at about the same time."""
         self._step_recorded = True
         last = self.steps[-1] if self.steps else None
-        apart = (self._time or 0) - ((last and last.time) or 0)
-        if last is None or last.action != does or apart > MERGE_WINDOW_SECONDS or who not in self._servers:
-            self.steps.append(LifecycleStep(does, [who], touches, [event]))
+        elapsed = (self._time or 0) - ((last and last.time) or 0)
+        if (
+            last is None
+            or last.action != action
+            or elapsed > MERGE_WINDOW_SECONDS
+            or actor not in self._servers
+        ):
+            self.steps.append(LifecycleStep(action, [actor], affects_subject, [event]))
             return
-        last.actors += [who] if who not in last.actors else []
-        last.affects_subject |= touches
+        last.actors += [actor] if actor not in last.actors else []
+        last.affects_subject |= affects_subject
         last.events.append(event)
 
-    # The lives of servers
+    # Server roles and restarts
 
     def on_stopped(self, event: ProcessStopped) -> None:
-        """A process is gone. What it had on disk is known when it starts again."""
-        who = format_server_name(event.server)
-        self._clear_role(who, down=True)
-        self._record_step(event, who, "stops", touches=False)
+        """Mark the server as down. Its disk contents become known when it restarts."""
+        actor = format_server_name(event.server)
+        self._clear_role(actor, down=True)
+        self._record_step(event, actor, "stops", touches=False)
 
-    def _clear_role(self, who: str, *, down: bool = False) -> None:
-        """A server has no part any longer."""
-        self._update_actor(who, down=down, role="is down" if down else LOOKING, active=False, idle=not down)
-        self._leader_epochs.pop(who, None)
+    def _clear_role(self, actor: str, *, down: bool = False) -> None:
+        """Mark the server as LOOKING or down."""
+        self._update_actor(actor, down=down, role="is down" if down else LOOKING, active=False, idle=not down)
+        self._leader_epochs.pop(actor, None)
 
     def on_loaded(self, event: e.Loaded) -> None:
-        """The history that a server read from its disk, at a start or after its log was cut."""
-        who = format_server_name(event.server)
-        before = self._actor_states.get(who, Standing())
-        has = self._history_contains_transaction(event.zxid, before)
+        """Update the server's copy from the history that it loaded at startup or after TRUNC."""
+        actor = format_server_name(event.server)
+        before = self._actor_states.get(actor, Standing())
+        has_transaction = self._history_contains_transaction(event.zxid, before)
         if before.down:
-            self._clear_role(who)
-            self._set_location(who, DISK if has else "")
-            self._record_step(event, who, "starts again", touches=bool(before.place))
-        elif has and not before.place:
-            kept = who in self._snapshot_holders
-            self._set_location(who, SNAPSHOT if kept else DISK)
+            self._clear_role(actor)
+            self._set_location(actor, DISK if has_transaction else "")
+            self._record_step(event, actor, "starts again", touches=bool(before.place))
+        elif has_transaction and not before.place:
+            in_snapshot = actor in self._snapshot_holders
+            self._set_location(actor, SNAPSHOT if in_snapshot else DISK)
             self._record_step(
-                event, who, "reads its disk again, and a snapshot still has it" if kept else "reads its disk"
+                event,
+                actor,
+                "reads its disk again, and a snapshot still has it" if in_snapshot else "reads its disk",
             )
 
     def _history_contains_transaction(self, zxid: int, before: Standing) -> bool:
-        """True if a history that ends at ``zxid`` has the transaction; one of a later epoch has it if it had before."""
+        """Return whether a history that ends at ``zxid`` contains the transaction.
+
+        If the history ends in a later epoch, assume that it does exactly if the server had the transaction before.
+        """
         if self._zxid is None or zxid < self._zxid:
             return False
         return zxid >> 32 == self._zxid >> 32 or bool(before.place)
 
     def on_election_began(self, event: e.ElectionBegan) -> None:
-        """A server votes with the last zxid that it has."""
-        who = format_server_name(event.server)
-        self._clear_role(who)
-        if self._has_transaction(who) and self._zxid is not None and event.zxid < self._zxid:
-            self._set_location(who, "")
-            self._record_step(event, who, "leaves its leader")
+        """Clear the server's role, and drop its copy if it votes with an older zxid."""
+        actor = format_server_name(event.server)
+        self._clear_role(actor)
+        if self._has_transaction(actor) and self._zxid is not None and event.zxid < self._zxid:
+            self._set_location(actor, "")
+            self._record_step(event, actor, "leaves its leader")
 
     def on_role_taken(self, event: e.RoleTaken) -> None:
-        """A server is elected; others may follow it."""
+        """Remember the most recently elected leader."""
         if event.role == "leading":
             self._leader = format_server_name(event.server)
 
     def on_activated(self, event: e.Activated) -> None:
-        """An epoch begins: with it, all that its leader has is committed, and all that it lacks is gone."""
-        who, epoch = format_server_name(event.server), int(event.epoch)
-        if self._leader_epochs.get(who) == epoch:
+        """Establish an epoch. An earlier transaction is committed if the leader has it, otherwise lost or discarded."""
+        actor, epoch = format_server_name(event.server), int(event.epoch)
+        if self._leader_epochs.get(actor) == epoch:
             return
-        for other, standing in self._actor_states.items():
-            if standing.active:
+        for other, state in self._actor_states.items():
+            if state.active:
                 self._update_actor(other, role=LOOKING, active=False, idle=True)
         for sid in event.supporters:
             self._update_actor(format_server_name(sid), role="follows", active=False, idle=False, down=False)
-        self._leader, self._leader_epochs = who, {who: epoch}
-        self._update_actor(who, role=f"leads epoch {epoch}", active=True, idle=False, down=False)
+        self._leader, self._leader_epochs = actor, {actor: epoch}
+        self._update_actor(actor, role=f"leads epoch {epoch}", active=True, idle=False, down=False)
         before = self._status
         if self._zxid is not None and epoch > self._zxid >> 32 and self.initial_states is not None:
             lost = LOST if before in (COMMITTED, LOST) else DISCARDED
-            self._status = COMMITTED if self._has_transaction(who) else lost
-        self._record_step(event, who, f"leads epoch {epoch}", touches=self._status != before)
+            self._status = COMMITTED if self._has_transaction(actor) else lost
+        self._record_step(event, actor, f"leads epoch {epoch}", touches=self._status != before)
 
     def on_uptodate(self, event: e.UptodateReceived) -> None:
-        """A server follows the leader."""
+        """Mark the server as following."""
         self._update_actor(
             format_server_name(event.server), role="follows", active=False, idle=False, down=False
         )
 
-    # The places of the transaction
+    # Copies of the transaction
 
     def on_snapshot_taken(self, event: e.SnapshotTaken) -> None:
-        """A snapshot keeps what a server has, whatever is cut off its log later."""
-        if self._has_transaction(who := format_server_name(event.server)):
-            self._snapshot_holders.add(who)
+        """Remember that a snapshot contains the transaction, which then survives log truncation."""
+        if self._has_transaction(actor := format_server_name(event.server)):
+            self._snapshot_holders.add(actor)
 
     def on_sync_received(self, event: e.SyncReceived) -> None:
-        """A learner is brought to what its leader has."""
-        who = format_server_name(event.server)
-        had, given = self._has_transaction(who), self._has_transaction(self._leader)
+        """Add or remove the learner's copy according to DIFF, TRUNC or SNAP."""
+        actor = format_server_name(event.server)
+        learner_has, leader_has = self._has_transaction(actor), self._has_transaction(self._leader)
         if self._zxid is None:
             return
-        if event.mode == "trunc" and event.zxid < self._zxid and had:
-            self._set_location(who, "")
-            self._record_step(event, who, "is told to cut its log")
-        elif event.mode == "snap" and had and not given:
-            self._set_location(who, "")
-            self._record_step(event, who, "gets a snapshot from its leader")
-        elif event.mode != "trunc" and given and not had and event.zxid >= self._zxid:
-            self._set_location(who, MEMORY if event.mode == "diff" else SNAPSHOT)
-            self._record_step(event, who, f"gets it from {self._leader}")
+        if event.mode == "trunc" and event.zxid < self._zxid and learner_has:
+            self._set_location(actor, "")
+            self._record_step(event, actor, "is told to cut its log")
+        elif event.mode == "snap" and learner_has and not leader_has:
+            self._set_location(actor, "")
+            self._record_step(event, actor, "gets a snapshot from its leader")
+        elif event.mode != "trunc" and leader_has and not learner_has and event.zxid >= self._zxid:
+            self._set_location(actor, MEMORY if event.mode == "diff" else SNAPSHOT)
+            self._record_step(event, actor, f"gets it from {self._leader}")
 
     def on_first_proposal(self, event: e.FirstProposal) -> None:
-        """The first proposal that a learner gets after it has joined."""
-        who = format_server_name(event.server)
-        if self._is_tracked_zxid(event.zxid) and not self._has_transaction(who):
-            self._set_location(who, MEMORY)
-            self._record_step(event, who, "gets it from its leader")
+        """Give the learner an in-memory copy if this proposal is the transaction."""
+        actor = format_server_name(event.server)
+        if self._is_tracked_zxid(event.zxid) and not self._has_transaction(actor):
+            self._set_location(actor, MEMORY)
+            self._record_step(event, actor, "gets it from its leader")
 
     def on_proposed(self, event: e.Record | e.Proposed | e.Sent) -> None:
-        """Its leader made it. When that has written it to its own disk shows later."""
+        """Give the leader an in-memory copy. Its own disk write is inferred later."""
         if (
             self._is_tracked_zxid(event.zxid)
             and not self._status
@@ -233,24 +241,27 @@ class LifecycleTracker:
             self._record_step(event, self._leader, "proposes it")
 
     def on_logged(self, event: e.Logged) -> None:
-        """A server has it on disk."""
         self._record_ack(event, event.zxid, event.server)
 
     def on_ack_counted(self, event: e.Counted) -> None:
-        """Its leader heard that a server has it on disk."""
         self._record_ack(event, event.zxid, event.sender)
 
     def _record_ack(self, event: Base, zxid: int | None, sid: int | None) -> None:
+        """Record that server ``sid`` has the transaction on disk, if ``zxid`` is the tracked zxid."""
         if not self._is_tracked_zxid(zxid) or sid is None:
             return
-        who = format_server_name(sid)
+        actor = format_server_name(sid)
         self._acknowledged.add(sid)
-        if not self._actor_states.get(who, Standing()).durable:
-            self._set_location(who, DISK)
-            self._record_step(event, who, "has it on disk")
+        if not self._actor_states.get(actor, Standing()).durable:
+            self._set_location(actor, DISK)
+            self._record_step(event, actor, "has it on disk")
 
     def on_committed(self, event: e.Committed | e.Sent) -> None:
-        """Its leader commits it. Where that took its own acknowledgement, it has it on disk."""
+        """Mark the transaction as committed.
+
+        If the observed acknowledgements are not a quorum, the leader's own was needed, so the leader has it on
+        disk.
+        """
         if self._is_tracked_zxid(event.zxid) and not self._status:
             if self._has_transaction(self._leader) and not self._is_quorum(frozenset(self._acknowledged)):
                 self._set_location(self._leader, DISK)
@@ -262,7 +273,10 @@ class LifecycleTracker:
             )
 
     def on_packet(self, event: e.Sent) -> None:
-        """A packet on its way. What a leader sends of earlier epochs was decided long before."""
+        """Handle a captured ACK, PROPOSAL or COMMIT.
+
+        Proposals and commits from earlier epochs are ignored, since they only synchronize a learner.
+        """
         if event.zxid is None:
             return
         if event.type == "ACK":
@@ -276,58 +290,58 @@ class LifecycleTracker:
     # Clients
 
     def on_claim(self, event: e.Claim) -> None:
-        """A client believes that it has what is followed, such as a lock, or does so no longer."""
-        who = f"client {event.client}"
+        """Record that a client acquired or released the tracked lock."""
+        actor = f"client {event.client}"
         if event.of == self._path:
-            self._update_actor(who, role=event.belief if event.holds else "", active=event.holds)
-            self._record_step(event, who, event.belief if event.holds else f"no longer {event.belief}")
+            self._update_actor(actor, role=event.belief if event.holds else "", active=event.holds)
+            self._record_step(event, actor, event.belief if event.holds else f"no longer {event.belief}")
 
     def on_session_state(self, event: e.SessionState) -> None:
-        """A client hears that its session is over: with it goes what it had."""
-        who = f"client {event.client}"
-        if event.state == "LOST" and who in self._actor_states and self._actor_states[who].active:
-            self._update_actor(who, role="", active=False)
-            self._record_step(event, who, "hears that its session is over")
+        """Record that the client holding the lock learned that its session expired."""
+        actor = f"client {event.client}"
+        if event.state == "LOST" and actor in self._actor_states and self._actor_states[actor].active:
+            self._update_actor(actor, role="", active=False)
+            self._record_step(event, actor, "hears that its session is over")
 
     def on_operation(self, event: e.Operation) -> None:
-        """A client writes or reads it, or looks for it in vain."""
-        who = f"client {event.client}"
+        """Record a client's write or read of the transaction, a missing response, or a read that failed to find it."""
+        actor = f"client {event.client}"
         wrote = self._is_tracked_zxid(event.zxid)
         if event.ok and (wrote or self._is_tracked_zxid(event.mzxid)):
-            if who not in self._actor_states:
-                self._update_actor(who, role="was told that it is written" if wrote else "has read it")
+            if actor not in self._actor_states:
+                self._update_actor(actor, role="was told that it is written" if wrote else "has read it")
                 self._status = self._status or COMMITTED
-                self._record_step(event, who, "is told that it is written" if wrote else "reads it")
+                self._record_step(event, actor, "is told that it is written" if wrote else "reads it")
         elif event.path != self._path or self._path is None:
             return
         elif event.ok is None and event.op in {"create", "set"} and not self._status:
-            self._record_step(event, who, "gets no answer")
+            self._record_step(event, actor, "gets no answer")
         elif (
             event.error == "NoNodeError"
             and self._status in {LOST, DISCARDED}
             and not self._failed_read_recorded
         ):
             self._failed_read_recorded = True
-            self._record_step(event, who, "does not find it")
+            self._record_step(event, actor, "does not find it")
 
 
 def format_server_name(sid: int | None) -> str:
-    """The lane of a server."""
+    """Return the actor name of a server, such as ``server 1``."""
     return f"server {sid}"
 
 
-def of_several(does: str) -> str:
+def of_several(action: str) -> str:
     """A verb and what follows it, of several."""
-    verb, space, more = does.partition(" ")
+    verb, space, more = action.partition(" ")
     return f"{ {'is': 'are', 'has': 'have', 'does': 'do'}.get(verb, verb.removesuffix('s')) }{space}{more}"
 
 
-def together(who: Sequence[str]) -> str:
+def together(actor: Sequence[str]) -> str:
     """Several of one kind, as the beginning of a sentence: ``servers 1, 2 and 3``."""
-    if len(who) < 2:
-        return "".join(who)
-    kind = who[0].partition(" ")[0]
-    *others, last = sorted(one.partition(" ")[2] for one in who)
+    if len(actor) < 2:
+        return "".join(actor)
+    kind = actor[0].partition(" ")[0]
+    *others, last = sorted(one.partition(" ")[2] for one in actor)
     return f"{kind}s {', '.join(others)} and {last}"
 
 
@@ -351,4 +365,3 @@ EVENT_HANDLERS: dict[type[e.Base], Callable[[LifecycleTracker, Any], None]] = {
     e.Claim: LifecycleTracker.on_claim,
     e.SessionState: LifecycleTracker.on_session_state,
 }
-"""The method that takes each kind of event."""

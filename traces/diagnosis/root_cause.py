@@ -1,4 +1,4 @@
-"""The story of a rejected recording: its findings, the cause first, and what became of the transaction in them."""
+"""Root cause analysis of a violation: orders the findings by time and locates the first faulty step."""
 
 from __future__ import annotations
 
@@ -30,127 +30,144 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome
 
+# Larger recordings are not analyzed, because the analysis reads the recording twice more.
 MAX_EVENTS = 2_000_000
-"""Events of a recording whose story is told: it is read twice more for that."""
+# Only the events of this many findings are displayed. Further findings tend to share their causes.
 MAX_FINDINGS = 50
-"""Findings whose events are shown; more of them have the same causes."""
+# Lifecycle steps that are reported before the faulty step, and after it.
 MAX_STEPS_PER_SIDE = 20
-"""Turns that are told before the turning point, at most, and after it."""
+# Unrelated steps that are reported immediately before a step that affects the subject.
 MAX_CONTEXT_STEPS = 3
-"""Turns in a row that are told though they do not touch the transaction: the last ones before one that does."""
 
 
-def add_root_cause(outcome: Outcome, whole: OpenRecording) -> Outcome:
-    """The outcome with findings and events in order, and what became of the transaction that they are about."""
-    certain = [finding for finding in outcome.findings if not finding.doubt]
-    if not certain or outcome.events > MAX_EVENTS:
+def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
+    """Return the outcome with its findings in time order and the lifecycle of the affected transaction or lock.
+
+    The earliest conclusive finding is taken as the root cause. Falls back to `add_finding_events` if there is no
+    such finding or the recording is too large.
+    """
+    conclusive = [finding for finding in outcome.findings if not finding.doubt]
+    if not conclusive or outcome.events > MAX_EVENTS:
         return add_finding_events(outcome)
-    timeline = Timeline.from_recording(whole, max(map(find_view_index, certain)))
+    timeline = Timeline.from_recording(recording, max(map(find_view_index, conclusive)))
     findings = sorted(
         outcome.findings, key=lambda finding: (bool(finding.doubt), _compute_finding_time(finding, timeline))
     )
-    subject, meaning, course = _track_lifecycle(findings, timeline)
-    turns, turning = _select_steps(course, findings[0], _compute_finding_time(findings[0], timeline))
-    shown = _merge_displayed_events(turns, findings[:MAX_FINDINGS], timeline)
-    places = {(event.track, event.seq): number for number, (_, event) in enumerate(shown, 1)}
-    moments = _build_lifecycle_events(turns, places)
-    followed = Lifecycle(
+    subject, meaning, tracker = _track_lifecycle(findings, timeline)
+    steps, faulty = _select_steps(tracker, findings[0], _compute_finding_time(findings[0], timeline))
+    shown = _merge_displayed_events(steps, findings[:MAX_FINDINGS], timeline)
+    event_numbers = {(event.track, event.seq): number for number, (_, event) in enumerate(shown, 1)}
+    lifecycle_events = _build_lifecycle_events(steps, event_numbers)
+    lifecycle = Lifecycle(
         subject=subject,
-        lanes=tuple(turns[-1].actor_states),
-        moments=moments,
+        lanes=tuple(steps[-1].actor_states),
+        moments=lifecycle_events,
         meaning=meaning,
-        turning_point=moments[turning].number,
-        reason=findings[0].observed if turns[turning].actors else "",
+        turning_point=lifecycle_events[faulty].number,
+        reason=findings[0].observed if steps[faulty].actors else "",
         expected=findings[0].allowed,
         clock=_format_date_and_zone(
-            next((turn.time for turn in turns if turn.time is not None), None),
+            next((step.time for step in steps if step.time is not None), None),
             timeline.happens_before.utc_offset,
         ),
     )
-    return replace(outcome, findings=tuple(findings), followed=followed, shown=shown)
+    return replace(outcome, findings=tuple(findings), followed=lifecycle, shown=shown)
 
 
 def add_finding_events(outcome: Outcome) -> Outcome:
-    """The outcome with the events of its findings, at the times of their own clocks."""
+    """Return the outcome with the events of its findings selected for display, at uncorrected times."""
     return replace(outcome, shown=_merge_displayed_events([], outcome.findings[:MAX_FINDINGS], None))
 
 
 def _track_lifecycle(findings: Sequence[Finding], timeline: Timeline) -> tuple[str, str, LifecycleTracker]:
-    """The name and the meaning of what went wrong, and its course: of a lock, or else of a transaction."""
+    """Follow the subject of the findings, a lock or else a transaction, along the timeline.
+
+    Returns the subject's name, a short description of it, and the finished tracker.
+    """
     members = timeline.recording.members
-    held = next((event.of for event in findings[0].events if isinstance(event, e.Claim)), None)
+    lock_path = next((event.of for event in findings[0].events if isinstance(event, e.Claim)), None)
     zxid = next((finding.zxid for finding in findings if finding.zxid is not None), None)
     entries = _collect_lifecycle_inputs(timeline, zxid)
-    if held is not None:
-        course = LifecycleTracker((), members.is_quorum, None, held)
+    if lock_path is not None:
+        tracker = LifecycleTracker((), members.is_quorum, None, lock_path)
         entries = [entry for entry in entries if isinstance(entry[1], (e.Claim, e.SessionState))]
-        subject, meaning = held, ""
+        subject, description = lock_path, ""
     else:
         path = next((event.path for _, event in entries if _has_transaction_path(event, zxid)), None)
-        course = LifecycleTracker(members.sids, members.for_zxid(zxid or 0).is_quorum, zxid, path)
-        subject, meaning = f"transaction {zxid}" if zxid else "", f"a write to {path}" if path else ""
+        tracker = LifecycleTracker(members.sids, members.for_zxid(zxid or 0).is_quorum, zxid, path)
+        subject, description = f"transaction {zxid}" if zxid else "", f"a write to {path}" if path else ""
     for time, event in entries:
-        course.process_event(time, event)
-    return subject, meaning, course
+        tracker.process_event(time, event)
+    return subject, description, tracker
 
 
 def _build_lifecycle_events(
-    turns: Sequence[LifecycleStep], places: Mapping[tuple[str, int], int]
+    steps: Sequence[LifecycleStep], event_numbers: Mapping[tuple[str, int], int]
 ) -> tuple[LifecycleEvent, ...]:
-    """The turns as moments, each with the number of its first event among those that are shown."""
-    lanes = tuple(turns[-1].actor_states)
+    """Convert steps to lifecycle events, numbered by the position of their first event among those displayed.
+
+    The first step describes the initial state and gets the number 0.
+    """
+    lanes = tuple(steps[-1].actor_states)
     return tuple(
         LifecycleEvent(
-            number=places[turn.events[0].track, turn.events[0].seq] if place else 0,
-            happening=turn.description if place or turn.affects_subject else "",
-            standings=tuple(turn.actor_states.get(lane, Standing()) for lane in lanes),
-            status=turn.status,
-            time=format_log_time(turn.time).rpartition(" ")[2],
+            number=event_numbers[step.events[0].track, step.events[0].seq] if index else 0,
+            happening=step.description if index or step.affects_subject else "",
+            standings=tuple(step.actor_states.get(lane, Standing()) for lane in lanes),
+            status=step.status,
+            time=format_log_time(step.time).rpartition(" ")[2],
         )
-        for place, turn in enumerate(turns)
+        for index, step in enumerate(steps)
     )
 
 
 def _merge_displayed_events(
-    turns: Sequence[LifecycleStep], findings: Iterable[Finding], timeline: Timeline | None
+    steps: Sequence[LifecycleStep], findings: Iterable[Finding], timeline: Timeline | None
 ) -> tuple[RelevantEvent, ...]:
-    """The events of the turns, in their order, and those of the findings at their times; each once."""
-    found: dict[tuple[str, int], tuple[float, RelevantEvent]] = {}
+    """Merge the events of the steps (in step order) and of the findings (by time), without duplicates."""
+    by_id: dict[tuple[str, int], tuple[float, RelevantEvent]] = {}
     now = 0.0
-    for event in (event for turn in turns for event in turn.events):
+    for event in (event for step in steps for event in step.events):
         time = _compute_display_time(event, timeline)
         now = max(now, time or 0)
-        found.setdefault((event.track, event.seq), (now, RelevantEvent(time, event)))
+        by_id.setdefault((event.track, event.seq), (now, RelevantEvent(time, event)))
     for event in (event for finding in findings for event in finding.events):
         time = _compute_display_time(event, timeline)
-        found.setdefault(
+        by_id.setdefault(
             (event.track, event.seq), (math.inf if time is None else time, RelevantEvent(time, event))
         )
-    return tuple(shown for _, shown in sorted(found.values(), key=itemgetter(0)))
+    return tuple(shown for _, shown in sorted(by_id.values(), key=itemgetter(0)))
 
 
 def _compute_display_time(event: Base, timeline: Timeline | None) -> float | None:
-    """The time of an event as the logs show it; as its own clock has it where nothing is known of the others."""
+    """Return the event's timestamp in the logs' time zone, or unchanged if there is no timeline."""
     if event.wall is None or timeline is None:
         return event.wall
     if event.track.endswith("/disk"):
         return event.wall + (timeline.happens_before.utc_offset or 0)
-    read = get_clock_name(event.track)
-    return event.wall + (timeline.happens_before.skews.get(read, 0) if read in UTC_CLOCKS else 0)
+    clock_name = get_clock_name(event.track)
+    return event.wall + (timeline.happens_before.skews.get(clock_name, 0) if clock_name in UTC_CLOCKS else 0)
 
 
 def _has_transaction_path(event: Base, zxid: int | None) -> TypeGuard[e.Record | e.Operation]:
-    """True if the event names the node that the transaction wrote."""
+    """Return whether the event gives the znode path that transaction ``zxid`` wrote.
+
+    The caller has already dropped the records of other transactions.
+    """
     if isinstance(event, e.Operation):
         return zxid is not None and zxid in (event.zxid, event.mzxid)
     return isinstance(event, e.Record)
 
 
 def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tuple[float | None, Base]]:
-    """The events that the course depends on, with the ends of processes and the record of the transaction in place."""
-    found: list[tuple[float | None, Base]] = []
-    signs: dict[int | None, tuple[int, float | None]] = {}
-    """by server, its last sign of life: a place among those found, and the time"""
+    """Return the timed events that `LifecycleTracker` needs, in timeline order.
+
+    Inserts a `ProcessStopped` after a server's last activity before each restart, and the earliest on-disk record
+    of ``zxid`` at its timestamp.
+    """
+    entries: list[tuple[float | None, Base]] = []
+    # By server: the index in ``entries`` after its last activity, and the time of that activity.
+    last_activity: dict[int | None, tuple[int, float | None]] = {}
     stops: list[tuple[int, float | None, int | None]] = []
     records: list[tuple[float | None, e.Record]] = []
     for time, event in timeline:
@@ -158,82 +175,96 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
             if isinstance(event, e.Record) and event.zxid == zxid:
                 records.append((time, event))
             continue
-        if isinstance(event, e.Started) and event.server in signs:
-            stops.append((*signs[event.server], event.server))
+        if isinstance(event, e.Started) and event.server in last_activity:
+            stops.append((*last_activity[event.server], event.server))
         if type(event) in EVENT_HANDLERS:
-            found.append((time, event))
+            entries.append((time, event))
         if event.track.endswith("/log") or isinstance(event, e.Closed):
-            signs[event.server] = len(found), time
-    for place, time, server in sorted(stops, key=lambda stop: stop[0], reverse=True):
-        found.insert(
-            place, (time, ProcessStopped(track=f"s{server}/end", seq=place, server=server, wall=time))
+            last_activity[event.server] = len(entries), time
+    for index, time, server in sorted(stops, key=lambda stop: stop[0], reverse=True):
+        entries.insert(
+            index, (time, ProcessStopped(track=f"s{server}/end", seq=index, server=server, wall=time))
         )
     if records:
         time, record = min(
-            records, key=lambda pair: (pair[0] or math.inf, pair[1].server != _find_epoch_leader(found, zxid))
+            records,
+            key=lambda pair: (pair[0] or math.inf, pair[1].server != _find_epoch_leader(entries, zxid)),
         )
-        place = next((i for i, (t, _) in enumerate(found) if t and time and t >= time), len(found))
-        found.insert(place, (time, record))
-    return found
+        index = next((i for i, (t, _) in enumerate(entries) if t and time and t >= time), len(entries))
+        entries.insert(index, (time, record))
+    return entries
 
 
 def _find_epoch_leader(entries: Iterable[tuple[float | None, Base]], zxid: int | None) -> int | None:
-    """The leader of the epoch of a transaction."""
+    """Return the server that established the epoch of ``zxid``, if known."""
     epoch = (zxid or 0) >> 32
-    return next((x.server for _, x in entries if isinstance(x, e.Activated) and x.epoch == epoch), None)
+    return next(
+        (event.server for _, event in entries if isinstance(event, e.Activated) and event.epoch == epoch),
+        None,
+    )
 
 
 def _compute_finding_time(finding: Finding, timeline: Timeline) -> float:
-    """The time of the last event that shows a finding; infinite if none has a time."""
+    """Return the display time of the finding's latest event, or infinity if no event has a time."""
     return max(
         (time for event in finding.events if (time := _compute_display_time(event, timeline)) is not None),
         default=math.inf,
     )
 
 
-def _select_steps(course: LifecycleTracker, cause: Finding, time: float) -> tuple[list[LifecycleStep], int]:
-    """The turns that are told, and the place of the turning point: those that touch the transaction, and some before.
+def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tuple[list[LifecycleStep], int]:
+    """Return the steps to report and the index of the faulty step among them.
 
-    The turning point is the last turn that has an event of the cause, or else the last one before it in which its
-    server gets or loses the transaction. Where there is none, the cause is a turn of its own.
+    The faulty step is the last one that contains an event of the finding ``cause``, or else the last one up to
+    ``time`` in which that finding's server gained or lost the transaction. If there is neither, the finding is
+    inserted as a step of its own. The result keeps the steps that affect the subject and a few steps before each.
     """
-    turns = course.steps
+    steps = tracker.steps
     decisive = (cause.cause,) if cause.cause else cause.events
-    own = [turn for turn in turns if any(event in decisive for event in turn.events)]
-    of_server = [
-        turn for turn in turns if turn.affects_subject and format_server_name(cause.server) in turn.actors
+    matching = [step for step in steps if any(event in decisive for event in step.events)]
+    server_steps = [
+        step for step in steps if step.affects_subject and format_server_name(cause.server) in step.actors
     ]
-    turning = next(reversed(own or [turn for turn in of_server if (turn.time or 0) <= time]), None)
-    if turning is None:
-        place = sum((turn.time or 0) <= time for turn in turns)
-        standings, status = (turns[place - 1].actor_states, turns[place - 1].status) if place else ({}, "")
-        turning = LifecycleStep(
+    faulty = next(reversed(matching or [step for step in server_steps if (step.time or 0) <= time]), None)
+    if faulty is None:
+        index = sum((step.time or 0) <= time for step in steps)
+        states, status = (steps[index - 1].actor_states, steps[index - 1].status) if index else ({}, "")
+        faulty = LifecycleStep(
             cause.observed,
             [],
             True,
             [cause.events[-1], *cause.events[:-1]],
             None if math.isinf(time) else time,
-            standings,
+            states,
             status,
         )
-        turns.insert(place, turning)
-    touching = [place for place, turn in enumerate(turns) if turn.affects_subject or turn is turning]
-    first = touching[0]
-    if first and course.initial_states is not None:
-        turns[first - 1].actor_states = course.initial_states
+        steps.insert(index, faulty)
+    relevant = [index for index, step in enumerate(steps) if step.affects_subject or step is faulty]
+    first = relevant[0]
+    if first and tracker.initial_states is not None:
+        steps[first - 1].actor_states = tracker.initial_states
     kept = [
-        turn
-        for place, turn in enumerate(turns)
-        if place == first - 1
-        or (place >= first and any(0 <= near - place <= MAX_CONTEXT_STEPS for near in touching))
+        step
+        for index, step in enumerate(steps)
+        if index == first - 1
+        or (
+            index >= first
+            and any(0 <= relevant_index - index <= MAX_CONTEXT_STEPS for relevant_index in relevant)
+        )
     ]
-    begin = max(kept.index(turning) - MAX_STEPS_PER_SIDE, 0)
-    kept = kept[begin : begin + 2 * MAX_STEPS_PER_SIDE]
-    return kept, kept.index(turning)
+    start = max(kept.index(faulty) - MAX_STEPS_PER_SIDE, 0)
+    kept = kept[start : start + 2 * MAX_STEPS_PER_SIDE]
+    return kept, kept.index(faulty)
 
 
-def _format_date_and_zone(time: float | None, zone: int | None) -> str:
-    """The date, and the zone of the logs if that is known."""
-    hours, minutes = divmod(abs(zone or 0) // 60, 60)
-    named = "" if zone is None else f"UTC{'-' if zone < 0 else '+'}{hours:02}:{minutes:02}" if zone else "UTC"
-    return ", ".join(filter(None, (format_log_time(time).rpartition(" ")[0], named)))
+def _format_date_and_zone(time: float | None, utc_offset: int | None) -> str:
+    """Format the date of ``time`` and, if known, the UTC offset (in seconds): ``2026-11-22, UTC+01:00``."""
+    hours, minutes = divmod(abs(utc_offset or 0) // 60, 60)
+    zone_name = (
+        ""
+        if utc_offset is None
+        else f"UTC{'-' if utc_offset < 0 else '+'}{hours:02}:{minutes:02}"
+        if utc_offset
+        else "UTC"
+    )
+    return ", ".join(filter(None, (format_log_time(time).rpartition(" ")[0], zone_name)))

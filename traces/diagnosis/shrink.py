@@ -1,4 +1,10 @@
-"""The smallest set of events that shows a violation: what is left when no event can be left out."""
+"""Shrinks a finding to a minimal set of events that still reproduces it.
+
+The algorithm is greedy one-at-a-time deletion, the simplest form of delta debugging. A deletion is accepted only if
+fresh rules report the same conclusive finding for the remaining events, so the result always reproduces it. The
+single pass gives a 1-minimal set if reproduction is monotonic in the set of events; it need not give the smallest
+one.
+"""
 
 from __future__ import annotations
 
@@ -12,41 +18,46 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome
 
+# Further findings are left as they are. They tend to share a cause with the first ones.
 MAX_SHRUNK_FINDINGS = 20
-"""Findings that are minimised; one is enough to begin with, and the others tend to have the same cause."""
 
 
 def shrink_findings(validator: Validator, outcome: Outcome) -> Outcome:
-    """The outcome with findings that have no more events than they need; the first `MOST_MINIMISED` of them.
-
-    The events of a finding are held against the model by themselves, with nothing else but who had which role and
-    which disk is read. One after the other is left out as long as the rest shows the same. A
-    finding whose events do not suffice, because it rests on the whole of a recording, stays as it is.
-    """
-    smaller = (_shrink_finding(validator, finding) for finding in outcome.findings[:MAX_SHRUNK_FINDINGS])
-    return replace(outcome, findings=(*smaller, *outcome.findings[MAX_SHRUNK_FINDINGS:]))
+    """Return the outcome with its first `MAX_SHRUNK_FINDINGS` findings shrunk."""
+    shrunk = (_shrink_finding(validator, finding) for finding in outcome.findings[:MAX_SHRUNK_FINDINGS])
+    return replace(outcome, findings=(*shrunk, *outcome.findings[MAX_SHRUNK_FINDINGS:]))
 
 
 def _shrink_finding(validator: Validator, finding: Finding) -> Finding:
+    """Remove each event that is not needed to reproduce the finding.
+
+    An inconclusive finding is returned unchanged, as is one that depends on more of the recording than its own
+    events.
+    """
     events = finding.events
     if finding.doubt or not _reproduces_finding(validator, events, finding):
         return finding
     for event in finding.events:
-        fewer = tuple(e for e in events if e is not event)
-        if _reproduces_finding(validator, fewer, finding):
-            events = fewer
+        candidate = tuple(e for e in events if e is not event)
+        if _reproduces_finding(validator, candidate, finding):
+            events = candidate
     return replace(finding, events=events, minimal=True)
 
 
 def _reproduces_finding(validator: Validator, events: tuple[Base, ...], finding: Finding) -> bool:
+    """Return whether fresh rules report the same finding for ``events`` alone.
+
+    The start, role and disk image events of the same tracks are included, since other events are meaningless
+    without them.
+    """
     tracks = {event.track for event in events}
-    rank = {track: place for place, track in enumerate(validator.track_lengths)}
-    around = [
+    rank = {track: index for index, track in enumerate(validator.track_lengths)}
+    context = [
         e for e in validator.context_events if e.track in tracks and not any(e is own for own in events)
     ]
-    alone = Validator(validator.members, detect_gaps=False)
-    alone.feed(sorted([*around, *events], key=lambda e: (rank.get(e.track, 0), e.seq)))
+    fresh = Validator(validator.members, detect_gaps=False)
+    fresh.feed(sorted([*context, *events], key=lambda e: (rank.get(e.track, 0), e.seq)))
     return any(
-        f.property == finding.property and f.observed == finding.observed and not f.doubt
-        for f in alone.build_outcome().findings
+        other.property == finding.property and other.observed == finding.observed and not other.doubt
+        for other in fresh.build_outcome().findings
     )

@@ -1,8 +1,8 @@
-"""Accounts of the same thing: a recording in events, and artefacts of the same servers or another recording.
+"""Selects one source for each track when event files overlap with each other or with raw files.
 
-The first recording in events is taken, for it says more: `zabcheck trace` has read the artefacts, and a server of ours
-writes more than a log has. To take both would be to see everything happen twice. But a log that is left may be of
-another time, when other software ran in the same folder; so the log of its server is then known to be incomplete.
+Using both sources would duplicate every event. The first event file wins, because it is at least as detailed: it
+was either converted from the raw files by ``zabcheck trace`` or written by zabcheck's own server. A skipped log may
+come from another period, when other software ran in the same folder, so that server's log is marked as incomplete.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ if TYPE_CHECKING:
 
 @dataclass
 class SourceSelection:
-    """The recording that tells of each track, and the files that are left for that reason."""
+    """The event file chosen for each track, and the sources skipped as duplicates."""
 
+    # Track -> the first event file that contains it.
     track_sources: dict[str, str] = field(default_factory=dict)
-    """by track, the recording that tells of it: its first file"""
+    # (event file, track) pairs that duplicate another file.
     skipped: set[tuple[str, str]] = field(default_factory=set)
-    """files of recordings, each with a track that another one tells of"""
     notes: list[str] = field(default_factory=list)
+    # One event for each skipped server log.
     gaps: list[Missing] = field(default_factory=list)
-    """servers whose log was left"""
 
     def read_events(self, sources: Iterable[Source]) -> Iterator[Base]:
-        """The events of recordings, each track from one of them."""
+        """Yield the gap markers, then the events of the event files without the duplicate tracks."""
         yield from self.gaps
         for source in sources:
             with source.open() as stream:
@@ -43,8 +43,11 @@ class SourceSelection:
                         yield event
 
     def assign_tracks(self, sources: Iterable[Source]) -> None:
-        """Look through recordings. Files in which the numbers of a track go on are parts of one."""
-        length: dict[str, int] = {}
+        """Assign each track to the first event file that has it.
+
+        A later file that continues the track's sequence numbers is a further part of it; any other is a duplicate.
+        """
+        lengths: dict[str, int] = {}
         for source in sources:
             servers: dict[str, int | None] = {}
             with source.open() as stream:
@@ -52,41 +55,41 @@ class SourceSelection:
                     track = event.track
                     if track not in servers:
                         servers[track] = event.server
-                        if event.seq < length.get(track, 0):
+                        if event.seq < lengths.get(track, 0):
                             self.skipped.add((source.name, track))
                     if (source.name, track) not in self.skipped:
                         self.track_sources.setdefault(track, source.name)
-                        length[track] = event.seq + 1
+                        lengths[track] = event.seq + 1
             for track, server in servers.items():
                 if (source.name, track) in self.skipped and track != "recording":
                     self.report_skipped([source.name], track, server)
 
     def report_skipped(self, names: Iterable[str], track: str, server: int | None = None) -> None:
-        """Leave out these files' account of a track."""
-        why = f"{', '.join(names)}: what it has of {track} is not used, since {self.track_sources[track]} tells of that"
+        """Report that these files were skipped for ``track``: as a gap for a server log, otherwise as a note."""
+        reason = f"{', '.join(names)}: what it has of {track} is not used, since {self.track_sources[track]} tells of that"
         if server is not None and track.endswith("/log"):
             seq = sum(gap.server == server for gap in self.gaps)
-            self.gaps.append(Missing(track=f"s{server}/left/log", seq=seq, server=server, what=why))
+            self.gaps.append(Missing(track=f"s{server}/left/log", seq=seq, server=server, what=reason))
         else:
-            self.notes.append(why)
+            self.notes.append(reason)
 
 
-def select_sources(found: DiscoveredFiles) -> SourceSelection:
-    """Decide what is taken, and drop what is not from what was found."""
-    accounts = SourceSelection()
-    if len(found.event_files) == 1 and not (found.logs or found.disks or found.histories or found.captures):
-        return accounts
-    accounts.assign_tracks(found.event_files)
-    for sid in [sid for sid in found.logs if f"s{sid}/log" in accounts.track_sources]:
-        families = found.logs.pop(sid)
-        accounts.report_skipped(
-            (s.name for sources in families.values() for s in sources), f"s{sid}/log", sid
+def select_sources(files: DiscoveredFiles) -> SourceSelection:
+    """Choose a source for each track, and remove from ``files`` the raw files that event files supersede."""
+    selection = SourceSelection()
+    if len(files.event_files) == 1 and not (files.logs or files.disks or files.histories or files.captures):
+        return selection
+    selection.assign_tracks(files.event_files)
+    for sid in [sid for sid in files.logs if f"s{sid}/log" in selection.track_sources]:
+        rotation_groups = files.logs.pop(sid)
+        selection.report_skipped(
+            (s.name for sources in rotation_groups.values() for s in sources), f"s{sid}/log", sid
         )
-    for sid in [sid for sid in found.disks if f"s{sid}/disk" in accounts.track_sources]:
-        accounts.report_skipped(sorted(found.disks.pop(sid)), f"s{sid}/disk")
-    for prefix, sources in (("client/", found.histories), ("wire", found.captures)):
-        track = next((track for track in accounts.track_sources if track.startswith(prefix)), None)
+    for sid in [sid for sid in files.disks if f"s{sid}/disk" in selection.track_sources]:
+        selection.report_skipped(sorted(files.disks.pop(sid)), f"s{sid}/disk")
+    for prefix, sources in (("client/", files.histories), ("wire", files.captures)):
+        track = next((track for track in selection.track_sources if track.startswith(prefix)), None)
         if sources and track is not None:
-            accounts.report_skipped((s.name for s in sources), track)
+            selection.report_skipped((s.name for s in sources), track)
             sources.clear()
-    return accounts
+    return selection

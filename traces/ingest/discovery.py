@@ -1,7 +1,8 @@
-"""Finding out what lies in a folder: whose log, whose disk, which captures and histories. By looking, not by asking.
+"""Classifies input files by name and content, and assigns logs and data files to servers.
 
-A log names its server. Other things of a server are those in the folder that has its ``myid`` or its log, or else
-whose name has its number (``s1``, ``zk-2``, ``s3-version-2.tar.gz``). What is not recognised is listed.
+A log normally names its server. Any other file belongs to the server whose ``myid`` or log is in the same folder,
+or else whose number is in the folder's name (``s1``, ``zk-2``, ``s3-version-2.tar.gz``). Unrecognized files are
+listed.
 """
 
 from __future__ import annotations
@@ -29,21 +30,22 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
 
+# A file's type is detected from this many leading bytes.
 SNIFF_BYTES = 1 << 16
-"""Bytes at the beginning of a file that it is recognised by."""
 SERVER_FOLDER_PATTERN = re.compile(r"^(?:s|srv|server|zk|zookeeper|node|peer|host)[-_.]?(\d+)(?:\D.*)?$")
 CONFIG_FILE_PATTERN = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
 SERVER_LINE_PATTERN = re.compile(rb"^\s*server\.\d+\s*=", re.MULTILINE)
+# Documents may quote a log, so they are read only if there is no other input.
 DOCUMENT_FILE_PATTERN = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
-"""Names of files that may quote a log; they are read only if there is nothing else."""
+# Logging configuration is not evidence and is skipped silently.
 LOGGING_CONFIG_PATTERN = re.compile(r"(?:log4j2?|logback)\.(?:properties|xml)$")
-"""Names of files that say how a server logs: they are no evidence, and nobody misses them."""
 UNKNOWN_OWNER_HINT = "put it into a folder with the server's myid, or named s1, s2, …"
 EPOCH_FILES = frozenset({ACCEPTED_EPOCH, CURRENT_EPOCH, UPDATING_EPOCH})
+# Console output of zabcheck's own server. It is skipped because that server's event file has the same data.
 CONSOLE_PREFIX = b"zabcheck: "
-"""The beginning of the lines that a server of ours prints: its recording says all of it, and more."""
+# A standalone server has no id and is assigned 0.
 STANDALONE_MAIN_CLASS = b"ZooKeeperServerMain"
-"""The class that runs a server without an ensemble. It has no number, and is taken for 0."""
+# pcap (microseconds and nanoseconds, each in both byte orders) and pcapng.
 CAPTURE_MAGIC_NUMBERS = (
     b"\xd4\xc3\xb2\xa1",
     b"\xa1\xb2\xc3\xd4",
@@ -55,122 +57,127 @@ CAPTURE_MAGIC_NUMBERS = (
 
 @dataclass
 class DiscoveredFiles:
-    """Files of a folder, by kind and by server."""
+    """The input files, grouped by type and by server."""
 
+    # By server id, then by rotation group (the name shared by the rotated files of one log).
     logs: dict[int, dict[str, list[ServerLog]]] = field(default_factory=lambda: defaultdict(dict))
-    """by server, then by the name that rotated files share"""
+    # By server id, then by folder.
     disks: dict[int, dict[str, list[Source]]] = field(default_factory=lambda: defaultdict(dict))
-    """by server, then by folder"""
     captures: list[Source] = field(default_factory=list)
     histories: list[Source] = field(default_factory=list)
+    # JSON Lines in the schema of `zabcheck.traces.event`.
     event_files: list[Source] = field(default_factory=list)
-    """in our own schema"""
     itf_traces: list[Source] = field(default_factory=list)
     configurations: list[Source] = field(default_factory=list)
     unrecognized: list[str] = field(default_factory=list)
+    # Server id -> the locations of the servers that share it.
     duplicate_ids: dict[int, list[str]] = field(default_factory=dict)
-    """by id, the places of servers that all have it"""
+    # The folder that contains each server's ``myid`` or log.
     server_folders: dict[int, str] = field(default_factory=dict)
-    """the folder of each server that its ``myid``, configuration or log is in"""
 
     @property
     def is_empty(self) -> bool:
-        """True if there is nothing to hold against the model."""
+        """Whether no file contains evidence to validate."""
         return not (
             self.logs or self.disks or self.captures or self.histories or self.event_files or self.itf_traces
         )
 
 
-def discover_files(sources: Iterable[Source], unread: list[str] | None = None) -> DiscoveredFiles:
-    """Sort files into what they are.
+def discover_files(sources: Iterable[Source], read_errors: list[str] | None = None) -> DiscoveredFiles:
+    """Classify files and assign them to servers.
 
-    One that cannot be read, or that nothing is known of, does not hinder the others: the reason is added to ``unread``.
-    One that was given twice, as with its folder and alone, is read once.
+    A file that is unreadable or has no known owner is skipped, and the reason is appended to ``read_errors``. A
+    file that is listed twice is read once.
     """
-    found, ids = DiscoveredFiles(), dict[str, int]()
-    unread = [] if unread is None else unread
+    files, folder_owners = DiscoveredFiles(), dict[str, int]()
+    read_errors = [] if read_errors is None else read_errors
     disks: list[Source] = []
     logs: list[ServerLog] = []
-    once = {source.name: source for source in sources}.values()
-    for source in sorted(once, key=lambda source: bool(DOCUMENT_FILE_PATTERN.search(source.basename))):
-        if DOCUMENT_FILE_PATTERN.search(source.basename) and (logs or disks or not found.is_empty):
-            found.unrecognized.append(source.name)
+    unique = {source.name: source for source in sources}.values()
+    for source in sorted(unique, key=lambda source: bool(DOCUMENT_FILE_PATTERN.search(source.basename))):
+        if DOCUMENT_FILE_PATTERN.search(source.basename) and (logs or disks or not files.is_empty):
+            files.unrecognized.append(source.name)
             continue
         try:
             if source.basename == MYID:
-                ids[_get_dirname(source.name)] = epoch_files.read_long(source)
+                folder_owners[_get_dirname(source.name)] = epoch_files.read_long(source)
             else:
-                _classify_file(found, source, disks, logs)
+                _classify_file(files, source, disks, logs)
         except UnreadableError as error:
-            unread.append(str(error))
-    identified: dict[int, set[str]] = defaultdict(set)
-    for folder, sid in sorted(ids.items()):
+            read_errors.append(str(error))
+    myid_folders: dict[int, set[str]] = defaultdict(set)
+    for folder, sid in sorted(folder_owners.items()):
         home = folder.removesuffix("/data").removesuffix("/version-2")
-        identified[sid].add(home)
-        found.server_folders.setdefault(sid, home)
-    _assign_logs(found, logs, ids, identified, unread)
+        myid_folders[sid].add(home)
+        files.server_folders.setdefault(sid, home)
+    _assign_logs(files, logs, folder_owners, myid_folders, read_errors)
     for source in disks:
-        owner = _find_owner(source.name, ids)
+        owner = _find_owner(source.name, folder_owners)
         if owner is None:
-            unread.append(f"{source.name}: whose disk is this? {UNKNOWN_OWNER_HINT}")
-        elif owner not in found.duplicate_ids or _is_inside(source.name, found.server_folders[owner]):
-            found.disks[owner].setdefault(_get_dirname(source.name), []).append(source)
-    return found
+            read_errors.append(f"{source.name}: whose disk is this? {UNKNOWN_OWNER_HINT}")
+        elif owner not in files.duplicate_ids or _is_inside(source.name, files.server_folders[owner]):
+            files.disks[owner].setdefault(_get_dirname(source.name), []).append(source)
+    return files
 
 
 def _assign_logs(
-    found: DiscoveredFiles,
+    files: DiscoveredFiles,
     logs: list[ServerLog],
-    ids: dict[str, int],
-    identified: dict[int, set[str]],
-    unread: list[str],
+    folder_owners: dict[str, int],
+    myid_folders: dict[int, set[str]],
+    read_errors: list[str],
 ) -> None:
-    """Give each log to its server. Of servers with one id, each has logs of its own."""
-    placed: dict[int, list[ServerLog]] = defaultdict(list)
+    """Assign each log to a server and a rotation group. The logs of servers that share an id stay separate."""
+    by_server: dict[int, list[ServerLog]] = defaultdict(list)
     for log in logs:
-        sid = log.sid if log.sid is not None else _find_owner(log.name, ids)
+        sid = log.sid if log.sid is not None else _find_owner(log.name, folder_owners)
         if sid is None and STANDALONE_MAIN_CLASS in read_prefix(log, SNIFF_BYTES):
             sid = 0
         if sid is None:
-            unread.append(f"{log.name}: whose log is this? {UNKNOWN_OWNER_HINT}")
+            read_errors.append(f"{log.name}: whose log is this? {UNKNOWN_OWNER_HINT}")
             continue
-        placed[sid].append(log)
+        by_server[sid].append(log)
         if log.origin is None:
-            found.server_folders.setdefault(sid, _get_dirname(log.name))
+            files.server_folders.setdefault(sid, _get_dirname(log.name))
     _propagate_folder_owners(
-        ids, [(_get_dirname(log.name), sid) for sid, parts in placed.items() for log in parts]
+        folder_owners,
+        [(_get_dirname(log.name), sid) for sid, server_logs in by_server.items() for log in server_logs],
     )
-    found.duplicate_ids = find_duplicate_ids(identified, placed)
-    unread += [describe_duplicate_id(sid, places) for sid, places in found.duplicate_ids.items()]
-    for sid, parts in placed.items():
-        for log in parts:
-            family = _get_rotation_group(log.name) + (
-                f" of {log.location}" if sid in found.duplicate_ids else ""
+    files.duplicate_ids = find_duplicate_ids(myid_folders, by_server)
+    read_errors += [describe_duplicate_id(sid, locations) for sid, locations in files.duplicate_ids.items()]
+    for sid, server_logs in by_server.items():
+        for log in server_logs:
+            rotation_group = _get_rotation_group(log.name) + (
+                f" of {log.location}" if sid in files.duplicate_ids else ""
             )
-            found.logs[sid].setdefault(family, []).append(log)
+            files.logs[sid].setdefault(rotation_group, []).append(log)
 
 
-def _propagate_folder_owners(ids: dict[str, int], logs: list[tuple[str, int]]) -> None:
-    """Folders with logs and ids of one server are all of that server, such as ``zk-0`` with ``zk-0/logs``."""
-    inside: dict[str, set[int]] = defaultdict(set)
-    for place, sid in [*ids.items(), *logs]:
-        folder = place
+def _propagate_folder_owners(folder_owners: dict[str, int], logs: list[tuple[str, int]]) -> None:
+    """Extend ``folder_owners`` with each ancestor folder that holds only one server's files.
+
+    For example, ``zk-0`` belongs to the server whose log is in ``zk-0/logs``.
+    """
+    sids_below: dict[str, set[int]] = defaultdict(set)
+    for start, sid in [*folder_owners.items(), *logs]:
+        folder = start
         while folder:
-            inside[folder].add(sid)
+            sids_below[folder].add(sid)
             folder = _get_dirname(folder)
-    for folder, sids in inside.items():
+    for folder, sids in sids_below.items():
         if len(sids) == 1:
-            ids.setdefault(folder, *sids)
+            folder_owners.setdefault(folder, *sids)
 
 
-def _is_inside(name: str, home: str) -> bool:
-    """True if a file lies in this folder."""
-    return name.startswith(f"{home}/")
+def _is_inside(name: str, folder: str) -> bool:
+    """Return whether the file ``name`` is in or below ``folder``."""
+    return name.startswith(f"{folder}/")
 
 
 def _classify_file(
-    found: DiscoveredFiles, source: Source, disks: list[Source], logs: list[ServerLog]
+    files: DiscoveredFiles, source: Source, disks: list[Source], logs: list[ServerLog]
 ) -> None:
+    """Detect a file's type and add the file to ``files``, or to ``disks`` or ``logs``, which need an owner first."""
     base = source.basename
     if (
         base in EPOCH_FILES
@@ -181,9 +188,9 @@ def _classify_file(
         return
     head = read_prefix(source, SNIFF_BYTES)
     if head.startswith(CAPTURE_MAGIC_NUMBERS):
-        found.captures.append(source)
+        files.captures.append(source)
     elif CONFIG_FILE_PATTERN.search(base) and SERVER_LINE_PATTERN.search(head):
-        found.configurations.append(source)
+        files.configurations.append(source)
     elif (CONFIG_FILE_PATTERN.search(base) and b"dynamicConfigFile" in head) or base.endswith(".cfg.bak"):
         return  # the members are in zoo.cfg.dynamic.*
     elif (
@@ -193,17 +200,17 @@ def _classify_file(
     ):
         return
     elif re.match(rb"\s*\[\s*\{", head) and b"\n" not in head.strip() and KNOWN_MESSAGE_PATTERN.search(head):
-        why = "a JSON array on one line; write a line for each object, such as with jq -c '.[]'"
-        raise UnreadableError(source.name, None, why)
-    elif not _classify_json_file(found, source, head):
+        reason = "a JSON array on one line; write a line for each object, such as with jq -c '.[]'"
+        raise UnreadableError(source.name, None, reason)
+    elif not _classify_json_file(files, source, head):
         if _has_log_lines(source, head):
             logs += split_server_logs(source)
         else:
-            found.unrecognized.append(source.name)
+            files.unrecognized.append(source.name)
 
 
 def _is_transaction_log(source: Source) -> bool:
-    """True for ``log.<zxid>``, unless it is a log of words that was rotated."""
+    """Return whether the file is a binary ``log.<zxid>`` rather than a rotated text log with a similar name."""
     if parse_zxid_from_name(source.basename, "log") is None:
         return False
     if _get_basename(_get_dirname(source.name)) == "version-2":
@@ -212,65 +219,68 @@ def _is_transaction_log(source: Source) -> bool:
     return head.startswith(MAGIC) or not head or b"\0" in head
 
 
-def _classify_json_file(found: DiscoveredFiles, source: Source, head: bytes) -> bool:
-    """True for a recording, a history or a trace of TLA+."""
+def _classify_json_file(files: DiscoveredFiles, source: Source, head: bytes) -> bool:
+    """Add the file to ``files`` if it is an event file, a client history or an ITF trace; return whether it is."""
     first = head.split(b"\n", 1)[0]
     if head.removeprefix(BOM_UTF8).lstrip()[:1] != b"{":
         return False
     if b'"track"' in first and b'"kind"' in first:
-        found.event_files.append(source)
+        files.event_files.append(source)
     elif b'"client"' in first and b'"op"' in first:
-        found.histories.append(source)
+        files.histories.append(source)
     elif b'"#meta"' in head or b'"states"' in head:
-        found.itf_traces.append(source)
+        files.itf_traces.append(source)
     else:
         return False
     return True
 
 
 def _has_log_lines(source: Source, head: bytes) -> bool:
-    """True if a server of ZooKeeper wrote some of it, however far behind."""
+    """Return whether the file contains a ZooKeeper log line anywhere."""
     if any(DEFAULT_LAYOUT.match(line) for line in head.splitlines()):
         return True
     if b"\0" in head and not head.startswith(UTF_16_BOMS):
         return False
-    layouts, rest = LayoutCache(), b""
+    layouts, buffer = LayoutCache(), b""
     with ServerLog.from_source(source).open() as stream:
-        while piece := stream.read(CHUNK_SIZE):
-            rest += piece
+        while chunk := stream.read(CHUNK_SIZE):
+            buffer += chunk
             end = 0
-            while end >= 0 and (text := KNOWN_MESSAGE_PATTERN.search(rest, end)):
-                begin = rest.rfind(b"\n", 0, text.start()) + 1
-                end = rest.find(b"\n", text.end())
-                line = rest[begin : end if end > 0 else None][:MAX_LINE_BYTES]
+            while end >= 0 and (message := KNOWN_MESSAGE_PATTERN.search(buffer, end)):
+                start = buffer.rfind(b"\n", 0, message.start()) + 1
+                end = buffer.find(b"\n", message.end())
+                line = buffer[start : end if end > 0 else None][:MAX_LINE_BYTES]
                 if layouts.match_other_layout(ANSI_ESCAPE_PATTERN.sub(b"", line)):
                     return True
-            rest = rest[max(rest.rfind(b"\n") + 1, len(rest) - MAX_LINE_BYTES) :]
+            buffer = buffer[max(buffer.rfind(b"\n") + 1, len(buffer) - MAX_LINE_BYTES) :]
     return False
 
 
 def read_prefix(source: Source, size: int) -> bytes:
-    """The first bytes of a file."""
+    """Return the first ``size`` bytes of a file."""
     with source.open() as stream:
         return stream.read(size)
 
 
-def _find_owner(name: str, ids: dict[str, int]) -> int | None:
-    """The server in whose folder a file lies: the innermost with a ``myid`` or a log that says so, or with a number."""
+def _find_owner(name: str, folder_owners: dict[str, int]) -> int | None:
+    """Return the id of the server that owns a file, or ``None``.
+
+    The innermost enclosing folder that has a known owner or a server number in its name decides.
+    """
     folder = name
     while folder := _get_dirname(folder):
-        for inside in (folder, f"{folder}/data", f"{folder}/version-2"):
-            if inside in ids:
-                return ids[inside]
+        for candidate in (folder, f"{folder}/data", f"{folder}/version-2"):
+            if candidate in folder_owners:
+                return folder_owners[candidate]
         if match := SERVER_FOLDER_PATTERN.match(_get_basename(folder)):
             return int(match[1])
     return None
 
 
 def _get_rotation_group(name: str) -> str:
-    """The part of a name that rotated files share: ``zookeeper.log`` of ``zookeeper.log.3.gz``."""
-    bare = re.sub(r"[-._]*\d+", "", _get_basename(name).removesuffix(".gz"))
-    return f"{_get_dirname(name)}/{bare.rstrip('-._')}"
+    """Return the path without rotation suffixes: ``logs/zookeeper.log`` for ``logs/zookeeper.log.3.gz``."""
+    stem = re.sub(r"[-._]*\d+", "", _get_basename(name).removesuffix(".gz"))
+    return f"{_get_dirname(name)}/{stem.rstrip('-._')}"
 
 
 def _get_dirname(name: str) -> str:

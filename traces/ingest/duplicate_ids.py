@@ -1,4 +1,4 @@
-"""Servers that were given the same id: by their ``myid``, or by what their logs say."""
+"""Detects servers that share an id, from their ``myid`` files or their logs."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ if TYPE_CHECKING:
 
 
 class LogTimeSpan(NamedTuple):
-    """The time that a log is about, and the times at which its server started."""
+    """The first and last timestamp of a log, and the times at which its server started."""
 
     first: float
     last: float
     starts: frozenset[float]
 
     def is_concurrent_process(self, other: LogTimeSpan) -> bool:
-        """True if these are logs of two processes at one time, not two logs of one, nor one after another."""
+        """Return whether the logs come from two concurrent processes: they overlap but share no start time."""
         overlap = self.first < other.last and other.first < self.last
         return overlap and bool(self.starts and other.starts) and not self.starts & other.starts
 
 
 def measure_time_span(logs: Iterable[ServerLog]) -> LogTimeSpan:
-    """The time of the logs of one place."""
+    """Return the combined time span of the logs."""
     first, last, starts = float("inf"), float("-inf"), set()
     for log in logs:
         for line in log.read_lines(LOGGER_CLASSES):
@@ -41,41 +41,43 @@ def measure_time_span(logs: Iterable[ServerLog]) -> LogTimeSpan:
 
 
 def find_duplicate_ids(
-    identified: Mapping[int, set[str]], logs: Mapping[int, list[ServerLog]]
+    myid_folders: Mapping[int, set[str]], logs: Mapping[int, list[ServerLog]]
 ) -> dict[int, list[str]]:
-    """By id, the places of servers that all have it.
+    """Return, for each id that several servers share, the locations of those servers.
 
     Args:
-        identified: by id, the folders with such a ``myid``.
-        logs: by id, the logs whose lines name it.
+        myid_folders: by id, the folders whose ``myid`` contains it.
+        logs: by id, the logs that name it.
     """
-    found: dict[int, set[str]] = defaultdict(set)
-    for sid, homes in identified.items():
-        if len(homes) > 1:
-            _reject_multiple_recordings(sid, sorted(homes))
-            found[sid] |= homes
-    for sid, named in logs.items():
-        places: dict[str, list[ServerLog]] = defaultdict(list)
-        for log in named:
-            places[log.location].append(log)
-        if len(places) > 1:
-            spans = {place: measure_time_span(parts) for place, parts in places.items()}
+    duplicates: dict[int, set[str]] = defaultdict(set)
+    for sid, folders in myid_folders.items():
+        if len(folders) > 1:
+            _reject_multiple_recordings(sid, sorted(folders))
+            duplicates[sid] |= folders
+    for sid, server_logs in logs.items():
+        locations: dict[str, list[ServerLog]] = defaultdict(list)
+        for log in server_logs:
+            locations[log.location].append(log)
+        if len(locations) > 1:
+            spans = {
+                location: measure_time_span(location_logs) for location, location_logs in locations.items()
+            }
             for one, other in combinations(spans, 2):
                 if spans[one].is_concurrent_process(spans[other]):
-                    found[sid] |= {one, other}
-    return {sid: sorted(places) for sid, places in sorted(found.items())}
+                    duplicates[sid] |= {one, other}
+    return {sid: sorted(locations) for sid, locations in sorted(duplicates.items())}
 
 
-def _reject_multiple_recordings(sid: int, homes: list[str]) -> None:
-    """Folders of one name, such as ``a/s1`` and ``b/s1``, are of two recordings."""
-    if len({home.rpartition("/")[2] for home in homes}) < len(homes):
+def _reject_multiple_recordings(sid: int, folders: list[str]) -> None:
+    """Raise `UsageError` if two folders have the same name (``a/s1``, ``b/s1``), which suggests two recordings."""
+    if len({folder.rpartition("/")[2] for folder in folders}) < len(folders):
         raise UsageError(
-            f"{homes[0]} and {homes[1]} are both of server {sid}: this is more than one recording; "
+            f"{folders[0]} and {folders[1]} are both of server {sid}: this is more than one recording; "
             f"name the folder of one, or of several with --each"
         )
 
 
-def describe_duplicate_id(sid: int, places: list[str]) -> str:
-    """The advice about servers with one id."""
-    names = f"{', '.join(places[:-1])} and {places[-1]}"
+def describe_duplicate_id(sid: int, locations: list[str]) -> str:
+    """Return the message that tells the user which servers share an id and how to fix that."""
+    names = f"{', '.join(locations[:-1])} and {locations[-1]}"
     return f"{names} are all server {sid}, which only one may be: give each a myid of its own"

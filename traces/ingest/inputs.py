@@ -1,4 +1,4 @@
-"""Sources of a recording: files, folders, archives, pipes, and standard input as ``-``."""
+"""Expands input paths to files. Accepts files, folders, archives, named pipes, and ``-`` for standard input."""
 
 from __future__ import annotations
 
@@ -22,53 +22,58 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
 
 STANDARD_INPUT = "standard input"
+# (offset, magic bytes, file suffix)
 ARCHIVE_SIGNATURES = ((0, b"\x1f\x8b", ".gz"), (0, b"PK\x03\x04", ".zip"), (257, b"ustar", ".tar"))
-"""Places and beginnings of what is packed, each with the end of its name."""
 
 
-def expand_inputs(names: Iterable[str], unread: list[str]) -> Iterator[Source]:
-    """All files of a recording; what is wrong with an archive is added to ``unread``."""
-    homes = set()
+def expand_inputs(names: Iterable[str], read_errors: list[str]) -> Iterator[Source]:
+    """Yield every file in or below the given paths. Archive errors are appended to ``read_errors``."""
+    folders = set()
     for name in names:
         path = Path(name)
         if name == "-":
-            yield from _spool_stream(sys.stdin.buffer, STANDARD_INPUT, unread)
+            yield from _spool_stream(sys.stdin.buffer, STANDARD_INPUT, read_errors)
             continue
         if path.is_fifo():
             with path.open("rb") as pipe:
-                yield from _spool_stream(pipe, escape_unprintable(name), unread)
+                yield from _spool_stream(pipe, escape_unprintable(name), read_errors)
             continue
-        yield from walk_sources(path, unread)
-        if (home := path if path.is_dir() else path.parent) not in homes:
-            homes.add(home)
-            yield from _find_parent_myid(home)
+        yield from walk_sources(path, read_errors)
+        if (folder := path if path.is_dir() else path.parent) not in folders:
+            folders.add(folder)
+            yield from _find_parent_myid(folder)
 
 
 def _find_parent_myid(folder: Path) -> Iterator[Source]:
-    """The ``myid`` of a folder ``version-2``, beside which it lies, as if it were in that folder."""
-    above = folder.absolute().parent / MYID
-    if folder.absolute().name == "version-2" and above.is_file():
-        yield replace(source_from_file(above), name=f"{escape_unprintable(str(folder))}/{MYID}")
+    """If ``folder`` is a ``version-2``, yield the ``myid`` next to it as if the file were inside it."""
+    myid_path = folder.absolute().parent / MYID
+    if folder.absolute().name == "version-2" and myid_path.is_file():
+        yield replace(source_from_file(myid_path), name=f"{escape_unprintable(str(folder))}/{MYID}")
 
 
-def _spool_stream(stream: BinaryIO, name: str, unread: list[str]) -> Iterator[Source]:
-    """A stream, kept in a file until this process ends, since it is read more than once."""
+def _spool_stream(stream: BinaryIO, name: str, read_errors: list[str]) -> Iterator[Source]:
+    """Copy a stream to a temporary file, so that it can be read repeatedly, and yield the files in it.
+
+    The copy is deleted when the process exits.
+    """
     folder = mkdtemp()
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
     path = Path(folder, "input")
     with path.open("wb") as file:
         shutil.copyfileobj(stream, file)
     path = path.rename(f"{path}{_detect_suffix(path)}")
-    for source in walk_sources(path, unread):
+    for source in walk_sources(path, read_errors):
         yield replace(source, name=source.name.replace(escape_unprintable(str(path)), name, 1))
 
 
 def _detect_suffix(path: Path) -> str:
-    """The end that the name of this file should have, by its content."""
+    """Return the archive or compression suffix that matches the file's content, or an empty string."""
     with path.open("rb") as file:
-        begin = file.read(512)
-    ending = next((end for at, magic, end in ARCHIVE_SIGNATURES if begin.startswith(magic, at)), "")
-    if ending == ".gz":
+        head = file.read(512)
+    suffix = next(
+        (candidate for offset, magic, candidate in ARCHIVE_SIGNATURES if head.startswith(magic, offset)), ""
+    )
+    if suffix == ".gz":
         with suppress(OSError, EOFError, zlib.error), gzip.open(path) as unpacked:
-            return ".tar.gz" if unpacked.read(512).startswith(b"ustar", 257) else ending
-    return ending
+            return ".tar.gz" if unpacked.read(512).startswith(b"ustar", 257) else suffix
+    return suffix

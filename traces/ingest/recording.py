@@ -1,9 +1,10 @@
-"""A recording as a whole: what was found, put in order, as streams of events.
+"""Opens a recording and provides its files as event streams.
 
-A server may have several logs of one time, at different levels. Each of them says what happened, so each is held
-against the model: a *view* is one log of every server, and everything else. The order of tracks is chosen so that
-little has to be remembered: what clients were told first, then logs by their clocks, then records by their zxids.
-Verdicts do not depend on it.
+A server may have several logs of the same period, at different log levels. Each is validated separately: a *view*
+consists of one log per server plus all other evidence.
+
+Tracks are ordered to minimize the state that rules must keep: client histories first, then logs merged by
+timestamp, then captures, then disk records merged by zxid. Verdicts do not depend on this order.
 """
 
 from __future__ import annotations
@@ -58,64 +59,68 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.lines import LogLine
 
 RELEASE_PATTERN = re.compile(rb"zookeeper\.version=(\d+\.\d+\.\d+)")
+# Only this many leading bytes of a log are searched for the release.
 RELEASE_SEARCH_BYTES = 1 << 20
-"""Bytes of a log in which its release is looked for."""
 
 
 @dataclass(frozen=True)
 class OpenRecording:
-    """A recording, ready to be read."""
+    """A recording whose files are classified and whose membership is known. Events are parsed on each read."""
 
     files: DiscoveredFiles
     source_selection: SourceSelection
     members: RecordedEnsemble
     ensemble: EnsembleConfig | None
+    # Set if the recording consists of a model's own steps.
     model_name: str | None
-    """the model whose own steps were recorded, if that is what it is"""
+    # Set if the files disagree on the membership.
     membership_conflict: str | None
-    """the reason why it is known that the ensemble changed while it was recorded"""
     notes: tuple[str, ...]
+    # One message for each file that could not be read or assigned to a server.
     read_errors: tuple[str, ...] = ()
-    """files that could not be read or understood, each with the reason"""
+    # Znodes whose children form a lock queue, as declared by the user.
     lock_paths: tuple[str, ...] = ()
-    """nodes below which clients stand in line for a lock"""
+    # The number of logs of each server that has several in an event file.
     stored_log_counts: Mapping[int, int] = field(default_factory=dict)
-    """by server, the number of its logs in a recording in events, where there are several"""
+    # The versioned configurations found in configuration files.
     config_events: tuple[Configured, ...] = ()
-    """the configurations in its files that have a version"""
 
     @property
     def log_counts(self) -> dict[int, int]:
-        """By server, the number of its logs, where there are several: each view has one of them."""
-        found = {sid: len(families) for sid, families in self.files.logs.items() if len(families) > 1}
-        return {**self.stored_log_counts, **found}
+        """The number of logs of each server that has more than one."""
+        from_files = {
+            sid: len(rotation_groups)
+            for sid, rotation_groups in self.files.logs.items()
+            if len(rotation_groups) > 1
+        }
+        return {**self.stored_log_counts, **from_files}
 
     @property
     def view_count(self) -> int:
-        """The number of logs of the server that has most of them."""
+        """The number of views, which is the largest number of logs that any server has."""
         return max(self.log_counts.values(), default=1)
 
     def is_track_in_view(self, view: int, track: str) -> bool:
-        """True if a view has this track: of several logs of a server it has one, the last if there are too few."""
+        """Return whether a view includes the track. View n has a server's n-th log, or its last if it has fewer."""
         log = parse_log_track(track)
-        several = None if log is None else self.log_counts.get(log[0])
-        return log is None or several is None or log[1] == min(view + 1, several)
+        log_count = None if log is None else self.log_counts.get(log[0])
+        return log is None or log_count is None or log[1] == min(view + 1, log_count)
 
     def build_header(self) -> Recording:
-        """The first event of this recording, when it is kept: who is in the ensemble."""
-        who = encode_membership(self.members.configuration)
+        """Return the header event, which describes the ensemble."""
+        membership = encode_membership(self.members.configuration)
         return Recording(
-            track="recording", seq=0, release=self.members.release, made_by="zabcheck trace", **who
+            track="recording", seq=0, release=self.members.release, made_by="zabcheck trace", **membership
         )
 
     def export_events(self) -> Iterator[Base]:
-        """This recording as it is kept: who is in the ensemble, and the events of all views, each once."""
+        """Yield the recording in its stored form: the header, then every event of every view once."""
         yield structs.replace(self.build_header(), logs=self.log_counts)
         yield from self.read_events()
         yield from chain.from_iterable(self.read_extra_logs())
 
     def read_extra_logs(self) -> list[Iterator[Base]]:
-        """The logs of servers that have several, without those of the first view."""
+        """Return, for each view after the first, the events of the logs that it adds."""
         return [self._read_logs_added_by_view(view) for view in range(1, self.view_count)]
 
     def _read_logs_added_by_view(self, view: int) -> Iterator[Base]:
@@ -127,7 +132,7 @@ class OpenRecording:
                 yield event
 
     def read_events(self, view: int = 0) -> Iterator[Base]:
-        """Every event of one view."""
+        """Return all events of one view, in validation order."""
         return chain(
             self.read_declared_events(),
             self.read_client_histories(),
@@ -138,14 +143,14 @@ class OpenRecording:
         )
 
     def read_declared_events(self) -> Iterator[Base]:
-        """Events of what the user knows, and of the configurations."""
+        """Return the events for user-declared locks and for configuration files."""
         track = Track("given")
         return chain(
             (track.create_event(Lock, "", path=path) for path in self.lock_paths), self.config_events
         )
 
     def read_stored_events(self, view: int | None = 0) -> Iterator[Base]:
-        """Events of what was recorded as events; of all views if none is named."""
+        """Yield the events of event files and ITF traces, for one view or, if ``view`` is ``None``, for all."""
         events = self.source_selection.read_events(self.files.event_files)
         if view is not None and self.stored_log_counts:
             events = (event for event in events if self.is_track_in_view(view, event.track))
@@ -155,25 +160,25 @@ class OpenRecording:
                 yield from itf.read_itf_trace(stream.read(), source.name)
 
     def read_client_histories(self) -> Iterator[Base]:
-        """Events of the histories of clients."""
         for source in self.files.histories:
             with source.open() as stream:
                 yield from client_history.read_client_history(stream, source.name)
 
     def read_server_logs(self, view: int) -> list[Iterator[Base]]:
-        """The log of each server."""
-        made: list[Iterator[Base]] = []
-        for sid, families in sorted(self.files.logs.items()):
-            place = min(view, len(families) - 1)
-            made.append(
+        """Return one event stream per server: its log in the given view."""
+        streams: list[Iterator[Base]] = []
+        for sid, rotation_groups in sorted(self.files.logs.items()):
+            index = min(view, len(rotation_groups) - 1)
+            streams.append(
                 _read_rotated_log(
-                    families[sorted(families)[place]], Track(format_log_track(sid, place + 1), sid)
+                    rotation_groups[sorted(rotation_groups)[index]],
+                    Track(format_log_track(sid, index + 1), sid),
                 )
             )
-        return made
+        return streams
 
     def read_captures(self) -> Iterator[Base]:
-        """Events of the captures."""
+        """Yield the events of all packet captures, using the configured addresses to identify servers."""
         addresses: dict[tuple[str, int] | str, int] = {}
         ports: dict[int, wire.PeerProtocol] = {}
         if self.ensemble is not None:
@@ -188,17 +193,17 @@ class OpenRecording:
                 yield from wire.read_capture(stream, source.name, addresses, ports, prefix)
 
     def read_disks(self) -> list[Iterator[Base]]:
-        """The disk of each server, and copies of it."""
-        made: list[Iterator[Base]] = []
+        """Return one event stream for each server's disk and for each copy of a disk."""
+        streams: list[Iterator[Base]] = []
         for sid, folders in sorted(self.files.disks.items()):
             for number, (name, sources) in enumerate(_group_disk_images(self.files, sid, folders)):
                 track = Track(f"s{sid}/disk" if not name else f"s{sid}/copy{number}/disk", sid)
-                made.append(
+                streams.append(
                     data_dir.read_data_dir(
                         sources, track, name, detail=bool(self.files.histories or self.lock_paths)
                     )
                 )
-        return made
+        return streams
 
 
 def open_recording(
@@ -208,160 +213,182 @@ def open_recording(
     locks: Iterable[str] = (),
     redaction: Redactor | None = None,
 ) -> OpenRecording:
-    """Look at what lies at ``paths``; raises `UsageError` when there is nothing to hold against the model.
+    """Discover the files at ``paths`` and determine the ensemble's membership and release.
 
-    With a ``redaction``, all that is read has names in place of what identifies people and machines.
+    ``release`` and ``configuration`` (the path of a zoo.cfg) override the detected values. With ``redaction``, all
+    events and messages have identifying data replaced.
+
+    Raises:
+        UsageError: the paths contain no evidence, or the voters cannot be determined.
     """
     names = list(dict.fromkeys(paths))
-    unread: list[str] = []
-    found = discover_files(expand_inputs(names, unread), unread)
-    if found.is_empty:
-        if unread:
-            raise UsageError(unread[0])
-        others = [other for other in found.unrecognized if other not in names]
+    read_errors: list[str] = []
+    files = discover_files(expand_inputs(names, read_errors), read_errors)
+    if files.is_empty:
+        if read_errors:
+            raise UsageError(read_errors[0])
+        others = [other for other in files.unrecognized if other not in names]
         seen = f"; found {', '.join(others[:3])}" if others else ""
         raise UsageError(
             f"{' '.join(names)}: nothing that can be validated, such as logs, data directories or packet captures of "
             f"ZooKeeper{seen}"
         )
-    read = (
-        _read_config_files(found.configurations, unread)
+    configs = (
+        _read_config_files(files.configurations, read_errors)
         if configuration is None
         else [zoo_cfg.read_ensemble(Path(configuration))]
     )
-    numbered, ensembles = _build_config_events(read), _select_latest_ensembles(read)
-    ensemble = max(ensembles, key=lambda one: len(one.voters), default=None)
-    changed = None
+    config_events, ensembles = _build_config_events(configs), _select_latest_ensembles(configs)
+    ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
+    conflict = None
     if len(ensembles) > 1:
-        *lists, last = (f"{one.files[-1]} ({', '.join(str(s.sid) for s in one.voters)})" for one in ensembles)
-        changed = f"{', '.join(lists)} and {last} name different ensembles"
-    elif found.duplicate_ids:
-        changed = next(describe_duplicate_id(sid, places) for sid, places in found.duplicate_ids.items())
+        *lists, last = (
+            f"{config.files[-1]} ({', '.join(str(s.sid) for s in config.voters)})" for config in ensembles
+        )
+        conflict = f"{', '.join(lists)} and {last} name different ensembles"
+    elif files.duplicate_ids:
+        conflict = next(
+            describe_duplicate_id(sid, locations) for sid, locations in files.duplicate_ids.items()
+        )
     notes = []
-    if found.unrecognized:
-        inside = [other.removeprefix(f"{names[0].rstrip('/')}/") for other in found.unrecognized]
-        notes.append(f"not recognised, and not used: {', '.join(inside)}")
-    header = next((h for s in found.event_files if (h := _read_header(s)) is not None), None)
-    known = _infer_members(found, header, ensemble, release, notes)
-    if succession := build_config_history(
-        numbered, (each.version for each in numbered if each.committed), known
+    if files.unrecognized:
+        relative = [other.removeprefix(f"{names[0].rstrip('/')}/") for other in files.unrecognized]
+        notes.append(f"not recognised, and not used: {', '.join(relative)}")
+    header = next((candidate for s in files.event_files if (candidate := _read_header(s)) is not None), None)
+    membership = _infer_members(files, header, ensemble, release, notes)
+    if history := build_config_history(
+        config_events, (event.version for event in config_events if event.committed), membership
     ):
-        known = known.with_config_history(succession)
-    steps_of = header.model if header else None
-    accounts = select_sources(found)
-    notes += accounts.notes
-    whole = OpenRecording(
-        found,
-        accounts,
-        known,
+        membership = membership.with_config_history(history)
+    model_name = header.model if header else None
+    selection = select_sources(files)
+    notes += selection.notes
+    recording = OpenRecording(
+        files,
+        selection,
+        membership,
         ensemble,
-        steps_of,
-        changed,
+        model_name,
+        conflict,
         tuple(notes),
-        tuple(unread),
+        tuple(read_errors),
         tuple(locks),
         stored_log_counts=header.logs if header else {},
-        config_events=numbered,
+        config_events=config_events,
     )
     if redaction is None:
-        return whole
+        return recording
     from zabcheck.traces.ingest.redaction import redact_recording  # noqa: PLC0415 - it is a recording too
 
-    return redact_recording(whole, redaction)
+    return redact_recording(recording, redaction)
 
 
-def _build_config_events(read: Sequence[EnsembleConfig]) -> tuple[Configured, ...]:
-    """An event for each version among the configurations of these files."""
+def _build_config_events(configs: Sequence[EnsembleConfig]) -> tuple[Configured, ...]:
+    """Return one `Configured` event per versioned configuration. Those in ``.next`` files are not committed."""
     track = Track("configurations")
-    once = {(one.version, not one.files[-1].endswith(NEXT_SUFFIX)): one for one in read if one.version}
+    unique = {
+        (config.version, not config.files[-1].endswith(NEXT_SUFFIX)): config
+        for config in configs
+        if config.version
+    }
     return tuple(
         track.create_event(
-            Configured, "", **encode_configuration(to_model_configuration(one), committed=is_committed)
+            Configured, "", **encode_configuration(to_model_configuration(config), committed=is_committed)
         )
-        for (_, is_committed), one in sorted(once.items())
+        for (_, is_committed), config in sorted(unique.items())
     )
 
 
-def _select_latest_ensembles(read: Sequence[EnsembleConfig]) -> list[EnsembleConfig]:
-    """The ensemble with the latest version; or else each of the lists, of which several contradict each other."""
-    read = [one for one in read if not one.files[-1].endswith(NEXT_SUFFIX)]
-    latest = max((one.version for one in read), default=0)
-    read = [one for one in read if one.version == latest]
+def _select_latest_ensembles(configs: Sequence[EnsembleConfig]) -> list[EnsembleConfig]:
+    """Return the distinct committed configurations with the highest version. More than one is a conflict."""
+    configs = [config for config in configs if not config.files[-1].endswith(NEXT_SUFFIX)]
+    latest = max((config.version for config in configs), default=0)
+    configs = [config for config in configs if config.version == latest]
     return [
-        one for place, one in enumerate(read) if all(one.quorums != other.quorums for other in read[:place])
+        config
+        for index, config in enumerate(configs)
+        if all(config.quorums != other.quorums for other in configs[:index])
     ]
 
 
-def _read_config_files(sources: Sequence[Source], unread: list[str]) -> list[EnsembleConfig]:
-    """The ensembles of the configurations. Those in an archive are unpacked: one may name another that is beside it."""
-    found = []
+def _read_config_files(sources: Sequence[Source], read_errors: list[str]) -> list[EnsembleConfig]:
+    """Parse configuration files, appending failures to ``read_errors``.
+
+    Files inside archives are extracted first, because a zoo.cfg may refer to a dynamic file next to it.
+    """
+    configs = []
     with TemporaryDirectory() as folder:
-        places = {source.name: Path(source.name) for source in sources}
+        paths = {source.name: Path(source.name) for source in sources}
         for source in sources:
-            if not places[source.name].is_file():
-                path = places[source.name] = Path(folder) / source.name.lstrip("/").replace("..", "__")
+            if not paths[source.name].is_file():
+                path = paths[source.name] = Path(folder) / source.name.lstrip("/").replace("..", "__")
                 path.parent.mkdir(parents=True, exist_ok=True)
                 with source.open() as stream:
                     path.write_bytes(stream.read(MAX_FILE_SIZE))
-        for name, path in places.items():
+        for name, path in paths.items():
             try:
-                found.append(replace(zoo_cfg.read_ensemble(path), files=(name,)))
+                configs.append(replace(zoo_cfg.read_ensemble(path), files=(name,)))
             except UsageError as error:
-                unread.append(str(error).replace(str(path), name))
-    return found
+                read_errors.append(str(error).replace(str(path), name))
+    return configs
 
 
 def _infer_members(
-    found: DiscoveredFiles,
+    files: DiscoveredFiles,
     header: Recording | None,
     ensemble: EnsembleConfig | None,
     release: str | None,
     notes: list[str],
 ) -> RecordedEnsemble:
-    named = release or _detect_release(found) or (header.release if header else None)
-    if named is not None:
+    """Determine the voters, observers and release, and append any assumptions to ``notes``.
+
+    Members come from the configuration, else from the header of an event file, else from the servers that appear in
+    the evidence.
+    """
+    release_name = release or _detect_release(files) or (header.release if header else None)
+    if release_name is not None:
         try:
-            named, remark = resolve_release(named)
+            release_name, remark = resolve_release(release_name)
         except UsageError:
             if release is not None:
                 raise
-            named, remark = None, f"release {named} is not known; treated as {DEFAULT_RELEASE}"
+            release_name, remark = None, f"release {release_name} is not known; treated as {DEFAULT_RELEASE}"
         notes += [remark] if remark else []
     if ensemble is not None:
         voters = frozenset(s.sid for s in ensemble.voters)
         observers = frozenset(s.sid for s in ensemble.observers)
-        return build_recorded_ensemble(voters, observers, ensemble.quorums, named)
+        return build_recorded_ensemble(voters, observers, ensemble.quorums, release_name)
     if header is not None and header.model is not None:
         return build_recorded_ensemble(
-            frozenset(range(1, int(header.bounds.get("servers", 1)) + 1)), release=named
+            frozenset(range(1, int(header.bounds.get("servers", 1)) + 1)), release=release_name
         )
     if header is not None and header.voters:
         return build_recorded_ensemble(
-            frozenset(header.voters), frozenset(header.observers), decode_quorums(header), named
+            frozenset(header.voters), frozenset(header.observers), decode_quorums(header), release_name
         )
-    voters = frozenset(found.logs) | frozenset(found.disks) | _find_logged_peers(found)
-    voters = voters or _find_client_servers(found)
-    if (
-        not voters and found.histories and not found.captures
-    ):  # clients alone, whose promises depend on no server
-        return build_recorded_ensemble(frozenset(), release=named)
+    voters = frozenset(files.logs) | frozenset(files.disks) | _find_logged_peers(files)
+    voters = voters or _find_client_servers(files)
+    if not voters and files.histories and not files.captures:
+        # Client histories alone suffice: the client properties do not depend on the membership.
+        return build_recorded_ensemble(frozenset(), release=release_name)
     if not voters:
         raise UsageError("the voters are not known: there is no zoo.cfg; give one with --config FILE")
     notes.append(f"no zoo.cfg: servers {', '.join(map(str, sorted(voters)))} are taken for the voters")
-    return build_recorded_ensemble(voters, frozenset(), None, named)
+    return build_recorded_ensemble(voters, frozenset(), None, release_name)
 
 
 def _read_header(source: Source) -> Recording | None:
+    """Return the header of an event file, or ``None`` if it has none."""
     with source.open() as stream:
         first = next(jsonl.read(stream, source.name), None)
     return first if isinstance(first, Recording) else None
 
 
-def _find_logged_peers(found: DiscoveredFiles) -> frozenset[int]:
-    """The servers that the logs name at their beginning: they sent a notification, or could not be reached."""
+def _find_logged_peers(files: DiscoveredFiles) -> frozenset[int]:
+    """Return the ids that appear early in any log as notification senders or connection targets."""
     sids: set[int] = set()
-    for families in found.logs.values():
-        for sources in families.values():
+    for rotation_groups in files.logs.values():
+        for sources in rotation_groups.values():
             for event in islice(_read_rotated_log(sources, Track("", None)), 2000):
                 if isinstance(event, Notified):
                     sids.add(event.sender)
@@ -370,10 +397,10 @@ def _find_logged_peers(found: DiscoveredFiles) -> frozenset[int]:
     return frozenset(sids)
 
 
-def _find_client_servers(found: DiscoveredFiles) -> frozenset[int]:
-    """The servers that clients were connected to, when nothing else is known of an ensemble."""
+def _find_client_servers(files: DiscoveredFiles) -> frozenset[int]:
+    """Return the ids of the servers that clients connected to. Empty if the recording has a capture."""
     sids: set[int] = set()
-    for source in found.histories if not found.captures else ():
+    for source in files.histories if not files.captures else ():
         with source.open() as stream:
             sids.update(
                 e.server
@@ -383,24 +410,26 @@ def _find_client_servers(found: DiscoveredFiles) -> frozenset[int]:
     return frozenset(sids)
 
 
-def _detect_release(found: DiscoveredFiles) -> str | None:
-    """The release that the logs name; of several the newest."""
+def _detect_release(files: DiscoveredFiles) -> str | None:
+    """Return the newest ZooKeeper release named in the logs, if any."""
     versions = set()
-    for source in chain.from_iterable(s for families in found.logs.values() for s in families.values()):
+    for source in chain.from_iterable(
+        s for rotation_groups in files.logs.values() for s in rotation_groups.values()
+    ):
         if match := RELEASE_PATTERN.search(read_prefix(source, RELEASE_SEARCH_BYTES)):
             versions.add(match[1].decode())
     return max(versions, key=version_key, default=None)
 
 
 def _read_rotated_log(sources: list[ServerLog], track: Track) -> Iterator[Base]:
-    """One log of a server, its rotated files in order."""
-    order = {name: place for place, name in enumerate(sort_rotated_files({s.name for s in sources}))}
+    """Parse the rotated files of one log, oldest first, into events."""
+    order = {name: index for index, name in enumerate(sort_rotated_files({s.name for s in sources}))}
     lines = chain.from_iterable(_read_lines_or_error(s) for s in sorted(sources, key=lambda s: order[s.name]))
     return parser.parse_server_log(lines, track)
 
 
 def _read_lines_or_error(source: ServerLog) -> Iterator[LogLine | UnreadableError]:
-    """The lines of a file, and what is wrong with it where it cannot be read further."""
+    """Yield the lines of a file, followed by the error if reading fails partway."""
     try:
         yield from source.read_lines(LOGGER_CLASSES)
     except UnreadableError as error:
@@ -408,13 +437,14 @@ def _read_lines_or_error(source: ServerLog) -> Iterator[LogLine | UnreadableErro
 
 
 def _group_disk_images(
-    found: DiscoveredFiles, sid: int, folders: dict[str, list[Source]]
+    files: DiscoveredFiles, sid: int, folders: dict[str, list[Source]]
 ) -> Iterator[tuple[str, list[Source]]]:
-    """The disk of a server, and copies of it that were taken earlier, each with its name.
+    """Yield (name, files) for a server's final disk, whose name is empty, and then for each earlier copy.
 
-    The disk is what lies in the server's own folder; data and log may be two folders there. Copies lie elsewhere.
+    The final disk is in the server's own folder, possibly split into data and log directories. Copies are
+    elsewhere.
     """
-    home = found.server_folders.get(sid)
+    home = files.server_folders.get(sid)
     own = {f: s for f, s in folders.items() if home is not None and f"{f}/".startswith(f"{home}/")}
     if not own and len(folders) == 1:
         own = dict(folders)
@@ -434,17 +464,17 @@ def _group_disk_images(
 
 
 def merge_by_wall_clock(tracks: list[Iterator[Base]]) -> Iterator[Base]:
-    """Tracks side by side, by what their clocks say: a hint, so that causes tend to come before effects."""
+    """Merge tracks by timestamp. This is only a heuristic to put causes before effects."""
     return _merge_tracks(tracks, lambda event: event.wall or 0)
 
 
-def _merge_tracks(tracks: list[Iterator[Base]], number: Callable[[Base], float]) -> Iterator[Base]:
-    """Tracks merged by the largest number that each has reached; within a track the order stays."""
+def _merge_tracks(tracks: list[Iterator[Base]], key: Callable[[Base], float]) -> Iterator[Base]:
+    """Merge tracks by the running maximum of ``key``, which preserves the order within each track."""
 
-    def reached(track: Iterator[Base]) -> Iterator[tuple[float, Base]]:
+    def with_running_max(track: Iterator[Base]) -> Iterator[tuple[float, Base]]:
         highest = 0.0
         for event in track:
-            highest = max(highest, number(event))
+            highest = max(highest, key(event))
             yield highest, event
 
-    return (event for _, event in heapq.merge(*map(reached, tracks), key=lambda pair: pair[0]))
+    return (event for _, event in heapq.merge(*map(with_running_max, tracks), key=lambda pair: pair[0]))

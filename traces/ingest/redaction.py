@@ -1,8 +1,8 @@
-"""Names in place of what identifies people and machines, so that a recording can be shown to others.
+"""Replaces identifying data with pseudonyms, so that a recording can be shared.
 
-Events get them as they are read, before anything is judged or written: what is never known cannot be told. The same
-thing has the same name everywhere, and what rules compare stays comparable: a node is below the same one as before,
-keeps the number that a server put behind it, and a checksum is that of the value's new name.
+Events are redacted as they are read, so neither rules nor reports ever see the originals. Equal values get equal
+pseudonyms, and the relations that rules compare are preserved: a znode keeps its parent and its sequence number,
+and a value's checksum becomes the checksum of its pseudonym.
 """
 
 from __future__ import annotations
@@ -28,36 +28,37 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
 
+# ZooKeeper's own file names, which identify nobody.
 STANDARD_FILE_PATTERN = re.compile(
     r"(log|snapshot)\.[0-9a-f]+(\.(gz|snappy))?|acceptedEpoch|currentEpoch|updatingEpoch|myid|zoo\.cfg|version-2"
 )
-"""Names of files that say nothing of who has them."""
 FILE_SUFFIX_PATTERN = re.compile(
     r"(\.(log|out|txt|md|jsonl?|pcapng|pcap|cfg|conf|dynamic|properties|xml|tar|tgz|zip|gz|\d{1,3}))+$"
 )
+# The line, frame or byte offset after a file name in a source location.
 POSITION_SUFFIX_PATTERN = re.compile(r"(:\d+|,? (frame|at byte|byte|line) \d+)$")
-"""The place in a file, behind its name."""
+# A sequential znode: a name followed by the server's ten-digit counter.
 SEQUENTIAL_NODE_PATTERN = re.compile(r"(.*?)-*(\d{10})")
-"""A sequential node: a name, and the number that the server put behind it."""
+# Path components that exist in every ensemble.
 SYSTEM_NODES = ("", "zookeeper", "quota", "config")
-"""Nodes that every ensemble has."""
 IPV6_GROUP = "[0-9a-fA-F]{1,4}"
+# IPv4, or IPv6 in Java's full form or compressed, with or without brackets.
 IP_ADDRESS = (
     r"(?:\d{1,3}\.){3}\d{1,3}|\[[0-9a-fA-F:.]*:[\w:.%]*\]"
     rf"|(?:(?:{IPV6_GROUP}:){{7}}{IPV6_GROUP}|(?<![\w:.])(?:{IPV6_GROUP}:){{1,6}}(?::{IPV6_GROUP}){{1,6}}(?!\w))(?:%\w+)?"
 )
-"""An address; of the sixth version as Java writes it, or short, with brackets or without."""
+# The top-level domain distinguishes a host name from a Java class, a system property or a file name.
 QUALIFIED_HOSTNAME = (
     r"(?<![\w.-])(?:\*\.)?(?:[\w-]+\.)+"
     r"(?i:com|net|org|edu|gov|mil|int|biz|info|app|dev|cloud|local|localdomain|internal|intranet|private|svc|lan|corp"
     r"|home|arpa|consul|example|test|(?!gz|xz|md|py|sh|so|id)[a-z]{2})(?!\.?[\w-])"
 )
-"""A qualified host name. The last label tells it from a Java class, a system property or a file name."""
+# A host name of any form, at the positions where errors of the JDK and ``ZKHostnameVerifier`` print one.
 HOSTNAME_IN_ERROR = (
     r"(?:(?<=name matching )|(?<=Certificate for <)|(?<=Certificate subject for <)|(?<=verify hostname: ))[\w.*-]*\w"
     r"|(?<![\w.-])[\w.-]+(?=/<unresolved>)"
 )
-"""A host name of any form, where the errors of the JDK and of ``ZKHostnameVerifier`` put one."""
+# The name of the matching group selects the kind of pseudonym.
 SENSITIVE_TEXT_PATTERN = re.compile(
     r"(?P<hostnames>(?<=subject alternative names: \[)[^\]]+|(?<=of the certificate subject: ).+)"
     rf"|(?P<host>(?:[\w.-]+/|(?<![\w.])/)?(?:{IP_ADDRESS})(?![\w.]*\.\d)|(?<=UnknownHostException: )[^\s:]+"
@@ -68,87 +69,87 @@ SENSITIVE_TEXT_PATTERN = re.compile(
     r"|(?P<session>0x(?!8000000000000000|f{16})[0-9a-f]{14,16}(?![0-9a-f]))"
     r"|(?P<path>(?<![\w<.])/[^\s,;:'\"()\[\]<>]+)"
 )
-"""Parts of a sentence of a log that identify somebody."""
 
 
 class Redactor:
-    """The names that were given, by what they stand for."""
+    """A consistent mapping from hosts, paths, values and other identifying data to pseudonyms."""
 
     def __init__(self) -> None:
         self._pseudonyms: defaultdict[str, dict[object, str]] = defaultdict(dict)
         self._counts = Counter[str]()
+        # Paths that zabcheck's own messages may mention. Longest first, so that a prefix is not replaced early.
         self._known_paths: list[str] = []
-        """files and folders as they are written in sentences of ours, the longest first"""
 
     def assign_pseudonym(self, kind: str, original: object) -> str:
-        """``host-1`` for the first host, and so on."""
-        given = self._pseudonyms[kind]
-        if original not in given:
+        """Return the pseudonym for ``original``, allocating the next one (``host-1``, ``host-2``, ...) if it is new."""
+        pseudonyms = self._pseudonyms[kind]
+        if original not in pseudonyms:
             self._counts[kind] += 1
-            given[original] = f"{kind}-{self._counts[kind]}"
-        return given[original]
+            pseudonyms[original] = f"{kind}-{self._counts[kind]}"
+        return pseudonyms[original]
 
-    def register_paths(self, places: Iterable[str]) -> None:
-        """Take note of files and folders, which sentences of ours name."""
-        self._known_paths = sorted({*self._known_paths, *places}, key=len, reverse=True)
+    def register_paths(self, paths: Iterable[str]) -> None:
+        """Register files and folders that `redact_text` must replace wherever they occur."""
+        self._known_paths = sorted({*self._known_paths, *paths}, key=len, reverse=True)
 
     def redact_host(self, host: str) -> str:
-        """A name or an address of a machine; Java writes both, with ``/`` between."""
+        """Redact a host name or IP address. Both parts of Java's ``name/address`` form get the same pseudonym."""
         name, _, address = host.lower().rpartition("/")
         if address in ("localhost", "0.0.0.0"):  # noqa: S104 - no socket
             return address
         if name:
             known = self._pseudonyms["host"]
-            shown = known.get(name) or self.assign_pseudonym("host", address)
-            known.setdefault(name, shown)
-            known.setdefault(address, shown)
+            pseudonym = known.get(name) or self.assign_pseudonym("host", address)
+            known.setdefault(name, pseudonym)
+            known.setdefault(address, pseudonym)
         return self.assign_pseudonym("host", address)
 
     def redact_address(self, address: str) -> str:
-        """A host with its port, if there is one."""
+        """Redact ``host`` or ``host:port``, keeping the port."""
         host, colon, port = address.rpartition(":")
         return f"{self.redact_host(host)}:{port}" if colon and port.isdigit() else self.redact_host(address)
 
     def redact_file_path(self, name: str) -> str:
-        """A file or folder: what is ZooKeeper's own in its name stays, and so does the ending."""
+        """Redact a file or folder path, keeping ZooKeeper's standard file names and known suffixes."""
         if name in ("-", STANDARD_INPUT):
             return name
         folder, slash, base = name.rstrip("/").rpartition("/")
-        ending = FILE_SUFFIX_PATTERN.search(base)
-        if not (ending or STANDARD_FILE_PATTERN.fullmatch(base)):
+        suffix = FILE_SUFFIX_PATTERN.search(base)
+        if not (suffix or STANDARD_FILE_PATTERN.fullmatch(base)):
             return self.assign_pseudonym("folder", name.rstrip("/"))
-        shown = (
+        pseudonym = (
             base
             if STANDARD_FILE_PATTERN.fullmatch(base)
-            else self.assign_pseudonym("file", name) + (ending[0] if ending else "")
+            else self.assign_pseudonym("file", name) + (suffix[0] if suffix else "")
         )
-        return f"{self.assign_pseudonym('folder', folder)}/{shown}" if slash else shown
+        return f"{self.assign_pseudonym('folder', folder)}/{pseudonym}" if slash else pseudonym
 
     def redact_location(self, at: str) -> str:
-        """A place in a file, such as ``/data/zk.log:626``."""
-        found = POSITION_SUFFIX_PATTERN.search(at)
-        return self.redact_file_path(at[: found.start()]) + found[0] if found else self.redact_file_path(at)
+        """Redact the path in a source location such as ``/data/zk.log:626``, keeping the position."""
+        match = POSITION_SUFFIX_PATTERN.search(at)
+        return self.redact_file_path(at[: match.start()]) + match[0] if match else self.redact_file_path(at)
 
     def redact_znode_path(self, path: str) -> str:
-        """A node of ZooKeeper's tree, part by part."""
+        """Redact each component of a znode path."""
         return "/".join(map(self._redact_znode_name, path.split("/")))
 
     def _redact_znode_name(self, part: str) -> str:
+        """Redact one path component, keeping system znodes and the counter of a sequential znode."""
         if part in SYSTEM_NODES:
             return part
-        numbered = SEQUENTIAL_NODE_PATTERN.fullmatch(part)
+        sequential = SEQUENTIAL_NODE_PATTERN.fullmatch(part)
         return (
-            f"{self.assign_pseudonym('path', numbered[1])}-{numbered[2]}"
-            if numbered
+            f"{self.assign_pseudonym('path', sequential[1])}-{sequential[2]}"
+            if sequential
             else self.assign_pseudonym("path", part)
         )
 
     def redact_value(self, value: str) -> str:
-        """The data of a node."""
+        """Redact znode data. The pseudonym is keyed by checksum, so that `redact_checksum` agrees with it."""
         return self.assign_pseudonym("value", fingerprint_bytes(value.encode()))
 
     def redact_checksum(self, checksum: Hex) -> Hex:
-        """The checksum of a value, as `body_of` makes it of the value's name."""
+        """Map a value's checksum to the checksum of its pseudonym. The checksum of empty data is unchanged."""
         return (
             Hex(fingerprint_bytes(self.assign_pseudonym("value", int(checksum)).encode()))
             if checksum & 0xFFFFFFFF
@@ -156,37 +157,34 @@ class Redactor:
         )
 
     def redact_session(self, session: Hex) -> Hex:
-        """A session, by its number among those of the recording."""
+        """Replace a session id with its ordinal number in the recording."""
         return Hex(self.assign_pseudonym("session", int(session)).rpartition("-")[2])
 
     def redact_track(self, track: str) -> str:
-        """The name of a track: clients and the ends of connections are in it."""
+        """Redact the client name or the connection endpoints in a track name."""
         kind, _, rest = track.partition("/")
         if kind == "client":
             return f"client/{self.assign_pseudonym('client', rest)}"
-        before, _, ends = track.rpartition("/")
-        between = re.fullmatch(r"(.+:\d+)-(.+:\d+)", ends)
-        return (
-            f"{before}/{self.redact_address(between[1])}-{self.redact_address(between[2])}"
-            if between
-            else track
-        )
+        before, _, endpoints = track.rpartition("/")
+        match = re.fullmatch(r"(.+:\d+)-(.+:\d+)", endpoints)
+        return f"{before}/{self.redact_address(match[1])}-{self.redact_address(match[2])}" if match else track
 
     def redact_text(self, text: str) -> str:
-        """A sentence of a log or of ours, with names for all that identifies in it."""
+        """Redact all identifying data in free text, such as a log message or an error message."""
         if text.isidentifier():
             return text
-        for place in self._known_paths:
-            if place in text:
-                text = re.sub(rf"(?<![\w./-]){re.escape(place)}(?![\w-])", self.redact_file_path(place), text)
+        for path in self._known_paths:
+            if path in text:
+                text = re.sub(rf"(?<![\w./-]){re.escape(path)}(?![\w-])", self.redact_file_path(path), text)
         text = SENSITIVE_TEXT_PATTERN.sub(self._redact_match, text)
         for host, name in self._pseudonyms["host"].items():
             if str(host) in text:
                 text = re.sub(rf"(?<![\w.-]){re.escape(str(host))}(?![\w-])", name, text)
         return text
 
-    def _redact_match(self, found: re.Match[str]) -> str:
-        kind, text = str(found.lastgroup), found[0]
+    def _redact_match(self, match: re.Match[str]) -> str:
+        """Return the replacement for a match of `SENSITIVE_TEXT_PATTERN`."""
+        kind, text = str(match.lastgroup), match[0]
         if kind == "session":
             return str(self.redact_session(Hex(text, 16)))
         if kind == "path":
@@ -196,7 +194,7 @@ class Redactor:
         return self.redact_host(text) if kind in ("host", "hostname") else self.assign_pseudonym(kind, text)
 
     def redact_events(self, events: Iterable[Base]) -> Iterator[Base]:
-        """Events with names in place of what identifies."""
+        """Yield redacted copies of the events."""
         for event in events:
             changes = {
                 name: self._redact_field(name, value)
@@ -207,15 +205,16 @@ class Redactor:
             yield structs.replace(event, **changes)
 
     def _redact_field(self, name: str, value: Any) -> Any:
-        """A field of an event; one that is not known here is a sentence."""
-        change: Callable[[Redactor, Any], Any] = FIELD_REDACTORS.get(name, Redactor.redact_text)
+        """Redact one event field. A field without an entry in `FIELD_REDACTORS` is treated as free text."""
+        redact: Callable[[Redactor, Any], Any] = FIELD_REDACTORS.get(name, Redactor.redact_text)
         if name == "value" and isinstance(value, Hex):
             return self.redact_checksum(value)
         if isinstance(value, tuple):
-            return tuple(change(self, each) if isinstance(each, str) else each for each in value)
-        return change(self, value)
+            return tuple(redact(self, item) if isinstance(item, str) else item for item in value)
+        return redact(self, value)
 
 
+# By event field name. All other string fields are free text.
 FIELD_REDACTORS: dict[str, Callable[[Redactor, Any], Any]] = {
     "track": Redactor.redact_track,
     "connection": Redactor.redact_track,
@@ -228,91 +227,84 @@ FIELD_REDACTORS: dict[str, Callable[[Redactor, Any], Any]] = {
     "gone": Redactor.redact_znode_path,
     "value": Redactor.redact_value,
     "session": Redactor.redact_session,
-    "client": lambda names, client: names.assign_pseudonym("client", client),
-    "belief": lambda names, belief: names.assign_pseudonym("belief", belief),
-    "name": lambda names, name: names.assign_pseudonym("copy", name),
+    "client": lambda redactor, client: redactor.assign_pseudonym("client", client),
+    "belief": lambda redactor, belief: redactor.assign_pseudonym("belief", belief),
+    "name": lambda redactor, name: redactor.assign_pseudonym("copy", name),
 }
-"""The names for the fields of events that are no sentences."""
 SENSITIVE_NUMERIC_FIELDS = ("session", "value")
-"""Fields of numbers that identify."""
 
 
 @dataclass(frozen=True)
 class RedactedRecording(OpenRecording):
-    """A recording that can be shown to others."""
+    """A recording whose event streams are redacted as they are read."""
 
     redactor: Redactor = field(default_factory=Redactor, kw_only=True)
 
     def read_declared_events(self) -> Iterator[Base]:
-        """As in any recording."""
         return self.redactor.redact_events(super().read_declared_events())
 
     def read_stored_events(self, view: int | None = 0) -> Iterator[Base]:
-        """As in any recording."""
         return self.redactor.redact_events(super().read_stored_events(view))
 
     def read_client_histories(self) -> Iterator[Base]:
-        """As in any recording."""
         return self.redactor.redact_events(super().read_client_histories())
 
     def read_server_logs(self, view: int) -> list[Iterator[Base]]:
-        """As in any recording."""
         return [self.redactor.redact_events(log) for log in super().read_server_logs(view)]
 
     def read_captures(self) -> Iterator[Base]:
-        """As in any recording."""
         return self.redactor.redact_events(super().read_captures())
 
     def read_disks(self) -> list[Iterator[Base]]:
-        """As in any recording."""
         return [self.redactor.redact_events(disk) for disk in super().read_disks()]
 
 
-def _list_paths(found: DiscoveredFiles) -> Iterator[str]:
-    """All files, and the folders that sentences name."""
+def _list_paths(files: DiscoveredFiles) -> Iterator[str]:
+    """Yield every file and folder path that a message about the recording may mention."""
     sources: list[Source] = [
-        *found.captures,
-        *found.histories,
-        *found.event_files,
-        *found.itf_traces,
-        *found.configurations,
+        *files.captures,
+        *files.histories,
+        *files.event_files,
+        *files.itf_traces,
+        *files.configurations,
     ]
-    for logs in found.logs.values():
+    for logs in files.logs.values():
         sources += chain.from_iterable(logs.values())
-    for disks in found.disks.values():
+    for disks in files.disks.values():
         sources += chain.from_iterable(disks.values())
     for source in sources:
         yield source.name
         yield source.name.rpartition("/")[0] or source.name
-    yield from found.unrecognized
+    yield from files.unrecognized
     yield from (
-        other.split("/", above)[-1]
-        for other in found.unrecognized
-        for above in range(1, other.count("/") + 1)
+        other.split("/", depth)[-1]
+        for other in files.unrecognized
+        for depth in range(1, other.count("/") + 1)
     )
-    yield from (place for places in found.duplicate_ids.values() for place in places)
+    yield from (path for paths in files.duplicate_ids.values() for path in paths)
 
 
-def redact_recording(whole: OpenRecording, names: Redactor) -> RedactedRecording:
-    """The recording with names for all that identifies."""
-    servers = (*whole.ensemble.voters, *whole.ensemble.observers) if whole.ensemble else ()
+def redact_recording(recording: OpenRecording, redactor: Redactor) -> RedactedRecording:
+    """Return a redacted version of the recording, including its notes and error messages."""
+    # Register the configured hosts first, so that they are recognized in free text.
+    servers = (*recording.ensemble.voters, *recording.ensemble.observers) if recording.ensemble else ()
     for server in servers:
         for address in server.addresses:
-            names.redact_host(address.host)
-    names.register_paths(_list_paths(whole.files))
-    fields: dict[str, Any] = {f: getattr(whole, f) for f in whole.__dataclass_fields__} | {
-        "changed": whole.membership_conflict and names.redact_text(whole.membership_conflict),
-        "notes": tuple(map(names.redact_text, whole.notes)),
-        "unread": tuple(map(names.redact_text, whole.read_errors)),
+            redactor.redact_host(address.host)
+    redactor.register_paths(_list_paths(recording.files))
+    fields: dict[str, Any] = {f: getattr(recording, f) for f in recording.__dataclass_fields__} | {
+        "changed": recording.membership_conflict and redactor.redact_text(recording.membership_conflict),
+        "notes": tuple(map(redactor.redact_text, recording.notes)),
+        "unread": tuple(map(redactor.redact_text, recording.read_errors)),
     }
     return RedactedRecording(
         **fields,
-        redactor=names,
+        redactor=redactor,
     )
 
 
-def redact_error_message(message: str, words: Iterable[str]) -> str:
-    """A mistake that ends a command, with names for the files that its ``words`` and the message have."""
-    names = Redactor()
-    names.register_paths(word for word in words if "/" in word or Path(word).exists())
-    return names.redact_text(message)
+def redact_error_message(message: str, arguments: Iterable[str]) -> str:
+    """Redact an error message, including any of the command-line ``arguments`` that are paths."""
+    redactor = Redactor()
+    redactor.register_paths(argument for argument in arguments if "/" in argument or Path(argument).exists())
+    return redactor.redact_text(message)

@@ -1,4 +1,4 @@
-"""Configurations in events: the model's values as plain fields, and back."""
+"""Converts between the model's `Configuration` values and the fields of events."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def encode_membership(configuration: Configuration) -> dict[str, Any]:
-    """The fields with which `Recording` and `Configured` say who is in an ensemble."""
+    """Return the membership fields (voters, observers, groups, weights) of a `Recording` or `Configured` event."""
     quorums = configuration.quorums
     fields: dict[str, Any] = {
         "voters": tuple(sorted(quorums.voters)),
@@ -35,7 +35,7 @@ def encode_membership(configuration: Configuration) -> dict[str, Any]:
 
 
 def encode_configuration(configuration: Configuration, *, committed: bool = False) -> dict[str, Any]:
-    """The fields of a `Configured`."""
+    """Return the fields of a `Configured` event for this configuration."""
     return {
         "version": Hex(pack_zxid(configuration.version)),
         "committed": committed,
@@ -44,19 +44,19 @@ def encode_configuration(configuration: Configuration, *, committed: bool = Fals
 
 
 def decode_quorums(event: Recording | Configured) -> QuorumVerifier:
-    """The quorums that an event describes."""
+    """Return the majority or hierarchical quorum verifier that an event describes."""
     groups = tuple(Group(group, frozenset(sids)) for group, sids in sorted(event.groups.items()))
     voters = frozenset(event.voters)
     return Hierarchical(voters, groups, frozenset(event.weights.items())) if groups else Majority(voters)
 
 
 def decode_configuration(event: Configured) -> Configuration:
-    """The configuration that an event describes."""
+    """Return the configuration that an event describes."""
     return Configuration(decode_quorums(event), frozenset(event.observers), unpack_zxid(event.version))
 
 
 def parse_config_text(data: bytes | None, *, committed: bool = False) -> Iterator[dict[str, Any]]:
-    """The fields of a `Configured` for the text of a configuration, if it is one, and has a version."""
+    """Yield the fields of a `Configured` event if ``data`` is the text of a versioned configuration."""
     with suppress(DecodeError):
         configuration = config_string.decode_configuration((data or b"").decode(errors="replace"))
         if pack_zxid(configuration.version):
@@ -64,7 +64,7 @@ def parse_config_text(data: bytes | None, *, committed: bool = False) -> Iterato
 
 
 def parse_reconfig_transaction(transaction: bytes | None) -> Iterator[dict[str, Any]]:
-    """The same for a transaction, with its header, if it is a ``reconfig``."""
+    """Yield the fields of a `Configured` event if the serialized transaction (with header) is a ``reconfig``."""
     if (
         transaction
         and len(transaction) > TXN_HEADER.size
@@ -75,16 +75,21 @@ def parse_reconfig_transaction(transaction: bytes | None) -> Iterator[dict[str, 
 
 
 def build_config_history(
-    found: Iterable[Configured],
+    events: Iterable[Configured],
     committed: Iterable[int],
     members: RecordedEnsemble,
     *,
     has_joiner: bool = False,
 ) -> ConfigHistory | None:
-    """The succession of these configurations; ``None`` where all servers always went by that of ``members``."""
-    known = sorted({event.version: decode_configuration(event) for event in found}.items())
+    """Build the history of the configurations in ``events``, or return ``None`` if the membership never changed.
+
+    ``committed`` lists the versions known to be committed. ``has_joiner`` forces a history even if every
+    configuration equals that of ``members``.
+    """
+    by_version = sorted({event.version: decode_configuration(event) for event in events}.items())
     if not any(
-        has_joiner or members.config_history or each.differs_from(members.configuration) for _, each in known
+        has_joiner or members.config_history or config.differs_from(members.configuration)
+        for _, config in by_version
     ):
         return None
-    return ConfigHistory(tuple(each for _, each in known), frozenset(map(unpack_zxid, committed)))
+    return ConfigHistory(tuple(config for _, config in by_version), frozenset(map(unpack_zxid, committed)))

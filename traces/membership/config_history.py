@@ -1,8 +1,8 @@
-"""The configurations of a recorded ensemble one after another, and the quorums that a zxid needed.
+"""The configurations of a recorded ensemble in version order, and the quorum that each zxid required.
 
-A version is the zxid of its change, so no clock is asked. A proposal needs a quorum of the latest configuration up to
-it, and a change one of the configuration before, too. Where it is not known whether a change of an earlier epoch was
-committed or cut, either way is allowed.
+A version is the zxid of its reconfiguration, so no timestamps are needed. A proposal requires a quorum of the
+latest earlier configuration, and a reconfiguration also requires a quorum of the new one. If it is unknown whether
+a reconfiguration from an earlier epoch was committed or truncated, a quorum for either case is accepted.
 """
 
 from __future__ import annotations
@@ -21,55 +21,60 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class JointQuorum(QuorumVerifier):
-    """A quorum of one of some configurations, and of each of others."""
+    """A verifier that requires a quorum of at least one configuration in ``any_of`` and of all in ``all_of``."""
 
     any_of: tuple[Configuration, ...]
     all_of: tuple[Configuration, ...]
 
     def weight(self, sid: int) -> int:
-        """The weight in the latest of them."""
+        """Return the server's weight in the latest configuration."""
         return (self.any_of + self.all_of)[-1].quorums.weight(sid)
 
     def is_quorum(self, inside: Mapping[int, Any]) -> bool:
-        """Of plain sets only."""
-        return any(c.quorums.is_quorum(inside) for c in self.any_of) and all(
-            c.quorums.is_quorum(inside) for c in self.all_of
+        """Return whether the servers form a joint quorum. Supports concrete sets only, not symbolic ones."""
+        return any(config.quorums.is_quorum(inside) for config in self.any_of) and all(
+            config.quorums.is_quorum(inside) for config in self.all_of
         )
 
 
-def build_joint_quorum(one_of: tuple[Configuration, ...], *each_of: Configuration) -> JointQuorum:
-    """The quorums of these configurations together."""
-    return JointQuorum(frozenset().union(*(each.voters for each in one_of + each_of)), one_of, each_of)
+def build_joint_quorum(any_of: tuple[Configuration, ...], *all_of: Configuration) -> JointQuorum:
+    """Return the `JointQuorum` of these configurations, with the union of their voters."""
+    return JointQuorum(frozenset().union(*(config.voters for config in any_of + all_of)), any_of, all_of)
 
 
 @dataclass(frozen=True)
 class ConfigHistory:
-    """All configurations that are known, by version."""
+    """All known configurations of an ensemble, sorted by version."""
 
     configurations: tuple[Configuration, ...]
+    # Versions that some server activated.
     committed_versions: frozenset[Zxid]
-    """the versions that some server went by"""
 
     @property
     def latest_committed(self) -> Configuration:
-        """The last one that is known to be committed, or else the first."""
+        """The last configuration known to be committed, or the first configuration if there is none."""
         return next(
-            (each for each in reversed(self.configurations) if each.version in self.committed_versions),
+            (config for config in reversed(self.configurations) if config.version in self.committed_versions),
             self.configurations[0],
         )
 
     def get_configs_before(self, zxid: Zxid) -> tuple[Configuration, ...]:
-        """The configurations with an earlier version; the first one where there is none."""
-        return tuple(each for each in self.configurations if each.version < zxid) or self.configurations[:1]
+        """Return the configurations with a version below ``zxid``, or the first configuration if there are none."""
+        return (
+            tuple(config for config in self.configurations if config.version < zxid)
+            or self.configurations[:1]
+        )
 
     def get_quorum_for(self, zxid: Zxid) -> JointQuorum:
-        """The quorums that commit a proposal, or with counter 0 establish an epoch."""
+        """Return the quorum required to commit ``zxid`` or, if its counter is 0, to establish its epoch."""
         earlier = self.get_configs_before(zxid)
-        sure = [
-            place
-            for place, each in enumerate(earlier)
-            if each.version in self.committed_versions or each.version.epoch == zxid.epoch
+        # A reconfiguration certainly applies if it was committed, or was proposed earlier in the same epoch.
+        certain = [
+            index
+            for index, config in enumerate(earlier)
+            if config.version in self.committed_versions or config.version.epoch == zxid.epoch
         ]
         return build_joint_quorum(
-            earlier[max(sure, default=0) :], *(each for each in self.configurations if each.version == zxid)
+            earlier[max(certain, default=0) :],
+            *(config for config in self.configurations if config.version == zxid),
         )

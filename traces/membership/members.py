@@ -1,4 +1,4 @@
-"""The members of a recorded ensemble, and the release that its servers are."""
+"""The servers and release of a recorded ensemble, expressed as a scope of the ZooKeeper model."""
 
 from __future__ import annotations
 
@@ -15,34 +15,35 @@ from zabcheck.traces.membership.config_history import ConfigHistory, build_joint
 if TYPE_CHECKING:
     from zabcheck.model.quorums import QuorumVerifier
 
+# Values from here up are negative Java longs. ZooKeeper uses them as placeholders for a zxid, epoch or sid, for
+# example in the vote of a non-voting server or for an unexpectedly empty database.
 UNSET = 1 << 63
-"""No zxid, epoch or sid is this large; what is, stands for a negative number: of a server that may not vote, or of an
-empty database that was not expected."""
+# Larger than any round or epoch in a recording.
 UNBOUNDED = 2**62
-"""A bound that no recording reaches."""
 
 
 @dataclass(frozen=True)
 class RecordedEnsemble(Scope):
-    """A scope whose servers have the numbers that the recorded ones have; the model's functions run in it unbounded."""
+    """An unbounded model scope with the recorded server ids, which lets rules call the model's functions."""
 
     recorded_voters: tuple[int, ...] = field(default=(), kw_only=True)
     recorded_observers: tuple[int, ...] = field(default=(), kw_only=True)
+    # Set if the ensemble was reconfigured. The voters are then those of the last committed configuration, and all
+    # other past or present members count as observers.
     config_history: ConfigHistory | None = field(default=None, kw_only=True)
-    """of an ensemble that changed; its voters are then the last ones, and all who ever were members observe"""
 
-    def with_config_history(self, succession: ConfigHistory) -> RecordedEnsemble:
-        """The same servers, which had these configurations."""
-        everybody = frozenset(self.sids).union(*(each.sids for each in succession.configurations))
-        quorums = succession.latest_committed.quorums
+    def with_config_history(self, history: ConfigHistory) -> RecordedEnsemble:
+        """Return a copy that has this configuration history and the voters of its last committed configuration."""
+        all_sids = frozenset(self.sids).union(*(config.sids for config in history.configurations))
+        quorums = history.latest_committed.quorums
         return replace(
             self._with_quorums(quorums),
-            recorded_observers=tuple(sorted(everybody - quorums.voters)),
-            config_history=succession,
+            recorded_observers=tuple(sorted(all_sids - quorums.voters)),
+            config_history=history,
         )
 
     def for_zxid(self, number: int) -> RecordedEnsemble:
-        """The voters and quorums that decide on a zxid."""
+        """Return a copy with the voters and quorum that were required to commit the zxid ``number``."""
         return (
             self._with_quorums(self.config_history.get_quorum_for(unpack_zxid(number)))
             if self.config_history
@@ -50,7 +51,10 @@ class RecordedEnsemble(Scope):
         )
 
     def before_zxid(self, number: int = UNSET) -> RecordedEnsemble:
-        """The voters and quorums of any configuration before a zxid: a server that lags may go by each."""
+        """Return a copy that accepts a quorum of any configuration before the zxid ``number``.
+
+        A lagging server may still be using any of them.
+        """
         return (
             self._with_quorums(
                 build_joint_quorum(self.config_history.get_configs_before(unpack_zxid(number)))
@@ -64,12 +68,12 @@ class RecordedEnsemble(Scope):
 
     @cached_property
     def voters(self) -> tuple[int, ...]:
-        """The servers that vote."""
+        """The recorded ids of the voting servers."""
         return self.recorded_voters
 
     @cached_property
     def members(self) -> tuple[int, ...]:
-        """The voters and the observers."""
+        """The recorded ids of the voters, followed by those of the observers."""
         return self.recorded_voters + self.recorded_observers
 
 
@@ -79,7 +83,7 @@ def build_recorded_ensemble(
     quorums: QuorumVerifier | None = None,
     release: str | None = None,
 ) -> RecordedEnsemble:
-    """The scope of a recorded ensemble."""
+    """Return the scope for these servers. The defaults are majority quorums and the default release."""
     return RecordedEnsemble(
         servers=len(voters),
         observers=len(observers),
@@ -96,5 +100,5 @@ def build_recorded_ensemble(
 
 
 def is_unset(number: int) -> bool:
-    """True if a recorded number stands for none, see `UNSET`."""
+    """Return whether a recorded zxid, epoch or sid is a negative placeholder; see `UNSET`."""
     return number < 0 or number >= UNSET

@@ -1,1 +1,7 @@
-"""The package ``zabcheck.traces.readers``."""
+"""Parsers that turn one kind of evidence into events. They report observations and check no properties.
+
+`logs` reads text logs, `pcap` packet captures, `data_dir` data directories, `client_history` client histories, and
+`itf` Apalache and Quint traces.
+
+May import `checker`, `model`, `formats`, msgspec, dpkt and, within `traces`, the event schema and `membership`.
+"""

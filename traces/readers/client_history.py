@@ -1,7 +1,7 @@
-"""Histories of clients: one JSON object per line, as a recording harness writes it.
+"""Reads client histories, which a test harness writes as one JSON object per line.
 
-A line is an operation with its beginning, end and result, or, with ``"op": "state"``, a change of a client's
-connection. What a line has besides is counted, not refused, so that a harness may write more than is used here.
+A line is an operation with its start, end and result, a connection state change (``"op": "state"``), or a claim
+(``"say"``, ``"unsay"``). Unknown keys are counted rather than rejected, so a harness may write extra data.
 """
 
 from __future__ import annotations
@@ -23,18 +23,17 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 MAX_LINE_BYTES = 1 << 24
-"""No line is longer."""
 
 
 class _OperationArguments(msgspec.Struct):
-    """The arguments of an operation."""
+    """The ``args`` object of a history entry."""
 
     path: str | None = None
     value: str | None = None
 
 
 class _HistoryEntry(msgspec.Struct):
-    """The fields of a line that are used."""
+    """The keys of a history line that zabcheck uses."""
 
     client: str
     op: str
@@ -72,77 +71,79 @@ def format_line(fields: dict[str, Any]) -> str:
 def read_client_history(
     lines: Iterable[bytes], name: str, unknown: Counter[str] | None = None
 ) -> Iterator[Operation | SessionState | Claim]:
-    """The events in ``lines`` of the file ``name``; fields that are not used are counted in ``unknown``."""
+    """Yield the events of the history file ``name``, one track per client. Counts unknown keys in ``unknown``."""
     tracks: dict[str, Track] = {}
-    counted = Counter[str]() if unknown is None else unknown
+    unknown_counts = Counter[str]() if unknown is None else unknown
     for number, line in enumerate(lines, 1):
         if not line.strip():
             continue
-        where = f"line {number}"
+        position = f"line {number}"
         if len(line) > MAX_LINE_BYTES:
-            raise UnreadableError(name, where, f"a line has more than {MAX_LINE_BYTES} bytes")
+            raise UnreadableError(name, position, f"a line has more than {MAX_LINE_BYTES} bytes")
         try:
             fields = _DECODER.decode(line.removeprefix(BOM_UTF8))
             if TOOL_KEY in fields:  # another harness may use the format key for its own purposes
                 CLIENT_HISTORY.require_supported(fields.get(FORMAT_KEY))
-            counted.update(fields.keys() - _KNOWN_KEYS)
-            found = msgspec.convert(fields, _HistoryEntry)
-            track = tracks.setdefault(found.client, Track(f"client/{found.client}"))
-            yield _build_event(track, found, f"{name}:{number}")
+            unknown_counts.update(fields.keys() - _KNOWN_KEYS)
+            entry = msgspec.convert(fields, _HistoryEntry)
+            track = tracks.setdefault(entry.client, Track(f"client/{entry.client}"))
+            yield _build_event(track, entry, f"{name}:{number}")
         except (msgspec.MsgspecError, ValueError, RecursionError) as error:
-            raise UnreadableError(name, where, str(error)) from error
+            raise UnreadableError(name, position, str(error)) from error
 
 
-def _build_event(track: Track, line: _HistoryEntry, at: str) -> Operation | SessionState | Claim:
-    if line.op == "state":
-        if line.state is None:
+def _build_event(track: Track, entry: _HistoryEntry, at: str) -> Operation | SessionState | Claim:
+    """Convert a history entry to an event. Raises `ValueError` if a required field is missing."""
+    if entry.op == "state":
+        if entry.state is None:
             raise ValueError("a change of state without a state")
         return track.create_event(
             SessionState,
             at,
-            server=line.server,
-            wall=line.end,
-            client=line.client,
-            state=line.state,
-            session=_parse_hex(line.session),
+            server=entry.server,
+            wall=entry.end,
+            client=entry.client,
+            state=entry.state,
+            session=_parse_hex(entry.session),
         )
-    if line.op in {"say", "unsay"}:
-        return _build_claim(track, line, at)
-    asked = line.args or _OperationArguments()
-    fields = msgspec.structs.asdict(line)
+    if entry.op in {"say", "unsay"}:
+        return _build_claim(track, entry, at)
+    arguments = entry.args or _OperationArguments()
+    fields = msgspec.structs.asdict(entry)
     for name in ("state", "args", "belief", "of", "promise", "token", "shared"):
         del fields[name]
     fields |= {name: _parse_hex(fields[name]) for name in ("zxid", "seen", "mzxid", "czxid", "session")}
-    fields["path"] = asked.path if line.path is None else line.path
-    fields["value"] = asked.value if line.value is None else line.value
-    return track.create_event(Operation, at, wall=line.end, **fields)
+    fields["path"] = arguments.path if entry.path is None else entry.path
+    fields["value"] = arguments.value if entry.value is None else entry.value
+    return track.create_event(Operation, at, wall=entry.end, **fields)
 
 
-def _build_claim(track: Track, line: _HistoryEntry, at: str) -> Claim:
-    seen, session = _parse_hex(line.seen), _parse_hex(line.session)
-    if line.belief is None or line.of is None or seen is None or session is None:
+def _build_claim(track: Track, entry: _HistoryEntry, at: str) -> Claim:
+    """Convert a ``say`` or ``unsay`` entry to a `Claim`."""
+    seen, session = _parse_hex(entry.seen), _parse_hex(entry.session)
+    if entry.belief is None or entry.of is None or seen is None or session is None:
         raise ValueError("a belief needs the fields belief, of, session and hdr_zxid")
-    if line.promise not in PROPERTIES:
-        raise ValueError(f"{line.promise} is no property")
+    if entry.promise not in PROPERTIES:
+        raise ValueError(f"{entry.promise} is no property")
     return track.create_event(
         Claim,
         at,
-        server=line.server,
-        wall=line.end,
-        client=line.client,
-        belief=line.belief,
-        of=line.of,
-        holds=line.op == "say",
+        server=entry.server,
+        wall=entry.end,
+        client=entry.client,
+        belief=entry.belief,
+        of=entry.of,
+        holds=entry.op == "say",
         seen=seen,
         session=session,
-        promise=line.promise,
-        token=line.token,
-        shared=line.shared,
+        promise=entry.promise,
+        token=entry.token,
+        shared=entry.shared,
     )
 
 
 def _parse_hex(value: str | int | None) -> Hex | None:
-    """A zxid or session, written as a number, or in hexadecimal or decimal text."""
+    """Parse a zxid or session id, given as a number or as decimal or hexadecimal text, to an unsigned 64-bit value."""
     if value is None:
         return None
     number = value if isinstance(value, int) else int(value, 0)

@@ -1,8 +1,8 @@
-"""The disk of one server as a track: epochs, snapshots, then the records of its log in the order of files.
+"""Reads one server's data directory as a track: epoch files, snapshots, then transaction log records.
 
-The files are those of its folder ``version-2``, or of both if ``dataLogDir`` is another than ``dataDir``. Which of
-them are what, and their order, is as ``Util.getZxidFromName`` and ``Util.sortDataDir`` decide it. What a server would
-make of it at its next start is for `effective` to say.
+The input is the server's ``version-2`` folder, or both folders if ``dataLogDir`` differs from ``dataDir``. Files
+are recognized and ordered as by ``Util.getZxidFromName`` and ``Util.sortDataDir``. This module only reports the
+contents; the rules determine the history that a server would recover from them.
 """
 
 from __future__ import annotations
@@ -27,16 +27,16 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.track import Track
 
+# Expected files that carry no evidence: partly written epoch files, and the marker that allows an empty start.
 IGNORED_FILES = (f"{ACCEPTED_EPOCH}.tmp", f"{CURRENT_EPOCH}.tmp", "initialize")
-"""Files that belong there and say nothing: an epoch on the way to its file, and leave to begin without data."""
 
 
 def read_data_dir(
     files: Iterable[Source], track: Track, name: str = "", *, detail: bool = False
 ) -> Iterator[e.Event]:
-    """The events of a disk; ``name`` is that of the image, ``detail`` as for `read_log`.
+    """Yield the events of one disk image called ``name``. See `read_transaction_log` for ``detail``.
 
-    If the track is about no server yet, a file ``myid`` among them decides.
+    If the track has no server yet, it is taken from a ``myid`` among the files.
     """
     by_name: dict[str, Source] = {}
     for source in files:
@@ -57,10 +57,10 @@ def read_data_dir(
         yield track.create_event(e.Damaged, "", what=str(error))
     else:
         if accepted or current:
-            place = " and ".join(file.name for file in (accepted, current) if file)
+            location = " and ".join(file.name for file in (accepted, current) if file)
             updating = UPDATING_EPOCH in by_name
             yield track.create_event(
-                e.Epochs, place, accepted=epochs[0], current=epochs[1], updating=updating
+                e.Epochs, location, accepted=epochs[0], current=epochs[1], updating=updating
             )
     snapshots = _sort_by_zxid(by_name, "snapshot")
     logs = _sort_by_zxid(by_name, "log")
@@ -88,29 +88,34 @@ def read_data_dir(
             yield track.create_event(e.Damaged, "", what=str(error), last=last)
         else:
             if type(event) is e.Torn and event.at.endswith("at byte 0"):
-                what = f"{source.name}: the file is empty; not every release starts with it"
-                yield track.create_event(e.Damaged, "", what=what, last=last)
+                message = f"{source.name}: the file is empty; not every release starts with it"
+                yield track.create_event(e.Damaged, "", what=message, last=last)
 
 
 def _sort_by_zxid(files: dict[str, Source], prefix: str) -> list[Source]:
-    found = [(zxid, base) for base in files if (zxid := parse_zxid_from_name(base, prefix)) is not None]
-    return [files[base] for _, base in sorted(found)]
+    """Return the files named ``<prefix>.<zxid>`` in zxid order."""
+    by_zxid = [(zxid, base) for base in files if (zxid := parse_zxid_from_name(base, prefix)) is not None]
+    return [files[base] for _, base in sorted(by_zxid)]
 
 
 def read_transaction_log(
     source: Source, track: Track, *, detail: bool = False
 ) -> Iterator[e.LogFile | e.Record | e.Torn | e.Unrecognised | e.Configured]:
-    """The events of a file whose name is ``log.<zxid>``; with ``detail`` also paths, data and digest of each record."""
+    """Yield the events of a ``log.<zxid>`` file.
+
+    With ``detail``, decode each record for its path, data checksum and digest, which is slower.
+    """
     if (zxid := parse_zxid_from_name(source.basename, "log")) is None:
         raise UnreadableError(source.name, None, "a transaction log is called log.<zxid>")
     yield track.create_event(e.LogFile, source.name, zxid=e.Hex(zxid))
-    place = f"{source.name} at byte "
+    location = f"{source.name} at byte "
     records = TxnLogReader(source)
     name, server, unpack = track.name, track.server, TXN_HEADER.unpack_from
     for offset, checksum, payload in records:
         if len(payload) < TXN_HEADER.size:
             raise UnreadableError(source.name, offset, f"a record of {len(payload)} bytes has no header")
         session, cxid, zxid, time, kind = unpack(payload)
+        # Inlined `Track.create_event`: this loop runs once per transaction.
         seq = track.length
         track.length = seq + 1
         record = e.Record(
@@ -118,7 +123,7 @@ def read_transaction_log(
             seq=seq,
             server=server,
             wall=time / 1000,
-            at=f"{place}{offset}",
+            at=f"{location}{offset}",
             zxid=e.Hex(zxid),
             body=e.Hex(checksum << 32 | len(payload)) if kind != MULTI else e.Hex(fingerprint_txn(payload)),
             type=kind,
@@ -126,10 +131,10 @@ def read_transaction_log(
             cxid=cxid,
         )
         if detail:
-            whole = decode_txn(payload, source.name, offset + RECORD_PREFIX.size)
-            record.path, record.digest = whole.path, whole.digest
-            record.made, record.gone = whole.created_paths, whole.deleted_paths
-            if (value := whole.data_fingerprint) is not None:
+            transaction = decode_txn(payload, source.name, offset + RECORD_PREFIX.size)
+            record.path, record.digest = transaction.path, transaction.digest
+            record.made, record.gone = transaction.created_paths, transaction.deleted_paths
+            if (value := transaction.data_fingerprint) is not None:
                 record.value = e.Hex(value)
         yield record
         if kind == RECONFIG:
@@ -138,17 +143,17 @@ def read_transaction_log(
                 for fields in parse_reconfig_transaction(payload)
             )
     if records.torn_offset is not None:
-        yield track.create_event(e.Torn, f"{place}{records.torn_offset}")
+        yield track.create_event(e.Torn, f"{location}{records.torn_offset}")
     if records.garbage_offset is not None:
         yield track.create_event(
             e.Unrecognised,
-            f"{place}{records.garbage_offset}",
+            f"{location}{records.garbage_offset}",
             what="bytes behind the end of the log, which a server does not look at",
         )
 
 
 def read_snapshot(source: Source, track: Track) -> Iterator[e.Snapshot | e.Unrecognised | e.Configured]:
-    """The event of a file whose name is ``snapshot.<zxid>``; if it is damaged, another says where."""
+    """Yield the events of a ``snapshot.<zxid>`` file: the snapshot, its configuration, and any damage."""
     if (zxid := parse_zxid_from_name(source.basename, "snapshot")) is None:
         raise UnreadableError(source.name, None, "a snapshot is called snapshot.<zxid>")
     nodes = SnapshotReader(

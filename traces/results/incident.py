@@ -1,6 +1,7 @@
-"""The state that an ensemble is in at the end of its logs, as plain data: the first thing that an operator asks for.
+"""The health of an ensemble at the end of its logs, as plain data for operator reports.
 
-Several findings may have one cause, such as a disk that somebody emptied; that is one incident.
+One incident covers all findings and errors, which often share a cause such as a wiped disk. The field names are
+keys of ``validate --json``.
 """
 
 from __future__ import annotations
@@ -18,107 +19,110 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.rules.server_status import ServerStatus
 
+# A server whose attempts to join fail this often with the same error is considered stuck.
 MAX_JOIN_ATTEMPTS = 3
-"""Attempts to join that end for the same reason, after which a server is not on its way, but stuck."""
+# A server may be leaderless for this long before it counts as unavailable. An ensemble that is shut down also loses
+# its leader, and its last server keeps looking briefly. It logs a notification timeout after 3 seconds and after 6.
 ELECTION_GRACE_SECONDS = 5.0
-"""Seconds that a server may look for a leader before anybody misses one.
-
-An ensemble that is stopped loses its leader too, and its last server looks on for a moment. Its log shows that each
-time that it has waited for votes: after 3 seconds, and after 6.
-"""
+# For logs without timestamps: this many connection attempts outlast the grace period, since the delay doubles.
 MAX_CONNECT_ATTEMPTS = 6
-"""Attempts to reach another server that take longer than that, if a log has no times: the time between them doubles."""
 
 
 @dataclass(frozen=True)
 class ReportedError:
-    """A reason that a server gives, as often as it gave it since it last served."""
+    """An error that a server has logged, with its occurrences since the server last served clients."""
 
     server: int
     about: Literal["start", "stop", "join", "reach", "listen", "id"]
-    """it does not start; it ended by itself; it does not come to serve with a leader; it cannot connect to another; it
-    cannot listen for elections; another has its id"""
+    """The kind of failure.
+
+    The server failed to ``start``, had to ``stop``, failed to ``join`` a leader, failed to ``reach`` another
+    server, failed to ``listen`` on its election port, or shares its ``id`` with another server.
+    """
     reason: str
     times: int
     first: str
     last: str
     at: str
-    """the place in its log where it was said first"""
+    """The log location of the first occurrence."""
     to: int | None = None
     address: str | None = None
 
 
 @dataclass(frozen=True)
 class ReplacedDisk:
-    """A server that came back with an empty disk, or an older one."""
+    """A server that restarted with an empty disk or an older one."""
 
     server: int
     when: str
     had: Hex
-    """the last zxid that its log shows from before; it may have had later ones"""
+    """The last zxid that its log shows before the restart. It may have had later ones."""
     has: Hex
-    """the last zxid on the disk that it came back with"""
+    """The last zxid on the new disk."""
 
 
 @dataclass(frozen=True)
 class DamagedFile:
-    """A file that a server cannot start with."""
+    """A damaged file that prevents a server from starting."""
 
     server: int
     what: str
-    """file, place, and what is wrong there"""
+    """The file name, the position, and a description of the damage."""
     last: Hex | None
-    """the last zxid before it"""
+    """The last zxid before the damage."""
 
 
 @dataclass(frozen=True)
 class DataLoss:
-    """Transactions that were acknowledged, and that the epoch established at ``when`` began without."""
+    """Acknowledged transactions later than ``after`` that are missing from the epoch established at ``when``."""
 
     after: Hex
     until: Hex
-    """the last of them that a log shows; there may have been later ones"""
+    """The last lost zxid that a log shows. There may have been later ones."""
     when: str
     still_on: tuple[int, ...] = ()
-    """servers that cannot join, and have them on disk"""
+    """Servers that cannot join the ensemble and still have these transactions on disk."""
 
 
 @dataclass(frozen=True)
 class Incident:
-    """The state of an ensemble at the end of its logs."""
+    """The leader, availability, errors and data loss of an ensemble at the end of its logs."""
 
     leader: int | None
     is_outage: bool
-    """no leader, for longer than an election takes"""
+    """Whether there has been no leader for longer than an election takes."""
     since: str
-    """the time from which on there is this leader, or none"""
+    """The time at which the current leader began to serve, or the outage began."""
     followers: tuple[int, ...]
     parted: tuple[tuple[int, str], ...]
-    """followers that the leader lost while the ensemble went on, and that did not come back, each with the time"""
+    """(server, time) for each follower that disconnected while the ensemble kept running, and did not return."""
     voters: tuple[int, ...]
     needed: int
-    """the number of voters that a leader needs; 0 if it is not their number that counts"""
+    """The size of a majority, or 0 if the ensemble does not use majority quorums."""
     left: tuple[int, ...]
-    """voters that may be up and reach each other"""
+    """The voters that may still be running."""
     out: tuple[int, ...]
-    """servers that cannot start, or cannot join"""
+    """The servers that cannot start or cannot join."""
     complaints: tuple[ReportedError, ...] = ()
     replaced: tuple[ReplacedDisk, ...] = ()
     loss: DataLoss | None = None
     damages: tuple[DamagedFile, ...] = ()
     sound: tuple[int, Hex] | None = None
-    """the server whose sound disk goes furthest, if any is damaged, and the last zxid there"""
+    """If any disk is damaged: the server with the most recent intact disk, and its last zxid."""
     changed: str | None = None
-    """the reason why it is known that the ensemble changed, or that its servers have different lists"""
+    """A description of the evidence that the membership changed, or that the servers disagree on it."""
 
     @property
     def needs_help(self) -> bool:
-        """True if somebody has to do something before all is well."""
+        """Whether an operator must act: there is an outage, or some server cannot start or join."""
         return self.is_outage or bool(self.out)
 
 
 def format_log_time(wall: float | None) -> str:
-    """A time as logs write it, to the second; empty if no calendar has it. Some layouts have no date."""
+    """Format a timestamp as logs do, to the second.
+
+    Returns an empty string if it is absent or out of range. Omits the date for layouts that have none (year 1970).
+    """
     try:
         time = None if wall is None else datetime.fromtimestamp(wall, UTC)
     except (ValueError, OverflowError, OSError):
@@ -128,53 +132,64 @@ def format_log_time(wall: float | None) -> str:
     return time.strftime("%H:%M:%S" if time.year == 1970 else "%Y-%m-%d %H:%M:%S")
 
 
-def build_incident(careers: Mapping[int, ServerStatus], members: RecordedEnsemble) -> Incident | None:
-    """The state that these servers are in at last; nothing if no log tells of any."""
-    if not any(career.status_known for career in careers.values()):
+def build_incident(statuses: Mapping[int, ServerStatus], members: RecordedEnsemble) -> Incident | None:
+    """Summarize the servers' final statuses as an `Incident`; return ``None`` if no server's status is known."""
+    if not any(status.status_known for status in statuses.values()):
         return None
-    out = {career.server: career for career in careers.values() if _is_unavailable(career)}
-    gone = out.keys() | {sid for career in out.values() for sid in _find_stopped_peers(career, careers)}
-    with_leader = [
-        career for career in careers.values() if career.served_since_start and career.server not in gone
+    unavailable = {status.server: status for status in statuses.values() if _is_unavailable(status)}
+    down = unavailable.keys() | {
+        sid for status in unavailable.values() for sid in _find_stopped_peers(status, statuses)
+    }
+    served = [
+        status for status in statuses.values() if status.served_since_start and status.server not in down
     ]
-    leader = _find_leader(with_leader, careers.keys())
+    leader = _find_leader(served, statuses.keys())
     if leader is None:
-        unreached = {c.to for career in out.values() for c in career.list_complaints() if c.about == "reach"}
-        gone |= {sid for sid in unreached if sid is not None and sid not in careers}
-    left = frozenset(members.voters) - gone
-    is_outage = bool(out.keys() & set(members.voters)) and not members.is_quorum(left)
+        unreached = {
+            c.to for status in unavailable.values() for c in status.list_complaints() if c.about == "reach"
+        }
+        down |= {sid for sid in unreached if sid is not None and sid not in statuses}
+    remaining = frozenset(members.voters) - down
+    is_outage = bool(unavailable.keys() & set(members.voters)) and not members.is_quorum(remaining)
     if is_outage:
         leader = None
-        with_leader = []
-    following = [career for career in with_leader if career.last_serving_leader == leader]
-    parted = (
-        _find_departed_learners(careers[leader], members) if leader is not None and leader in careers else {}
+        served = []
+    following = [status for status in served if status.last_serving_leader == leader]
+    departed = (
+        _find_departed_learners(statuses[leader], members)
+        if leader is not None and leader in statuses
+        else {}
     )
     since = min(
-        (career.last_serving_start for career in following if career.last_serving_start is not None),
+        (status.last_serving_start for status in following if status.last_serving_start is not None),
         default=None,
     )
     return Incident(
         leader=leader,
         is_outage=is_outage,
-        since=format_log_time(_find_quorum_loss_time(out, gone, members) if is_outage else since),
-        followers=tuple(sorted({career.server for career in following} - {leader} - parted.keys())),
-        parted=tuple((c.server, format_log_time(parted[c.server])) for c in following if c.server in parted),
+        since=format_log_time(_find_quorum_loss_time(unavailable, down, members) if is_outage else since),
+        followers=tuple(sorted({status.server for status in following} - {leader} - departed.keys())),
+        parted=tuple(
+            (c.server, format_log_time(departed[c.server])) for c in following if c.server in departed
+        ),
         voters=members.voters,
         needed=len(members.voters) // 2 + 1 if isinstance(members.quorums, Majority) else 0,
         left=tuple(
             sorted(
-                left
-                | (set(members.voters) & {career.server for career in out.values() if not career.is_stopped})
+                remaining
+                | (
+                    set(members.voters)
+                    & {status.server for status in unavailable.values() if not status.is_stopped}
+                )
             )
         ),
-        out=tuple(sorted(out)),
-        complaints=tuple(c for _, career in sorted(out.items()) for c in career.list_complaints()),
+        out=tuple(sorted(unavailable)),
+        complaints=tuple(c for _, status in sorted(unavailable.items()) for c in status.list_complaints()),
     )
 
 
 def _find_departed_learners(leader: ServerStatus, members: RecordedEnsemble) -> dict[int, float]:
-    """The learners that a leader lost while it led, not because the whole ensemble was stopped."""
+    """Return the learners that the leader lost, with the times, except those lost in a shutdown of the ensemble."""
     lost = leader.find_lost_learners()
     if members.is_quorum(frozenset(members.voters) - lost.keys()):
         return lost
@@ -182,54 +197,61 @@ def _find_departed_learners(leader: ServerStatus, members: RecordedEnsemble) -> 
     return {sid: time for sid, time in lost.items() if end - time >= ELECTION_GRACE_SECONDS}
 
 
-def _is_unavailable(career: ServerStatus) -> bool:
-    """True if a server is not just on its way to serve when its log ends."""
-    if career.is_serving:
+def _is_unavailable(status: ServerStatus) -> bool:
+    """Return whether the server has stopped or is stuck at the end of its log, rather than serving or joining."""
+    if status.is_serving:
         return False
-    if career.is_stopped or career.count_most_repeated_error("join") >= MAX_JOIN_ATTEMPTS:
+    if status.is_stopped or status.count_most_repeated_error("join") >= MAX_JOIN_ATTEMPTS:
         return True
-    if career.log_end_time is None:
-        return career.count_most_repeated_error("reach") >= MAX_CONNECT_ATTEMPTS
-    if career.looking_since is None:
+    if status.log_end_time is None:
+        return status.count_most_repeated_error("reach") >= MAX_CONNECT_ATTEMPTS
+    if status.looking_since is None:
         return False
-    return career.log_end_time - career.looking_since >= ELECTION_GRACE_SECONDS
+    return status.log_end_time - status.looking_since >= ELECTION_GRACE_SECONDS
 
 
-def _find_stopped_peers(career: ServerStatus, careers: Mapping[int, ServerStatus]) -> Iterator[int]:
-    """Servers that refused a connection after the end of their logs. One that serves may log nothing for long."""
-    for (about, reason, *more), told in career.errors.items():
-        other = careers.get(more[0]) if about == "reach" else None
-        if other is not None and "refused" in reason and (told.last.wall or 0) > (other.log_end_time or 0):
+def _find_stopped_peers(status: ServerStatus, statuses: Mapping[int, ServerStatus]) -> Iterator[int]:
+    """Yield the servers that refused this server's connection after their own logs ended.
+
+    Silence alone does not show that a server is down, because a healthy server may log nothing for a long time.
+    """
+    for (kind, reason, *peer), occurrences in status.errors.items():
+        other = statuses.get(peer[0]) if kind == "reach" else None
+        if (
+            other is not None
+            and "refused" in reason
+            and (occurrences.last.wall or 0) > (other.log_end_time or 0)
+        ):
             yield other.server
 
 
-def _find_leader(careers: list[ServerStatus], heard: Container[int]) -> int | None:
-    """The leader of the latest epoch, or else one that is not heard itself, and that others follow."""
-    leading = [career for career in careers if career.role == "leading"]
+def _find_leader(statuses: list[ServerStatus], with_logs: Container[int]) -> int | None:
+    """Return the leader with the highest epoch, or else a server without a log that others follow."""
+    leading = [status for status in statuses if status.role == "leading"]
     if leading:
-        return max(leading, key=lambda career: career.epoch).server
+        return max(leading, key=lambda status: status.epoch).server
     return next(
         (
             c.last_serving_leader
-            for c in careers
-            if c.last_serving_leader is not None and c.last_serving_leader not in heard
+            for c in statuses
+            if c.last_serving_leader is not None and c.last_serving_leader not in with_logs
         ),
         None,
     )
 
 
 def _find_quorum_loss_time(
-    out: Mapping[int, ServerStatus], gone: set[int], members: RecordedEnsemble
+    unavailable: Mapping[int, ServerStatus], down: set[int], members: RecordedEnsemble
 ) -> float | None:
-    """The time at which the servers that were left were no quorum any longer."""
-    left = frozenset(members.voters) - (gone - out.keys())
+    """Return the time at which the remaining servers ceased to be a quorum, if known."""
+    remaining = frozenset(members.voters) - (down - unavailable.keys())
     time = None
-    for career in sorted(out.values(), key=lambda c: c.leaderless_since or 0):
-        if not members.is_quorum(left):
+    for status in sorted(unavailable.values(), key=lambda c: c.leaderless_since or 0):
+        if not members.is_quorum(remaining):
             break
-        left, time = left - {career.server}, career.leaderless_since
+        remaining, time = remaining - {status.server}, status.leaderless_since
     return (
         time
         if time is not None
-        else min((c.leaderless_since for c in out.values() if c.leaderless_since), default=None)
+        else min((c.leaderless_since for c in unavailable.values() if c.leaderless_since), default=None)
     )

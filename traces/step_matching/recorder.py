@@ -1,8 +1,9 @@
-"""A model's own steps as a recording: who takes a step, on which track it is, and how a walk is written down.
+"""Records a model's own steps as events.
 
-There is one track for each who acts (`s1/steps` for server 1) and one for the environment, to which belong steps that
-nobody takes alone, such as a partition. A transition says which it is. Two tracks are not ordered. Who has no track
-took no step: where a recording lacks one, or its end, it says so with `Missing`.
+There is one track per actor (``s1/steps`` for server 1) and one for the environment, which takes the steps that
+have no single actor, such as a partition. Each transition declares its actor. Tracks are not ordered relative to
+each other. An actor without a track took no steps, so a recording must mark a lost track or a lost tail with
+`Missing`.
 """
 
 from __future__ import annotations
@@ -28,12 +29,12 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Trace
     from zabcheck.traces.event import Base
 
+# Holds the steps that have no actor.
 ENVIRONMENT_TRACK = "environment/steps"
-"""The track of the steps that belong to nobody."""
 
 
 def get_step_track(model: Model[Any], instance: Instance) -> str:
-    """The name of the track on which a step is recorded."""
+    """Return the name of the track on which a transition instance is recorded."""
     actor = model.transitions[instance.name].get_actor(instance)
     if actor is None:
         return ENVIRONMENT_TRACK
@@ -41,14 +42,14 @@ def get_step_track(model: Model[Any], instance: Instance) -> str:
 
 
 class StepRecorder:
-    """Writes steps down as they are taken, each on the track of who takes it."""
+    """Converts model steps to `Step` events, each on the track of its actor."""
 
     def __init__(self, model: Model[Any]) -> None:
         self._model = model
         self._tracks: dict[str, Track] = {}
 
     def build_header(self, scope: Any, made_by: str | None = None) -> Recording:
-        """The first event: the bounds that the steps keep to."""
+        """Return the header event, which names the model and its scope."""
         bounds = {f.name: getattr(scope, f.name) for f in list_options(type(scope))}
         return Recording(track="recording", seq=0, made_by=made_by, model=self._model.name, bounds=bounds)
 
@@ -59,7 +60,7 @@ class StepRecorder:
         seen: Mapping[str, str] | None = None,
         at: str = "",
     ) -> Step:
-        """A step as an event. ``seen`` are fields of the state after it, by their labels."""
+        """Return the next event on the actor's track. ``seen`` holds observed fields of the new state, by label."""
         name = get_step_track(self._model, instance)
         if name not in self._tracks:
             actor = self._model.transitions[instance.name].get_actor(instance)
@@ -77,33 +78,32 @@ class StepRecorder:
 def record_walk(
     model: Model[Any], scope: Any, seed: int, steps: int, seen: Callable[[str], bool] = lambda _: False
 ) -> list[Step]:
-    """A random walk of at most ``steps`` steps, as they were taken.
+    """Record a random walk of at most ``steps`` steps. It ends early if no transition is enabled.
 
-    ``seen`` says of which fields, by label, the new value is noted wherever a step changes one. The walk may be
-    shorter where nothing more can happen.
+    ``seen`` selects, by label, the fields whose new value is recorded whenever a step changes them.
     """
     evaluator = Evaluator(model, scope, build_selection(model, scope, ()))
-    remembering, writer, random = MemoizedEvaluator(evaluator), StepRecorder(model), SplitMix64(seed, 1)
+    memoized, writer, random = MemoizedEvaluator(evaluator), StepRecorder(model), SplitMix64(seed, 1)
     labels = [field.label for field in evaluator.schema.fields]
-    ids = remembering.intern_state(evaluator.initial[random.draw_below(len(evaluator.initial))])
+    ids = memoized.intern_state(evaluator.initial[random.draw_below(len(evaluator.initial))])
     recorded: list[Step] = []
     while len(recorded) < steps:
         enabled = [
-            (instance, way)
+            (instance, branch)
             for instance in evaluator.selection.transitions
-            for way in remembering.get_effects(instance, ids).branches
+            for branch in memoized.get_effects(instance, ids).branches
         ]
         if not enabled:
             break
-        instance, way = enabled[random.draw_below(len(enabled))]
-        before, ids = ids, remembering.apply_branch(ids, way)
+        instance, branch = enabled[random.draw_below(len(enabled))]
+        before, ids = ids, memoized.apply_branch(ids, branch)
         values = {
-            labels[i]: remembering.render_field(ids, i)
+            labels[i]: memoized.render_field(ids, i)
             for i, (old, new) in enumerate(zip(before, ids, strict=True))
             if old != new and seen(labels[i])
         }
         recorded.append(
-            writer.record_step(instance, way.choices, values, at=f"walk {seed}, step {len(recorded)}")
+            writer.record_step(instance, branch.choices, values, at=f"walk {seed}, step {len(recorded)}")
         )
     return recorded
 
@@ -111,7 +111,7 @@ def record_walk(
 def record_run(
     model: Model[Any], scope: Any, path: Sequence[PathStep], trace: Trace, made_by: str
 ) -> list[Base]:
-    """A run that is known, with all that each step changed: ``path`` and ``trace`` are the same one."""
+    """Record a known run with a header and every field change. ``path`` and ``trace`` describe the same run."""
     writer = StepRecorder(model)
     steps = (
         writer.record_step(
@@ -122,18 +122,18 @@ def record_run(
     return [writer.build_header(scope, made_by), *steps]
 
 
-def hide_steps(events: Iterable[Step], which: Container[int]) -> list[Step]:
-    """The events without those in ``which``, by their place in the list.
+def hide_steps(events: Iterable[Step], indexes: Container[int]) -> list[Step]:
+    """Return the events without those at ``indexes``, to simulate unobserved steps.
 
-    What is left of the last one of a track is that there was one: without it nobody could tell that it is missing.
+    A hidden last event of a track is replaced by an empty step, since its absence would be undetectable.
     """
-    listed = list(events)
-    last: dict[str, Base] = {event.track: event for event in listed}
+    steps = list(events)
+    last: dict[str, Base] = {event.track: event for event in steps}
     kept = []
-    for place, event in enumerate(listed):
-        if place not in which:
+    for index, event in enumerate(steps):
+        if index not in indexes:
             kept.append(event)
         elif event is last[event.track]:
-            bare: dict[str, Any] = {"transition": None, "arguments": {}, "choices": None, "seen": {}}
-            kept.append(msgspec.structs.replace(event, **bare))
+            cleared: dict[str, Any] = {"transition": None, "arguments": {}, "choices": None, "seen": {}}
+            kept.append(msgspec.structs.replace(event, **cleared))
     return kept

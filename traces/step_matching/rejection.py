@@ -1,4 +1,4 @@
-"""The reason why no run of the model explains a recording: how far any came, what could not be next, and what could."""
+"""Explains why no run matches a recording: the furthest cut reached, and why each track is blocked there."""
 
 from __future__ import annotations
 
@@ -16,58 +16,57 @@ if TYPE_CHECKING:
     from zabcheck.traces.step_matching.search import TraceSearch
     from zabcheck.traces.step_matching.tracks import RecordedStep, StepTracks
 
+# Candidates reported for an event that matches several transition instances.
 MAX_CANDIDATES = 5
-"""So many candidates are shown of an event that leaves open which step it was."""
 
 
 @dataclass(frozen=True)
 class CandidateMismatch:
-    """A step that an event may have been, and what speaks against it."""
+    """The reason why one transition instance does not match a recorded step: a false guard or a wrong result."""
 
     step: str
+    # The false guard, or ``None`` if the instance is enabled.
     guard: FalseGuard | None
-    """the guard that is false; ``None`` if the step is possible"""
+    # (field, observed value, model value) for each field that differs after the step.
     differences: tuple[tuple[str, str, str], ...] = ()
-    """fields of the state after it, what was observed, what the model has"""
 
     def format_lines(self) -> Iterator[str]:
-        """For people."""
         if self.guard:
             yield f"{self.step} is not enabled: {self.guard}"
-        for label, observed, has in self.differences:
-            yield f"{self.step} leads to {label} = {has}, but {observed} was observed"
+        for label, observed, actual in self.differences:
+            yield f"{self.step} leads to {label} = {actual}, but {observed} was observed"
 
 
 @dataclass(frozen=True)
 class BlockedStep:
-    """The next event of a track, which the state reached does not allow."""
+    """The next step of a track, which does not match in the furthest state reached."""
 
     track: str
+    # The step's index in the track.
     number: int
-    """its place on the track"""
+    # ``None`` for an unobserved step.
     event: Step | None
-    """``None`` for a step that was not observed"""
+    # Whether the step matched in some other state of the search.
     enabled_elsewhere: bool
-    """true if the search met a state that allows it"""
     candidates: tuple[CandidateMismatch, ...]
+    # The transition instances that the same actor could take instead.
     alternatives: tuple[str, ...]
-    """steps that the same server could take instead"""
 
     @property
     def has_different_effect(self) -> bool:
-        """The step is possible in the state reached, and leads elsewhere than was observed."""
+        """Whether a candidate is enabled but leads to a state other than the observed one."""
         return any(candidate.guard is None for candidate in self.candidates)
 
     @property
     def name(self) -> str:
-        """The event in short."""
+        """The step as ``transition(arguments)``."""
         if self.event is None:
             return "a step that was not observed"
         arguments = ", ".join(f"{name}={value}" for name, value in self.event.arguments.items())
         return f"{self.event.transition}({arguments})"
 
     def format_lines(self) -> Iterator[str]:
-        """For people."""
+        """Yield a description of the blocked step, its mismatches and its alternatives."""
         at = f" [{self.event.at}]" if self.event and self.event.at else ""
         yield f"{self.track}, event {self.number}{at}: {self.name} is not possible here" + (
             ""
@@ -83,26 +82,25 @@ class BlockedStep:
 
 @dataclass(frozen=True)
 class TraceRejection:
-    """The furthest that a run came, and why it does not go on."""
+    """The furthest point that a failed search reached, and the steps that are blocked there."""
 
+    # Steps matched, by track.
     consumed: dict[str, int]
-    """of each track, how many steps were taken"""
     track_lengths: dict[str, int]
-    """of each track, how many steps it has"""
+    # Other states that got equally far, at any cut. A lower bound, since only a few are kept.
     other_states: int
-    """number of other states that came as far, with this or another cut (some of them at most)"""
+    # The next step of each track, likeliest culprit first: steps that never matched, and among those, steps with a
+    # different effect. The rest may only be waiting for these.
     blocked: tuple[BlockedStep, ...]
-    """the next event of each track, those first that were never possible, and of them those that the model has with
-    another effect: the rest may only wait for them"""
 
     @property
     def headline(self) -> str:
-        """One line: the first event that is impossible."""
+        """A one-line summary that names the first blocked step."""
         first = self.blocked[0]
         return f"no run of the model goes on to event {first.number} of {first.track}, {first.name}"
 
     def format_lines(self) -> Iterator[str]:
-        """For people."""
+        """Yield the full explanation: the headline, the furthest cut, and each blocked step."""
         yield self.headline
         cut = ", ".join(f"{name} {n} of {self.track_lengths[name]}" for name, n in self.consumed.items())
         yield f"the furthest consistent cut: {cut}" + (
@@ -112,18 +110,18 @@ class TraceRejection:
             yield from blocked.format_lines()
 
 
-def explain_rejection(recorded: StepTracks, search: TraceSearch) -> TraceRejection:
-    """The reason why ``search``, which found nothing, got stuck where it came furthest."""
+def explain_rejection(step_tracks: StepTracks, search: TraceSearch) -> TraceRejection:
+    """Explain why a failed search could not continue from the furthest state that it reached."""
     cut, states = next(iter(search.furthest.items()))
     state = states[0]
     blocked = [
-        _explain_blocked_step(recorded, search, (t, n), state)
+        _explain_blocked_step(step_tracks, search, (t, n), state)
         for t, n in enumerate(cut)
-        if n < len(recorded.tracks[t])
+        if n < len(step_tracks.tracks[t])
     ]
     return TraceRejection(
-        consumed=recorded.label_cut(cut),
-        track_lengths=recorded.label_cut(tuple(map(len, recorded.tracks))),
+        consumed=step_tracks.label_cut(cut),
+        track_lengths=step_tracks.label_cut(tuple(map(len, step_tracks.tracks))),
         other_states=sum(map(len, search.furthest.values())) - 1,
         blocked=tuple(
             sorted(blocked, key=lambda b: (b.enabled_elsewhere, b.event is None, not b.has_different_effect))
@@ -132,42 +130,43 @@ def explain_rejection(recorded: StepTracks, search: TraceSearch) -> TraceRejecti
 
 
 def _explain_blocked_step(
-    recorded: StepTracks, search: TraceSearch, place: tuple[int, int], state: State
+    step_tracks: StepTracks, search: TraceSearch, position: tuple[int, int], state: State
 ) -> BlockedStep:
-    t, n = place
-    item, track = recorded.tracks[t][n], recorded.names[t]
+    """Explain why the step at ``position`` (track index, step index) does not match in ``state``."""
+    t, n = position
+    step, track = step_tracks.tracks[t][n], step_tracks.names[t]
     candidates = (
         []
-        if item.is_unobserved
-        else [_explain_mismatch(recorded, item, instance, state) for instance in item.candidates]
+        if step.is_unobserved
+        else [_explain_mismatch(step_tracks, step, instance, state) for instance in step.candidates]
     )
     return BlockedStep(
         track=track,
         number=n,
-        event=item.event,
-        enabled_elsewhere=place in search.matched_positions,
+        event=step.event,
+        enabled_elsewhere=position in search.matched_positions,
         candidates=tuple(
             sorted(candidates, key=lambda c: (c.guard is not None, len(c.differences)))[:MAX_CANDIDATES]
         ),
         alternatives=tuple(
             str(instance)
-            for instance in recorded.instances[track]
-            if any(recorded.evaluator.successors(state, instance))
+            for instance in step_tracks.instances[track]
+            if any(step_tracks.evaluator.successors(state, instance))
         ),
     )
 
 
 def _explain_mismatch(
-    recorded: StepTracks, item: RecordedStep, instance: Instance, state: State
+    step_tracks: StepTracks, step: RecordedStep, instance: Instance, state: State
 ) -> CandidateMismatch:
-    """The objection to one step, by the option that comes nearest."""
+    """Explain why ``instance`` does not match ``step``, using the branch with the fewest differences."""
     nearest: tuple[tuple[str, str, str], ...] | None = None
-    for choices, after in recorded.evaluator.successors(state, instance):
-        differs = recorded.find_differences(item, after)
-        if item.choices not in (None, choices):
-            differs = (("the options taken", str(item.choices), str(choices)), *differs)
+    for choices, after in step_tracks.evaluator.successors(state, instance):
+        differs = step_tracks.find_differences(step, after)
+        if step.choices not in (None, choices):
+            differs = (("the options taken", str(step.choices), str(choices)), *differs)
         if nearest is None or len(differs) < len(nearest):
             nearest = differs
     if nearest is None:
-        return CandidateMismatch(str(instance), find_false_guard(recorded.evaluator, state, instance))
+        return CandidateMismatch(str(instance), find_false_guard(step_tracks.evaluator, state, instance))
     return CandidateMismatch(str(instance), None, nearest)

@@ -1,14 +1,24 @@
-"""The search for a run of the model that explains a recording of its steps.
+"""Searches for a run of the model that matches a recording of its steps.
 
-It goes over pairs of a *cut* (how much of each track was taken) and a state of the model. An event can be taken if
-the model has that step in that state and what was observed agrees with what it leads to; where an event is missing
-any step of the same server can be. Depth first finds a run soon, if there is one. Only when every pair has been
-tried, and no bound was reached, is a recording rejected.
+The search is depth-first over *nodes*: pairs of a cut and a model state. A recorded step matches if the model
+enables it and the resulting state agrees with the observed fields. An unobserved step matches any step of the same
+actor. A recording is rejected only if the search is exhausted without reaching a limit.
 
-Of steps that do not matter to each other one order is enough. Which those are is found on the way: if all that came
-after a step of one server fails, the steps of another are tried before it only if one of those that failed could
-have come before it, and reads or changes what the step reads or changes (or makes such a one possible). So the search
-keeps of every pair that failed what was attempted below it, and on what that rested: see `Attempted`.
+Interleavings are pruned by dynamic partial-order reduction (DPOR, after Flanagan and Godefroid). Two steps are
+*dependent* if one writes a field that the other reads or writes. At each node one track is explored first. If its
+subtree fails, another track is explored only if the subtree attempted a step of that track that is dependent on the
+explored step and does not happen after it, or that could enable a blocked track which is needed for that reason.
+Failed nodes are cached, so each stores a summary of its subtree's accesses (`AccessSummary`), as in stateful DPOR.
+
+The reduction is sound, meaning that it finds a matching run if one exists, under these conditions:
+
+- Read and write sets over-approximate. They include the fields read by false guards and the observed fields.
+- Happens-before is under-approximated: it uses only the accesses common to all merged attempts.
+- The node graph is acyclic, so that a summary is complete before it is reused. An unbounded gap breaks this.
+- Acceptance depends only on reaching the final cut. A ``forbids`` predicate breaks this, because it inspects
+  intermediate states.
+
+The reduction is disabled in the last two cases.
 """
 
 from __future__ import annotations
@@ -32,15 +42,15 @@ if TYPE_CHECKING:
 
     EdgePredicate = Callable[[StateIds, PathStep, StateIds], bool]
 
+# The first restart happens after this many visited nodes per recorded step.
 RESTART_STATES_PER_STEP = 20
-"""After so many states for each step of the recording, the search begins again."""
 
+# Dead-end states kept for the explanation of a rejection.
 MAX_FURTHEST_STATES = 8
-"""So many of the furthest states are kept, to be explained."""
 
 
 class MatchAttempt(NamedTuple):
-    """An attempt to take the next item of a track in one state."""
+    """The result of matching a track's next step in one state: the fields accessed (bit masks) and the successors."""
 
     reads: int
     writes: int
@@ -48,9 +58,10 @@ class MatchAttempt(NamedTuple):
 
 
 class AccessSummary(NamedTuple):
-    """All attempts below a pair at one item: what they read and wrote, at most and at least; what led to them all.
+    """The fields that all attempts to match one recorded step accessed within a subtree, as bit masks.
 
-    What led to an attempt are the steps, from the pair on, without which it would not have been made, or not so.
+    ``may_*`` is the union over the attempts and ``must_*`` the intersection. ``past_*`` are the accesses of the
+    steps, from the subtree's root on, that happen before every one of the attempts.
     """
 
     may_read: int
@@ -61,7 +72,7 @@ class AccessSummary(NamedTuple):
     past_writes: int
 
     def merge(self, other: AccessSummary) -> AccessSummary:
-        """The common knowledge of two attempts."""
+        """Combine two summaries: the union of the ``may`` masks and the intersection of all others."""
         return AccessSummary(
             self[0] | other[0],
             self[1] | other[1],
@@ -72,99 +83,111 @@ class AccessSummary(NamedTuple):
         )
 
 
+# (track index, step index)
 TrackPosition = tuple[int, int]
-"""A track, and the number of an item on it."""
 
 
 class SearchLimitError(Exception):
-    """A limit was reached."""
+    """The search reached its state, time or memory limit."""
 
 
 class _RestartError(Exception):
-    """The search may do better if it begins again."""
+    """Unwinds the search so that it restarts with a different, randomized track order."""
 
 
 @dataclass
 class SearchFrame:
-    """A pair on the way to the current one, and what was tried there."""
+    """A node on the depth-first stack, with its exploration state."""
 
     cut: Cut
+    # The model state, as interned field values.
     ids: StateIds
+    # By track.
     attempts: dict[int, MatchAttempt] = field(default_factory=dict)
+    # -1 before the first track is chosen.
     current_track: int = -1
-    """the track whose steps are being tried"""
+    # The current track's successors that remain to be explored.
     pending: Iterator[tuple[PathStep | None, StateIds]] = field(default_factory=lambda: iter(()))
     taken: PathStep | None = None
     explored_tracks: list[int] = field(default_factory=list)
+    # By explored track: the accesses in the subtrees below its next step.
     accesses_after: dict[int, dict[TrackPosition, AccessSummary]] = field(default_factory=dict)
-    """by explored track, what was attempted after its steps"""
+    # The accesses at this node and below all explored steps.
     subtree_accesses: dict[TrackPosition, AccessSummary] = field(default_factory=dict)
-    """the attempts here and after all explored steps"""
 
 
 class TraceSearch:
-    """A depth-first search for a run that explains the recorded steps.
+    """A depth-first search, with partial-order reduction and restarts, for a run that matches recorded steps.
 
-    Without ``reduced`` every order of steps is tried. ``forbids`` leaves out steps, and needs every order.
+    If ``reduced`` is false, every interleaving is explored. ``forbids`` excludes transitions by (state before,
+    step, state after), and also disables the reduction.
     """
 
     def __init__(
         self,
-        recorded: StepTracks,
+        step_tracks: StepTracks,
         limits: Limits,
         *,
         reduced: bool = True,
         forbids: EdgePredicate | None = None,
     ) -> None:
-        self.recorded = recorded
+        self.recorded = step_tracks
         self.limits = limits
         self.states = 0
-        self.memoized = MemoizedEvaluator(recorded.evaluator)
+        self.memoized = MemoizedEvaluator(step_tracks.evaluator)
+        # A sample of the dead-end states that got furthest, by cut.
         self.furthest: dict[Cut, list[State]] = {}
-        """the pairs from which nothing goes on and that are the furthest, some of their states"""
+        # Recorded steps that matched in at least one state.
         self.matched_positions: set[TrackPosition] = set()
-        """the items that could be taken somewhere"""
         self._best_progress = (-1, -1)
         self._forbids = forbids
-        self._reduced = reduced and not recorded.has_unbounded_gap and forbids is None
-        self._tracks = recorded.tracks
-        self._final_cut = tuple(map(len, recorded.tracks))
+        self._reduced = reduced and not step_tracks.has_unbounded_gap and forbids is None
+        self._tracks = step_tracks.tracks
+        self._final_cut = tuple(map(len, step_tracks.tracks))
         self._started = time.monotonic()
         self._failed: dict[tuple[Cut, StateIds], dict[TrackPosition, AccessSummary]] = {}
         self._interned: dict[AccessSummary, AccessSummary] = {}
         self._restart_at = 0
         self._jitter = 0.0
         self._random = random.Random(0)
+        # By track and prefix length: the number of observed steps in the prefix.
         self._observed_counts = [
-            [sum(item.event is not None for item in items[:n]) for n in range(len(items) + 1)]
-            for items in recorded.tracks
+            [
+                sum(step_to_match.event is not None for step_to_match in items[:n])
+                for n in range(len(items) + 1)
+            ]
+            for items in step_tracks.tracks
         ]
 
     @property
     def seconds(self) -> float:
-        """Since the search began."""
+        """The time elapsed since the search was created."""
         return time.monotonic() - self._started
 
     def run(self) -> tuple[int, list[PathStep]] | None:
-        """An initial state and a run from it; nothing when there is none. Raises `BoundError` at a limit.
+        """Return the index of an initial state and a matching path from it, or ``None`` if no run matches.
 
-        A search that takes a wrong turn early notices it late. So it begins again now and then, with other turns and
-        more patience, and knows what has failed before.
+        A bad early choice can trap the search in a large subtree, so it restarts with a randomized order and a
+        growing budget. Failed nodes stay cached across restarts, which keeps the search complete.
+
+        Raises:
+            SearchLimitError: a limit was reached first.
         """
-        patience = RESTART_STATES_PER_STEP * sum(self._final_cut)
+        budget = RESTART_STATES_PER_STEP * sum(self._final_cut)
         while True:
-            self._restart_at = self.states + patience
+            self._restart_at = self.states + budget
             try:
-                for number, root in enumerate(self.recorded.evaluator.initial):
+                for index, root in enumerate(self.recorded.evaluator.initial):
                     path = self._search_from(self.memoized.intern_state(root))
                     if path is not None:
-                        return number, path
+                        return index, path
                 return None
             except _RestartError:
-                patience = patience * 5 // 4
+                budget = budget * 5 // 4
                 self._jitter = (0.02, 0.05, 0.1)[self._random.randrange(3)]
 
     def _search_from(self, root: StateIds) -> list[PathStep] | None:
+        """Return a path from the state ``root`` that consumes every track, or ``None`` if there is none."""
         start = SearchFrame((0,) * len(self._tracks), root)
         if start.cut == self._final_cut:
             return []
@@ -182,9 +205,9 @@ class TraceSearch:
                 cut = self._advance_cut(frame)
                 if cut == self._final_cut:
                     return [f.taken for f in stack if f.taken is not None]
-                known = self._failed.get((cut, after))
-                if known is not None:
-                    self._merge_child_summary(frame, known)
+                cached = self._failed.get((cut, after))
+                if cached is not None:
+                    self._merge_child_summary(frame, cached)
                 else:
                     stack.append(SearchFrame(cut, after))
                     self._visit(stack[-1])
@@ -197,6 +220,7 @@ class TraceSearch:
         return None
 
     def _visit(self, frame: SearchFrame) -> None:
+        """Count a new node, and raise if a restart is due or a limit is reached."""
         self.states += 1
         if self._reduced and self.states > self._restart_at:
             raise _RestartError
@@ -213,49 +237,54 @@ class TraceSearch:
             ):
                 raise SearchLimitError(f"the limit of {limits.memory:,} bytes was reached")
         if not self._reduced:
+            # Marking the node on entry prevents cycles through unbounded gaps. No summary is needed here.
             self._failed[frame.cut, frame.ids] = {}
 
     def _advance_cut(self, frame: SearchFrame) -> Cut:
+        """Return the cut after the frame's current step. A step taken within an unbounded gap does not advance it."""
         t, cut = frame.current_track, frame.cut
         if frame.taken is not None and self._tracks[t][cut[t]].is_unbounded_gap:
             return cut
         return (*cut[:t], cut[t] + 1, *cut[t + 1 :])
 
-    # -- attempts --
+    # Matching one step
 
     def _get_attempt(self, frame: SearchFrame, t: int) -> MatchAttempt:
-        made = frame.attempts.get(t)
-        if made is None:
-            made = frame.attempts[t] = self.match_step(self._tracks[t][frame.cut[t]], frame.ids)
-            if made.successors:
+        """Match the next step of track ``t`` at this node, caching the result in the frame."""
+        attempt = frame.attempts.get(t)
+        if attempt is None:
+            attempt = frame.attempts[t] = self.match_step(self._tracks[t][frame.cut[t]], frame.ids)
+            if attempt.successors:
                 self.matched_positions.add((t, frame.cut[t]))
-        return made
+        return attempt
 
-    def match_step(self, item: RecordedStep, ids: StateIds) -> MatchAttempt:
-        """The result of taking an item in a state."""
-        reads, writes = item.observed_mask, 0
-        successors: list[tuple[PathStep | None, StateIds]] = [(None, ids)] if item.is_unbounded_gap else []
-        known = {ids} if item.is_unbounded_gap else set()
-        remembering = self.memoized
-        for instance in item.candidates:
-            answer = remembering.get_effects(instance, ids)
-            reads |= answer.footprint.reads
-            writes |= answer.footprint.writes
-            for way in answer.branches:
-                if item.choices is None or item.choices == way.choices:
-                    after = remembering.apply_branch(ids, way)
-                    if (after not in known or self._forbids) and all(
-                        remembering.render_field(after, index) == value
-                        for index, value in item.observed_fields
+    def match_step(self, step: RecordedStep, ids: StateIds) -> MatchAttempt:
+        """Return the successors of state ``ids`` that agree with a recorded step, and the fields accessed to find them.
+
+        For an unbounded gap, the first successor has no transition and ends the gap.
+        """
+        reads, writes = step.observed_mask, 0
+        successors: list[tuple[PathStep | None, StateIds]] = [(None, ids)] if step.is_unbounded_gap else []
+        distinct = {ids} if step.is_unbounded_gap else set()
+        memoized = self.memoized
+        for instance in step.candidates:
+            result = memoized.get_effects(instance, ids)
+            reads |= result.footprint.reads
+            writes |= result.footprint.writes
+            for branch in result.branches:
+                if step.choices is None or step.choices == branch.choices:
+                    after = memoized.apply_branch(ids, branch)
+                    if (after not in distinct or self._forbids) and all(
+                        memoized.render_field(after, index) == value for index, value in step.observed_fields
                     ):
-                        known.add(after)
-                        successors.append((PathStep(instance, way.choices), after))
+                        distinct.add(after)
+                        successors.append((PathStep(instance, branch.choices), after))
         return MatchAttempt(reads, writes, tuple(successors))
 
-    # -- whose turn it is --
+    # Choosing the next track
 
     def _switch_track(self, frame: SearchFrame) -> bool:
-        """Begin to try the steps of another track; false if no other is needed."""
+        """Start exploring another track at this node. Return false if no further track needs exploring."""
         if frame.current_track >= 0:
             frame.explored_tracks.append(frame.current_track)
         t = self._pick_first_track(frame) if frame.current_track < 0 else self._pick_backtrack_track(frame)
@@ -269,25 +298,26 @@ class TraceSearch:
         return True
 
     def _rank_unfinished_tracks(self, frame: SearchFrame) -> list[int]:
-        """The tracks that have a next item, those first that are to be tried first.
+        """Return the tracks that have steps left, in the order in which to try them.
 
-        At first these are observed steps, then faults, then what was not observed, and the track of which least was
-        taken; after that, about the last alone.
+        Observed steps precede unobserved ones, faults come last within each group, and ties go to the track with
+        the least progress. After a restart, only progress counts, with random jitter.
         """
         tracks = self._tracks
-        left = [t for t, end in enumerate(self._final_cut) if frame.cut[t] < end]
-        items = {t: tracks[t][frame.cut[t]] for t in left}
+        unfinished = [t for t, end in enumerate(self._final_cut) if frame.cut[t] < end]
+        next_steps = {t: tracks[t][frame.cut[t]] for t in unfinished}
         ends, cut, jitter = self._final_cut, frame.cut, self._jitter
 
-        def turn(t: int) -> tuple[bool, bool, float]:
+        def priority(t: int) -> tuple[bool, bool, float]:
             progress = cut[t] / ends[t]
             if jitter:
                 return False, False, progress + jitter * self._random.random()
-            return items[t].event is None, items[t].is_fault, progress
+            return next_steps[t].event is None, next_steps[t].is_fault, progress
 
-        return sorted(left, key=turn)
+        return sorted(unfinished, key=priority)
 
     def _pick_first_track(self, frame: SearchFrame) -> int | None:
+        """Return the best-ranked track whose next step matches. If there is none, record the node as a dead end."""
         for t in self._rank_unfinished_tracks(frame):
             if self._get_attempt(frame, t).successors:
                 return t
@@ -295,32 +325,38 @@ class TraceSearch:
         return None
 
     def _pick_backtrack_track(self, frame: SearchFrame) -> int | None:
-        """A track whose next step may have to come before those that were tried."""
+        """Return an enabled, unexplored track from the node's backtrack set, or ``None``."""
         unfinished = self._rank_unfinished_tracks(frame)
         enabled = [t for t in unfinished if self._get_attempt(frame, t).successors]
         needed = self._compute_backtrack_set(frame, unfinished) if self._reduced else set(unfinished)
         return next((t for t in enabled if t in needed and t not in frame.explored_tracks), None)
 
     def _compute_backtrack_set(self, frame: SearchFrame, unfinished: list[int]) -> set[int]:
-        """The tracks explored, with all that can come before one of their steps and matter to it."""
+        """Return the DPOR backtrack set: the tracks that must be explored at this node.
+
+        It contains the explored tracks, each track with a step that races with an explored step, and each track
+        that may enable a blocked track in the set.
+        """
         needed = set(frame.explored_tracks)
-        racing: list[tuple[int, AccessSummary]] = []
+        concurrent: list[tuple[int, AccessSummary]] = []
         for p in frame.explored_tracks:
             reads, writes = frame.attempts[p][:2]
-            both = reads | writes
-            for (q, _), seen in frame.accesses_after[p].items():
-                if q == p or seen.past_writes & both or seen.past_reads & writes:
+            accessed = reads | writes
+            for (q, _), summary in frame.accesses_after[p].items():
+                # Skip the steps that happen after p's step, since they cannot be reordered before it.
+                if q == p or summary.past_writes & accessed or summary.past_reads & writes:
                     continue
-                racing.append((q, seen))
-                if seen.may_write & both or seen.may_read & writes:
+                concurrent.append((q, summary))
+                if summary.may_write & accessed or summary.may_read & writes:
                     needed.add(q)
+        # A needed track that is blocked here can only be enabled by a write to a field that it reads.
         grown = True
         while grown:
             grown = False
             for q in unfinished:
                 if q in needed and not frame.attempts[q].successors:
-                    for r, seen in racing:
-                        if r not in needed and seen.may_write & frame.attempts[q].reads:
+                    for r, summary in concurrent:
+                        if r not in needed and summary.may_write & frame.attempts[q].reads:
                             needed.add(r)
                             grown = True
         return needed
@@ -328,71 +364,77 @@ class TraceSearch:
     def _rank_successors(
         self, frame: SearchFrame, successors: Sequence[tuple[PathStep | None, StateIds]]
     ) -> list[tuple[PathStep | None, StateIds]]:
-        """The ways to take a step, those first after which most tracks can go on with what was observed."""
+        """Sort successors so that those which let the most tracks match their next observed step come first."""
         t = frame.current_track
         cut = frame.cut
-        following = [
-            items[n]
-            for number, items in enumerate(self._tracks)
-            if (n := cut[number] + (number == t)) < self._final_cut[number] and items[n].event is not None
+        next_steps = [
+            steps[n]
+            for index, steps in enumerate(self._tracks)
+            if (n := cut[index] + (index == t)) < self._final_cut[index] and steps[n].event is not None
         ]
         transitions = self.recorded.model.transitions
 
-        def rank(step: tuple[PathStep | None, StateIds]) -> tuple[int, bool, float]:
-            taken, after = step
-            possible = sum(bool(self.match_step(item, after).successors) for item in following)
+        def rank(successor: tuple[PathStep | None, StateIds]) -> tuple[int, bool, float]:
+            taken, after = successor
+            match_count = sum(bool(self.match_step(next_step, after).successors) for next_step in next_steps)
             fault = taken is not None and transitions[taken.instance.name].fault
-            return -possible, fault, self._jitter and self._random.random()
+            return -match_count, fault, self._jitter and self._random.random()
 
         return sorted(successors, key=rank)
 
-    # -- what failed --
+    # Summaries of failed subtrees
 
     def _summarize_subtree(self, frame: SearchFrame) -> dict[TrackPosition, AccessSummary]:
+        """Return the accesses of a failed node's whole subtree, including the attempts at the node itself."""
         if not self._reduced:
             return {}
         total = frame.subtree_accesses
         for t in self._rank_unfinished_tracks(frame):
             reads, writes, _ = self._get_attempt(frame, t)
             here = AccessSummary(reads, writes, reads, writes, 0, 0)
-            place = (t, frame.cut[t])
-            total[place] = self._intern(total[place].merge(here) if place in total else here)
+            position = (t, frame.cut[t])
+            total[position] = self._intern(total[position].merge(here) if position in total else here)
         return total
 
-    def _intern(self, seen: AccessSummary) -> AccessSummary:
-        return self._interned.setdefault(seen, seen)
+    def _intern(self, summary: AccessSummary) -> AccessSummary:
+        """Return a canonical instance of the summary, so that equal summaries share memory."""
+        return self._interned.setdefault(summary, summary)
 
-    def _merge_child_summary(self, frame: SearchFrame, failed: dict[TrackPosition, AccessSummary]) -> None:
-        """Note what was attempted after a step of the current track, which has failed."""
+    def _merge_child_summary(self, frame: SearchFrame, child: dict[TrackPosition, AccessSummary]) -> None:
+        """Merge the summary of a failed child into the frame, adding the current step to each dependent step's past."""
         if not self._reduced:
             return
         p = frame.current_track
         reads, writes, _ = frame.attempts[p]
-        both = reads | writes
+        accessed = reads | writes
         below = frame.accesses_after.setdefault(p, {})
         total = frame.subtree_accesses
-        for place, seen in failed.items():
-            old = below.get(place)
-            below[place] = seen if old is None or old is seen else self._intern(old.merge(seen))
-            if place[0] == p or (
-                (seen.must_write | seen.past_writes) & both or (seen.must_read | seen.past_reads) & writes
+        for position, summary in child.items():
+            old = below.get(position)
+            below[position] = summary if old is None or old is summary else self._intern(old.merge(summary))
+            # The step happens after p's step if it is on the same track or is certainly dependent on it.
+            if position[0] == p or (
+                (summary.must_write | summary.past_writes) & accessed
+                or (summary.must_read | summary.past_reads) & writes
             ):
                 joined = self._intern(
-                    seen._replace(past_reads=seen.past_reads | reads, past_writes=seen.past_writes | writes)
+                    summary._replace(
+                        past_reads=summary.past_reads | reads, past_writes=summary.past_writes | writes
+                    )
                 )
             else:
-                joined = seen
-            old = total.get(place)
-            total[place] = joined if old is None or old is joined else self._intern(old.merge(joined))
+                joined = summary
+            old = total.get(position)
+            total[position] = joined if old is None or old is joined else self._intern(old.merge(joined))
 
     def _record_dead_end(self, frame: SearchFrame) -> None:
-        """Remember a pair from which nothing goes on, if none is further."""
-        reached = (
+        """Keep the node for the rejection report if no other dead end has matched more steps."""
+        progress = (
             sum(counts[n] for counts, n in zip(self._observed_counts, frame.cut, strict=True)),
             sum(frame.cut),
         )
-        if reached > self._best_progress:
-            self._best_progress = reached
+        if progress > self._best_progress:
+            self._best_progress = progress
             self.furthest.clear()
-        if reached == self._best_progress and sum(map(len, self.furthest.values())) < MAX_FURTHEST_STATES:
+        if progress == self._best_progress and sum(map(len, self.furthest.values())) < MAX_FURTHEST_STATES:
             self.furthest.setdefault(frame.cut, []).append(self.memoized.decode_state(frame.ids))

@@ -1,4 +1,4 @@
-"""A recording of steps as a search goes through it: on each track, what each step may have been."""
+"""Prepares a step recording for the search: for each recorded step, the transition instances that it may be."""
 
 from __future__ import annotations
 
@@ -22,49 +22,54 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.traces.event import Base
 
+# The number of steps consumed from each track.
 Cut = tuple[int, ...]
-"""Of each track, how many items were taken."""
 
 
 @dataclass(frozen=True)
 class RecordedStep:
-    """A step of a track: what it may have been, and what was observed of the state after it."""
+    """One position in a track: the candidate transition instances and the observed fields of the resulting state."""
 
+    # ``None`` if the transition was not observed.
     event: Step | None
-    """``None`` for a step that was not observed"""
     candidates: tuple[Instance, ...]
     choices: tuple[int, ...] | None = None
+    # (field index, formatted value)
     observed_fields: tuple[tuple[int, str], ...] = ()
+    # A bit for each field in ``observed_fields``.
     observed_mask: int = 0
-    """the fields in ``seen``"""
+    # Stands for any number of unobserved steps, including none.
     is_unbounded_gap: bool = False
-    """any number of steps that were not observed"""
     is_fault: bool = False
 
     @property
     def is_unobserved(self) -> bool:
-        """True if nothing at all was observed."""
+        """Whether neither the transition nor any field was observed."""
         return self.event is None and not self.observed_fields
 
 
 class StepTracks:
-    """The recording as tracks of items, over the instances of the model."""
+    """A step recording resolved against a model: one sequence of `RecordedStep` per track.
+
+    Raises `UsageError` if the recording names tracks, transitions, parameters or fields that the model lacks.
+    """
 
     def __init__(self, model: Model[Any], scope: Any, events: Iterable[Base]) -> None:
-        given = list(events)
-        self.scope = _apply_recorded_bounds(scope, given)
+        all_events = list(events)
+        self.scope = _apply_recorded_bounds(scope, all_events)
         self.selection = build_selection(model, self.scope)
-        bare = dataclasses.replace(
+        # The search only needs transitions. Properties are checked afterwards, on the run found.
+        transitions_only = dataclasses.replace(
             self.selection, predicates=(), liveness_instances=(), step_properties=(), assertions=frozenset()
         )
         self.model = model
-        self.evaluator = Evaluator(model, self.scope, bare)
+        self.evaluator = Evaluator(model, self.scope, transitions_only)
         self.field_indexes = {f.label: i for i, f in enumerate(self.evaluator.schema.fields[:-1])}
         self.instances: dict[str, list[Instance]] = {ENVIRONMENT_TRACK: []}
-        for instance in bare.transitions:
+        for instance in transitions_only.transitions:
             self.instances.setdefault(get_step_track(model, instance), []).append(instance)
         by_track: dict[str, list[Base]] = {}
-        for event in given:
+        for event in all_events:
             if isinstance(event, Step) and event.track not in self.instances:
                 raise UsageError(
                     f"{_format_location(event)}: no server of the scope has a track {event.track}; there are: "
@@ -76,27 +81,29 @@ class StepTracks:
         self.tracks = tuple(tuple(self._build_track(name, by_track[name])) for name in self.names)
         if not any(self.tracks):
             raise UsageError("the recording has no step of the model")
-        self.has_unbounded_gap = any(item.is_unbounded_gap for items in self.tracks for item in items)
+        self.has_unbounded_gap = any(step.is_unbounded_gap for steps in self.tracks for step in steps)
 
     def _build_track(self, track: str, events: list[Base]) -> Iterator[RecordedStep]:
-        every = tuple(self.instances[track])
-        following = 0
+        """Yield a track's steps in order, with an unobserved step for each skipped sequence number."""
+        track_instances = tuple(self.instances[track])
+        next_seq = 0
         for event in sorted(events, key=lambda event: event.seq):
-            if event.seq < following:
+            if event.seq < next_seq:
                 raise UsageError(f"{_format_location(event)}: there is another event with number {event.seq}")
-            for _ in range(event.seq - following):
-                yield RecordedStep(None, every)
-            following = event.seq + 1
+            for _ in range(event.seq - next_seq):
+                yield RecordedStep(None, track_instances)
+            next_seq = event.seq + 1
             if isinstance(event, Missing):
-                yield RecordedStep(None, every, is_unbounded_gap=True)
+                yield RecordedStep(None, track_instances, is_unbounded_gap=True)
             elif isinstance(event, Step):
-                yield self._build_step(event, every)
+                yield self._build_step(event, track_instances)
             else:
                 raise UsageError(
                     f"{_format_location(event)}: a {type(event).__name__} is no step of the model"
                 )
 
-    def _build_step(self, event: Step, every: tuple[Instance, ...]) -> RecordedStep:
+    def _build_step(self, event: Step, track_instances: tuple[Instance, ...]) -> RecordedStep:
+        """Resolve a `Step` event to its candidate instances and observed field indexes."""
         seen = []
         for label, value in event.seen.items():
             if label not in self.field_indexes:
@@ -108,48 +115,50 @@ class StepTracks:
         for index, _ in seen:
             mask |= 1 << index
         if event.transition is None:
-            return RecordedStep(None, every, event.choices, tuple(seen), mask)
+            return RecordedStep(None, track_instances, event.choices, tuple(seen), mask)
         if event.transition not in self.model.transitions:
-            guess = suggest_name(event.transition, self.model.transitions)
+            suggestion = suggest_name(event.transition, self.model.transitions)
             raise UsageError(
-                f"{_format_location(event)}: the model has no transition {event.transition}{guess}"
+                f"{_format_location(event)}: the model has no transition {event.transition}{suggestion}"
             )
-        named = [instance for instance in every if instance.name == event.transition]
+        named = [instance for instance in track_instances if instance.name == event.transition]
         candidates = tuple(i for i in named if _matches_arguments(i, event.arguments))
         for name in event.arguments:
             if named and name not in named[0].named_arguments:
-                guess = suggest_name(name, named[0].named_arguments)
+                suggestion = suggest_name(name, named[0].named_arguments)
                 raise UsageError(
-                    f"{_format_location(event)}: {event.transition} has no parameter {name}{guess}"
+                    f"{_format_location(event)}: {event.transition} has no parameter {name}{suggestion}"
                 )
         fault = self.model.transitions[event.transition].fault
         return RecordedStep(event, candidates, event.choices, tuple(seen), mask, is_fault=fault)
 
-    def find_differences(self, item: RecordedStep, after: State) -> tuple[tuple[str, str, str], ...]:
-        """The fields of a state that are not as observed: their labels, what was observed, what they hold."""
+    def find_differences(self, step: RecordedStep, after: State) -> tuple[tuple[str, str, str], ...]:
+        """Return (label, observed value, actual value) for each field of ``after`` that contradicts the observation."""
         fields = self.evaluator.schema.fields
         return tuple(
-            (fields[index].label, value, has)
-            for index, value in item.observed_fields
-            if (has := render(after[index])) != value
+            (fields[index].label, value, actual)
+            for index, value in step.observed_fields
+            if (actual := render(after[index])) != value
         )
 
     def label_cut(self, cut: Cut) -> dict[str, int]:
-        """A cut by the names of the tracks."""
+        """Return the cut as a mapping from track name to step count."""
         return dict(zip(self.names, cut, strict=True))
 
 
 def _format_location(event: Base) -> str:
+    """Return an event's source location, or else its track and sequence number, for an error message."""
     return event.at or f"{event.track}, event {event.seq}"
 
 
 def _matches_arguments(instance: Instance, arguments: dict[str, str]) -> bool:
+    """Return whether the instance's arguments equal all the observed ones."""
     named = instance.named_arguments
     return all(name not in named or render(named[name]) == value for name, value in arguments.items())
 
 
 def _apply_recorded_bounds(scope: Any, events: list[Base]) -> Any:
-    """The scope with the bounds that the recording names."""
+    """Return the scope with the options from the recording's header applied and validated."""
     for event in events:
         if isinstance(event, Recording) and event.bounds:
             known = {f.name for f in list_options(type(scope))}

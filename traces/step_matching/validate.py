@@ -1,9 +1,7 @@
-"""Recordings of a model's own steps: explained by a run of the model, which fills in the steps that were not observed.
+"""Validates a step recording: finds a matching run of the model, then checks the model's properties on it.
 
-`step_tracks` makes a recording into tracks, `stepsearch` looks for a run, `stuck` explains why there is none.
-
-A property is judged on the run that was found, not on what the search tried on the way; it is violated only if every
-run that explains the recording violates it.
+Properties are checked only on complete matching runs, not on states that the search abandoned. A property is
+reported as violated only if every matching run violates it.
 """
 
 from __future__ import annotations
@@ -32,30 +30,29 @@ if TYPE_CHECKING:
 
 StepVerdict = Literal["conforms", "violates", "rejected", "inconclusive"]
 DEFAULT_LIMITS = Limits(states=1_000_000, seconds=60, memory=None)
-"""The limits when no others are given."""
 
 
 @dataclass(frozen=True)
 class StepOutcome:
-    """The result of a search for a run.
+    """The result of validating a step recording.
 
-    ``conforms``: a run of the model explains the recording. ``violates``: so it does, and every such run violates one
-    of ``properties``. ``rejected``: no run does. ``inconclusive``: ``reason`` says why it is not known.
+    The verdict is ``conforms`` if a run matches, ``violates`` if runs match but all violate one of ``properties``,
+    ``rejected`` if no run matches, and otherwise ``inconclusive``, as explained by ``reason``.
     """
 
     verdict: StepVerdict
     reason: str
+    # Steps per track, including unobserved ones.
     tracks: dict[str, int]
-    """number of steps of each, the unobserved ones too"""
+    # Search nodes (pairs of a cut and a state) visited.
     states: int
-    """pairs of a cut and a state that were visited"""
     seconds: float
+    # A matching run.
     path: tuple[PathStep, ...] = ()
-    """a run that explains the recording"""
+    # The index of that run's initial state.
     root: int = 0
-    """the initial state that it begins in"""
+    # The properties that the run violates, each with a description of where and why.
     properties: dict[str, str] = field(default_factory=dict)
-    """properties that the run violates, each with the place and the reason"""
     rejection: TraceRejection | None = None
 
 
@@ -68,52 +65,52 @@ def validate_steps(
     properties: bool = True,
     reduced: bool = True,
 ) -> StepOutcome:
-    """Look for a run of ``model`` that explains a recording of its steps.
+    """Search for a run of ``model`` that matches a step recording, and check properties on it.
 
-    The recording may name bounds of its own, which replace those of ``scope``. ``properties`` says whether invariants,
-    step properties and assertions are judged on the run. Without ``reduced`` every order of steps is tried; the
-    verdict is the same.
+    Scope options in the recording's header override those of ``scope``. ``properties`` enables the checking of
+    invariants, step properties and assertions. ``reduced`` enables partial-order reduction, which does not affect
+    the verdict.
     """
     started = time.monotonic()
-    recorded = StepTracks(model, scope, events)
-    search = TraceSearch(recorded, limits, reduced=reduced)
-    tracks = {name: len(items) for name, items in zip(recorded.names, recorded.tracks, strict=True)}
+    step_tracks = StepTracks(model, scope, events)
+    search = TraceSearch(step_tracks, limits, reduced=reduced)
+    tracks = {name: len(steps) for name, steps in zip(step_tracks.names, step_tracks.tracks, strict=True)}
 
-    def outcome(verdict: StepVerdict, reason: str, **more: Any) -> StepOutcome:
-        return StepOutcome(verdict, reason, tracks, search.states, time.monotonic() - started, **more)
+    def build_outcome(verdict: StepVerdict, reason: str, **fields: Any) -> StepOutcome:
+        return StepOutcome(verdict, reason, tracks, search.states, time.monotonic() - started, **fields)
 
     try:
-        found = search.run()
-    except SearchLimitError as bound:
-        return outcome("inconclusive", f"{bound} before a run was found that explains the recording")
-    if found is None:
-        rejection = explain_rejection(recorded, search)
-        return outcome("rejected", rejection.headline, rejection=rejection)
-    number, path = found
-    run = {"path": tuple(path), "root": number}
-    judge = RunPropertyChecker(recorded)
-    violated = judge.find_violations(number, path) if properties else {}
+        match = search.run()
+    except SearchLimitError as limit:
+        return build_outcome("inconclusive", f"{limit} before a run was found that explains the recording")
+    if match is None:
+        rejection = explain_rejection(step_tracks, search)
+        return build_outcome("rejected", rejection.headline, rejection=rejection)
+    root, path = match
+    run = {"path": tuple(path), "root": root}
+    property_checker = RunPropertyChecker(step_tracks)
+    violated = property_checker.find_violations(root, path) if properties else {}
     if not violated:
-        return outcome("conforms", "", **run)
-    for name, where in violated.items():
+        return build_outcome("conforms", "", **run)
+    for name, position in violated.items():
         try:
-            other = judge.has_satisfying_run(recorded.model.properties[name], limits)
-        except SearchLimitError as bound:
-            return outcome(
+            is_avoidable = property_checker.has_satisfying_run(step_tracks.model.properties[name], limits)
+        except SearchLimitError as limit:
+            return build_outcome(
                 "inconclusive",
-                f"the run that was found violates {name} ({where}); {bound} before it was known whether all do",
+                f"the run that was found violates {name} ({position}); {limit} before it was known whether all do",
                 properties=violated,
                 **run,
             )
-        if not other:
-            return outcome(
+        if not is_avoidable:
+            return build_outcome(
                 "violates",
-                f"every run that explains the recording violates {name} ({where})",
-                properties={name: where},
+                f"every run that explains the recording violates {name} ({position})",
+                properties={name: position},
                 **run,
             )
     names = ", ".join(violated)
-    return outcome(
+    return build_outcome(
         "inconclusive",
         f"some behaviours consistent with the recording violate {names}",
         properties=violated,
@@ -122,20 +119,20 @@ def validate_steps(
 
 
 class RunPropertyChecker:
-    """Holds runs against the properties of a model."""
+    """Checks a model's safety properties on the runs that match a recording."""
 
-    def __init__(self, recorded: StepTracks) -> None:
-        self._recorded = recorded
-        self._evaluator = Evaluator(recorded.model, recorded.scope, recorded.selection)
+    def __init__(self, step_tracks: StepTracks) -> None:
+        self._recorded = step_tracks
+        self._evaluator = Evaluator(step_tracks.model, step_tracks.scope, step_tracks.selection)
         self._memoized = MemoizedEvaluator(self._evaluator)
         self._invariants = [
             (prop, instance)
-            for prop, instance in recorded.selection.predicates
+            for prop, instance in step_tracks.selection.predicates
             if prop.kind is PropertyKind.INVARIANT
         ]
 
     def find_violations(self, root: int, path: list[PathStep]) -> dict[str, str]:
-        """The properties that a run violates, each with where it does first, and what the property says of it."""
+        """Replay a run and return each violated property with a description of its first violation."""
         states = replay_path(self._evaluator, self._evaluator.initial[root], path)
         violated: dict[str, str] = {}
         for number, state in enumerate(states):
@@ -144,15 +141,15 @@ class RunPropertyChecker:
                 violated.setdefault(name, after)
             ids = self._memoized.intern_state(state)
             for prop, instance in self._invariants:
-                if prop.name not in violated and not (said := self._memoized.evaluate(prop, instance, ids)):
-                    violated[prop.name] = f"{after}: {said}" if isinstance(said, str) else after
+                if prop.name not in violated and not (result := self._memoized.evaluate(prop, instance, ids)):
+                    violated[prop.name] = f"{after}: {result}" if isinstance(result, str) else after
         return violated
 
     def has_satisfying_run(self, prop: Property, limits: Limits) -> bool:
-        """True if some run explains the recording and does not violate ``prop``."""
-        recorded = self._recorded
-        selection = build_selection(recorded.model, recorded.scope, (prop.name,))
-        evaluator = Evaluator(recorded.model, recorded.scope, selection)
+        """Return whether some run matches the recording without violating ``prop``, by a second, unreduced search."""
+        step_tracks = self._recorded
+        selection = build_selection(step_tracks.model, step_tracks.scope, (prop.name,))
+        evaluator = Evaluator(step_tracks.model, step_tracks.scope, selection)
         invariants = [pair for pair in selection.predicates if pair[0].kind is PropertyKind.INVARIANT]
 
         def violates(state: State) -> bool:
@@ -163,8 +160,8 @@ class RunPropertyChecker:
         def forbids(before: StateIds, taken: PathStep, after: StateIds) -> bool:
             if invariants:
                 return violates(search.memoized.decode_state(after))
-            led_to = evaluator.take_step(search.memoized.decode_state(before), taken)
-            return led_to is not None and violates(led_to)
+            successor = evaluator.take_step(search.memoized.decode_state(before), taken)
+            return successor is not None and violates(successor)
 
-        search = TraceSearch(recorded, limits, forbids=forbids)
+        search = TraceSearch(step_tracks, limits, forbids=forbids)
         return not all(map(violates, evaluator.initial)) and search.run() is not None

@@ -1,1 +1,12 @@
-"""The package ``zabcheck.traces.readers.logs``."""
+"""Parses ZooKeeper's text logs into events.
+
+A *layout* is the arrangement of time, level, thread and class around the *message*, as set in log4j or logback. A
+*collector* (Docker, kubectl, syslog) may add a *prefix* to each line, which names the line's *origin*: a container,
+pod or host.
+
+`files` splits a file into per-server logs, `rotation` orders rotated files, and `tail` follows a growing one.
+`lines` splits lines into fields, using a layout inferred by `layout` or `json_layout`. `patterns` lists the known
+messages, and `parser` turns them into events.
+
+May import `formats`, msgspec and, within `traces`, the event schema.
+"""

@@ -1,4 +1,4 @@
-"""A file of log lines as it was collected: perhaps of several servers, newest line first, or in UTF-16."""
+"""Normalizes collected log files, which may mix several servers, list the newest line first, or use UTF-16."""
 
 from __future__ import annotations
 
@@ -21,93 +21,98 @@ from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES, READING_CONFIG
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
 
+# A file's order and origins are detected from this many leading lines.
 SAMPLE_LINES = 1000
-"""Lines from which the order of a file is known."""
+# Startup lines are buffered up to this limit until one of them names its server.
 MAX_STARTUP_LINES = 20
-"""Lines of a start that are kept until one of them says whose they are."""
+# Timestamp decreases needed to treat a file as newest-first. Two suffice if there is no increase.
 MIN_TIME_DECREASES = 5
-"""Times that are earlier than the one before, in a file whose newest line is first; fewer if none is later."""
 UTF_16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 
 @dataclass(frozen=True)
 class ServerLog(Source):
-    """The lines of one server in a file."""
+    """One server's share of a log file, which may be the whole file."""
 
+    # The server id, if the lines name one.
     sid: int | None = None
-    """the server that its lines name"""
+    # Set if the file has lines of several origins; selects those of one container, pod or host.
     origin: str | None = None
-    """its container, pod or host, if the file has lines of several"""
     newest_first: bool = False
+    # Set if the file mixes several servers without origins: line by line, or one server after another.
     interleaving: Literal["lines", "blocks"] | None = None
-    """a file with lines of several servers, and no origins: line by line, or one server after another"""
 
     @property
     def location(self) -> str:
-        """The server's place, as far as is known: a container, a pod, a host, or else the folder of the file."""
+        """The server's container, pod or host if known, otherwise the file's folder."""
         return self.origin or self.name.rpartition("/")[0]
 
     @classmethod
     def from_source(cls, source: Source) -> ServerLog:
-        """The file as one log, in UTF-8."""
+        """Wrap a whole file as one log, transcoded to UTF-8 if necessary."""
         return cls(source.name, source.size, partial(_open_as_utf8, source))
 
     def read_lines(self, classes: Container[bytes] | None = None) -> Iterator[LogLine]:
-        """Its lines, the oldest first."""
-        found = self._read_oldest_first(classes)
+        """Yield this server's lines, oldest first, optionally only those logged by ``classes``."""
+        lines = self._read_oldest_first(classes)
         if self.interleaving is None:
-            yield from found
+            yield from lines
             return
-        current, waiting = None, list[LogLine]()
-        for line in found:
+        current, startup_lines = None, list[LogLine]()
+        for line in lines:
             if (sid := extract_server_id(line)) is not None:
                 if sid == self.sid:
-                    yield from waiting
-                current, waiting = sid, []
+                    yield from startup_lines
+                current, startup_lines = sid, []
             elif self.interleaving == "lines":
                 continue
-            elif waiting or line.text.startswith(READING_CONFIG_MESSAGE):
-                current, waiting = None, [*waiting[:MAX_STARTUP_LINES], line]
+            elif startup_lines or line.text.startswith(READING_CONFIG_MESSAGE):
+                current, startup_lines = None, [*startup_lines[:MAX_STARTUP_LINES], line]
             if current == self.sid:
                 yield line
 
     def _read_oldest_first(self, classes: Container[bytes] | None) -> Iterator[LogLine]:
+        """Yield the lines of this origin in chronological order. Reversing a file needs a seekable temporary copy."""
         with self.open() as stream:
             if not self.newest_first:
                 yield from read_log_lines(stream, self.name, classes=classes, origin=self.origin)
                 return
             with tempfile.TemporaryFile() as copy:
-                while piece := stream.read(CHUNK_SIZE):
-                    copy.write(piece)
-                last = _ReverseLineReader(copy)
+                while chunk := stream.read(CHUNK_SIZE):
+                    copy.write(chunk)
+                reversed_lines = _ReverseLineReader(copy)
                 yield from read_log_lines(
-                    last, self.name, classes=classes, origin=self.origin, last=last.count_lines()
+                    reversed_lines,
+                    self.name,
+                    classes=classes,
+                    origin=self.origin,
+                    last=reversed_lines.count_lines(),
                 )
 
 
 def split_server_logs(source: Source) -> list[ServerLog]:
-    """The logs of a file, one for each server whose lines are in it."""
-    whole = ServerLog.from_source(source)
-    first = list(islice(whole.read_lines(), SAMPLE_LINES))
-    if _is_newest_first(first):
-        whole = replace(whole, newest_first=True)
-    if not any(line.origin for line in first):
-        named_ids = {extract_server_id(line) for line in chain(first, _read_last_lines(whole))} - {None}
+    """Split a file into one log per server, and detect its line order."""
+    log = ServerLog.from_source(source)
+    sample = list(islice(log.read_lines(), SAMPLE_LINES))
+    if _is_newest_first(sample):
+        log = replace(log, newest_first=True)
+    if not any(line.origin for line in sample):
+        named_ids = {extract_server_id(line) for line in chain(sample, _read_last_lines(log))} - {None}
         if len(named_ids) > 1:
-            return _split_by_server_id(whole)
-        ids = (sid for line in whole.read_lines() if (sid := extract_server_id(line)) is not None)
-        return [replace(whole, sid=next(iter(named_ids), None) if named_ids else next(ids, None))]
-    named: dict[str, int | None] = defaultdict(lambda: None)
-    for line in whole.read_lines():
-        if named[line.origin] is None:
-            named[line.origin] = extract_server_id(line)
-    if len(named) == 1:
-        return [replace(whole, sid=sid) for sid in named.values()]
-    return [replace(whole, sid=sid, origin=origin) for origin, sid in named.items()]
+            return _split_by_server_id(log)
+        ids = (sid for line in log.read_lines() if (sid := extract_server_id(line)) is not None)
+        return [replace(log, sid=next(iter(named_ids), None) if named_ids else next(ids, None))]
+    sids_by_origin: dict[str, int | None] = defaultdict(lambda: None)
+    for line in log.read_lines():
+        if sids_by_origin[line.origin] is None:
+            sids_by_origin[line.origin] = extract_server_id(line)
+    if len(sids_by_origin) == 1:
+        return [replace(log, sid=sid) for sid in sids_by_origin.values()]
+    return [replace(log, sid=sid, origin=origin) for origin, sid in sids_by_origin.items()]
 
 
 def _read_last_lines(log: ServerLog) -> Iterator[LogLine]:
-    """Some of its last lines, if it can be read from there."""
+    """Yield the lines of the file's last chunk, if the file is seekable and longer than one chunk."""
     with log.open() as stream:
         if log.size is not None and log.size > CHUNK_SIZE and stream.seekable():
             stream.seek(log.size - CHUNK_SIZE)
@@ -115,44 +120,48 @@ def _read_last_lines(log: ServerLog) -> Iterator[LogLine]:
 
 
 def _split_by_server_id(log: ServerLog) -> list[ServerLog]:
-    """The logs of several servers in one file without origins: one after another, or lines that say whose they are."""
+    """Split a file that mixes several servers and has no origin prefixes.
+
+    If the server id rarely changes, each server is assumed to have contiguous blocks. Otherwise every known message
+    must name its server, or `UnreadableError` is raised.
+    """
     ids: set[int] = set()
-    turns, current, unnamed = 0, None, 0
+    switches, current, unnamed = 0, None, 0
     for line in log.read_lines(LOGGER_CLASSES):
         if (sid := extract_server_id(line)) is not None:
             ids.add(sid)
-            turns += sid != current
+            switches += sid != current
             current = sid
-        elif (known := match_message(line.outer_class, line.text)) and known[0].kind not in STARTUP_MESSAGES:
+        elif (match := match_message(line.outer_class, line.text)) and match[0].kind not in STARTUP_MESSAGES:
             unnamed += 1
-    if turns < 2 * len(ids):
+    if switches < 2 * len(ids):
         return [replace(log, sid=sid, interleaving="blocks") for sid in sorted(ids)]
     if unnamed:
-        why = (
+        reason = (
             "lines of several servers are mixed, and not all say whose they are; give a file for each server"
         )
-        raise UnreadableError(log.name, None, why)
+        raise UnreadableError(log.name, None, reason)
     return [replace(log, sid=sid, interleaving="lines") for sid in sorted(ids)]
 
 
 def _is_newest_first(lines: list[LogLine]) -> bool:
-    """True if time goes back from line to line."""
+    """Return whether the timestamps almost always decrease from line to line."""
     times = [line.wall for line in lines if line.wall is not None]
-    falls = sum(one > two for one, two in pairwise(times))
-    rises = sum(one < two for one, two in pairwise(times))
-    return falls > 9 * rises and falls >= (MIN_TIME_DECREASES if rises else 2)
+    decreases = sum(time > next_time for time, next_time in pairwise(times))
+    increases = sum(time < next_time for time, next_time in pairwise(times))
+    return decreases > 9 * increases and decreases >= (MIN_TIME_DECREASES if increases else 2)
 
 
 def _open_as_utf8(source: Source) -> BinaryIO:
-    """The file in UTF-8; PowerShell writes UTF-16."""
+    """Open a file as UTF-8, transcoding it if it has a UTF-16 byte order mark, as PowerShell writes."""
     with source.open() as stream:
-        begin = stream.read(2)
+        bom = stream.read(2)
     stream = source.open()
-    return io.BufferedReader(_Utf16Transcoder(stream)) if begin in UTF_16_BOMS else stream
+    return io.BufferedReader(_Utf16Transcoder(stream)) if bom in UTF_16_BOMS else stream
 
 
 class _Utf16Transcoder(io.RawIOBase):
-    """UTF-16 as UTF-8."""
+    """A stream that reads UTF-16 from another stream and returns UTF-8."""
 
     def __init__(self, inner: BinaryIO) -> None:
         self.inner = inner
@@ -163,8 +172,8 @@ class _Utf16Transcoder(io.RawIOBase):
         return True
 
     def readinto(self, buffer: Any) -> int:
-        while not self.pending and (piece := self.inner.read(1 << 14)):
-            self.pending = self.decoder.decode(piece).encode(errors="replace")
+        while not self.pending and (chunk := self.inner.read(1 << 14)):
+            self.pending = self.decoder.decode(chunk).encode(errors="replace")
         size = min(len(buffer), len(self.pending))
         buffer[:size], self.pending = self.pending[:size], self.pending[size:]
         return size
@@ -175,7 +184,7 @@ class _Utf16Transcoder(io.RawIOBase):
 
 
 class _ReverseLineReader:
-    """The lines of a file from the last to the first; of a long line only its beginning."""
+    """Reads a seekable file's lines from last to first, truncating overlong lines."""
 
     def __init__(self, stream: Any) -> None:
         self.stream = stream
@@ -186,15 +195,14 @@ class _ReverseLineReader:
         self.partial_line = b""
 
     def count_lines(self) -> int:
-        """The number of lines."""
         self.stream.seek(0)
-        ends, left = 0, self.offset
-        while piece := self.stream.read(min(CHUNK_SIZE, left)):
-            ends, left = ends + piece.count(b"\n"), left - len(piece)
-        return ends + 1
+        newlines, remaining = 0, self.offset
+        while chunk := self.stream.read(min(CHUNK_SIZE, remaining)):
+            newlines, remaining = newlines + chunk.count(b"\n"), remaining - len(chunk)
+        return newlines + 1
 
     def readline(self, _limit: int) -> bytes:
-        """The line before."""
+        """Return the preceding line, or empty bytes at the start of the file."""
         while not self.lines and self.offset:
             size = min(self.offset, MAX_LINE_BYTES)
             self.offset -= size

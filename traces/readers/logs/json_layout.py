@@ -1,7 +1,7 @@
-"""Log lines that are JSON objects: ECS, Logstash, cloud exports, and what containers' runtimes write.
+"""Layouts of JSON log lines: ECS, Logstash, cloud exports and container runtimes.
 
-Some have a field for each part, others put a whole line of another layout into one. The fields are found by what is in
-them: the one with ZooKeeper's own words is the text, the one with the name of a class is the class.
+Some formats have one field per part of the line; others wrap a whole text line in one field. Fields are identified
+by content: the message field holds a known ZooKeeper message, and the class field a known class name.
 """
 
 from __future__ import annotations
@@ -31,41 +31,41 @@ if TYPE_CHECKING:
 
 FieldPath = tuple[str, ...]
 
+# Substrings of the keys that may name a line's origin, in order of preference.
 ORIGIN_KEY_HINTS = ("pod", "container_name", "container.name", "host", "instance", "node", "service")
-"""Parts of the names of fields that tell whose line it is, the best first."""
 MAX_DEPTH = 4
 
 
 class JsonMatch(tuple[Any, ...]):
-    """The parts of a line, as a match has them."""
+    """The fields of a JSON line in `LineFields` order, with the interface of `re.Match`."""
 
     __slots__ = ()
 
     def group(self, *_groups: int) -> JsonMatch:
-        """All of them."""
+        """Return all fields, regardless of the groups requested."""
         return self
 
 
 @dataclass(frozen=True)
 class JsonLayout:
-    """A layout with the paths of its fields."""
+    """A `LogLayout` that locates each field by its key path in a JSON object."""
 
     message: FieldPath
+    # The layout of the message field, which may itself be a complete log line.
     inner: LogLayout
-    """the layout of what is in the message"""
     time: FieldPath | None
     class_name: FieldPath | None
     thread: FieldPath | None
     origin: FieldPath | None
+    # Matches the collector's prefix, which precedes both objects and non-JSON lines.
     prefix: re.Pattern[bytes] | None
-    """the text that a collector puts in front of the object, and of lines that are none"""
 
     groups = tuple(range(len(LineFields._fields)))
 
     def match(self, raw: bytes) -> JsonMatch | None:
-        """The parts of a line; a stack trace follows the text, after a line feed."""
-        found = _parse_json_object(raw)
-        if found is None or (message := self._get_message(found)) is None:
+        """Return the line's fields, or ``None`` if it has another layout. A stack trace is appended to the message."""
+        document = _parse_json_object(raw)
+        if document is None or (message := self._get_message(document)) is None:
             return None
         first, _, rest = message.partition(b"\n")
         inner = self.inner.match(first)
@@ -76,43 +76,44 @@ class JsonLayout:
         )
         if text is None:
             text = first[inner.end() :]
-        if minute is None and self.time and (stamp := _parse_timestamp(_get_field(found, self.time))):
-            minute, second, fraction = stamp
-        if b"tack" in raw and (trace := _find_stack_trace(found)):
-            rest = trace
+        if minute is None and self.time and (timestamp := _parse_timestamp(_get_field(document, self.time))):
+            minute, second, fraction = timestamp
+        # A cheap test for "stack" or "Stack" avoids searching every object.
+        if b"tack" in raw and (stack_trace := _find_stack_trace(document)):
+            rest = stack_trace
         return JsonMatch((
             minute, second, fraction, level,
-            thread or _get_string_field(found, self.thread),
-            class_name or _get_string_field(found, self.class_name),
+            thread or _get_string_field(document, self.thread),
+            class_name or _get_string_field(document, self.class_name),
             myid,
-            origin or _get_string_field(found, self.origin) or raw[: raw.find(b"{")],
+            origin or _get_string_field(document, self.origin) or raw[: raw.find(b"{")],
             b"%b\n%b" % (text, rest) if rest else text,
         ))  # fmt: skip
 
     def strip_prefix(self, raw: bytes) -> tuple[bytes | None, bytes]:
-        """The message of a line that has nothing else, or a line without what a collector put in front."""
-        found = _parse_json_object(raw)
-        message = self._get_message(found) if found is not None else None
+        """Return the origin and the text of a line without a log header, unwrapping it if it is JSON."""
+        document = _parse_json_object(raw)
+        message = self._get_message(document) if document is not None else None
         if message is None:
-            front = self.prefix.match(raw) if self.prefix else None
-            return (front[0], raw[front.end() :]) if front else (None, raw)
-        return _get_string_field(found, self.origin) or raw[: raw.find(b"{")] or None, message
+            prefix = self.prefix.match(raw) if self.prefix else None
+            return (prefix[0], raw[prefix.end() :]) if prefix else (None, raw)
+        return _get_string_field(document, self.origin) or raw[: raw.find(b"{")] or None, message
 
-    def _get_message(self, found: Any) -> bytes | None:
-        message = _get_field(found, self.message)
+    def _get_message(self, document: Any) -> bytes | None:
+        message = _get_field(document, self.message)
         return message.encode(errors="replace") if isinstance(message, str) else None
 
 
 def infer_json_layout(raw: bytes) -> JsonLayout | None:
-    """The layout of a line that is a JSON object with a known text in it."""
-    found = _parse_json_object(raw)
-    if found is None:
+    """Infer a layout from a JSON line that contains a known message; return ``None`` for any other line."""
+    document = _parse_json_object(raw)
+    if document is None:
         return None
-    leaves = list(_iter_leaves(found))
+    leaves = list(_iter_leaves(document))
     class_name = next(
         (p for p, v in leaves if isinstance(v, str) and CLASS_NAME_PATTERN.fullmatch(v.encode())), None
     )
-    outer = _get_field(found, class_name).rpartition(".")[2].partition("$")[0] if class_name else ""
+    outer = _get_field(document, class_name).rpartition(".")[2].partition("$")[0] if class_name else ""
     times = (
         p for p, v in leaves if re.search("time|date|instant", p[-1], re.IGNORECASE) and _parse_timestamp(v)
     )
@@ -141,17 +142,18 @@ def infer_json_layout(raw: bytes) -> JsonLayout | None:
 
 
 def _parse_json_object(raw: bytes) -> Any:
-    """The object in a line, behind what a collector put in front."""
-    begin = raw.find(b"{")
+    """Return the JSON object that follows the collector's prefix, or ``None`` if there is no valid one."""
+    start = raw.find(b"{")
     try:
-        found = msgspec.json.decode(raw[begin:]) if begin >= 0 else None
+        document = msgspec.json.decode(raw[start:]) if start >= 0 else None
     except (msgspec.DecodeError, RecursionError):
         return None
-    return found if isinstance(found, dict) else None
+    return document if isinstance(document, dict) else None
 
 
-def _iter_leaves(found: dict[str, Any], path: FieldPath = ()) -> Iterator[tuple[FieldPath, Any]]:
-    for key, value in found.items():
+def _iter_leaves(document: dict[str, Any], path: FieldPath = ()) -> Iterator[tuple[FieldPath, Any]]:
+    """Yield (key path, value) for each value that is not an object, down to `MAX_DEPTH`."""
+    for key, value in document.items():
         if isinstance(value, dict):
             if len(path) < MAX_DEPTH:
                 yield from _iter_leaves(value, (*path, key))
@@ -159,30 +161,33 @@ def _iter_leaves(found: dict[str, Any], path: FieldPath = ()) -> Iterator[tuple[
             yield (*path, key), value
 
 
-def _get_field(found: Any, path: FieldPath) -> Any:
+def _get_field(document: Any, path: FieldPath) -> Any:
+    """Return the value at a key path, or ``None`` if it is absent."""
     for key in path:
-        if not isinstance(found, dict):
+        if not isinstance(document, dict):
             return None
-        found = found.get(key)
-    return found
+        document = document.get(key)
+    return document
 
 
-def _get_string_field(found: Any, path: FieldPath | None) -> bytes | None:
-    value = _get_field(found, path) if path else None
+def _get_string_field(document: Any, path: FieldPath | None) -> bytes | None:
+    """Return the string at a key path as UTF-8, or ``None`` if there is no string."""
+    value = _get_field(document, path) if path else None
     return value.encode(errors="replace") if isinstance(value, str) else None
 
 
 def _find_origin_field(leaves: list[tuple[FieldPath, Any]]) -> FieldPath | None:
+    """Return the path of the string field most likely to name the container, pod or host."""
     named = [(".".join(path).lower(), path) for path, value in leaves if isinstance(value, str)]
     return next((path for part in ORIGIN_KEY_HINTS for name, path in named if part in name), None)
 
 
-def _find_stack_trace(found: dict[str, Any]) -> bytes | None:
-    """The stack trace, which only some lines have."""
+def _find_stack_trace(document: dict[str, Any]) -> bytes | None:
+    """Return the value of the object's stack trace field, if it has one."""
     return next(
         (
             value.encode(errors="replace")
-            for path, value in _iter_leaves(found)
+            for path, value in _iter_leaves(document)
             if isinstance(value, str) and re.search("stack_?trace", path[-1], re.IGNORECASE)
         ),
         None,
@@ -190,14 +195,15 @@ def _find_stack_trace(found: dict[str, Any]) -> bytes | None:
 
 
 def _parse_timestamp(value: Any) -> tuple[bytes, bytes, bytes] | None:
-    """Minute, second and fraction, from words or from a number since 1970 in any unit."""
+    """Return (date and minute, second, fraction) from a textual timestamp or a Unix time in any unit."""
     if isinstance(value, str) and (time := TIMESTAMP_PATTERN.search(value.encode(errors="replace"))):
         return time[1], time[2], time[3] or b"0"
     try:
         number = float(value)
+        # Scale milliseconds, microseconds or nanoseconds to seconds.
         while number > 1e11:
             number /= 1000
-        written = datetime.fromtimestamp(number, UTC).isoformat(timespec="microseconds").encode()
+        iso_time = datetime.fromtimestamp(number, UTC).isoformat(timespec="microseconds").encode()
     except (TypeError, ValueError, OverflowError, OSError):
         return None
-    return written[:16], written[17:19], written[20:26]
+    return iso_time[:16], iso_time[17:19], iso_time[20:26]

@@ -1,8 +1,8 @@
-"""Lines of the text log that a ZooKeeper server writes, whatever it means by them.
+"""Splits a text log into lines with fields, without interpreting the messages.
 
-`log_layout` finds out what they look like. Such a file is written by many threads, is cut anywhere, and at a low level
-holds raw bytes of clients, so nothing in it is an error here: what has no head of a log line belongs to the line before
-(a stack trace) or is foreign, and is counted.
+A log is written by many threads, may be truncated anywhere, and at DEBUG or TRACE contains raw client data, so no
+content is an error. A line without a header is counted and attached to the preceding line as a continuation,
+typically a stack trace.
 """
 
 from __future__ import annotations
@@ -21,195 +21,207 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.readers.logs.layout import LogLayout
 
+# The rest of a longer line is skipped, which bounds memory use.
 MAX_LINE_BYTES = 1 << 16
-"""Bytes of a line that are read; the rest of it is passed over, so that no line costs more memory than this."""
 
+# Stack trace lines kept per log line. The first two name the exception and where it was thrown.
 MAX_CONTINUATION_LINES = 6
-"""Lines of a stack trace that are kept with their log line; the first two name the exception and its place."""
 
+# The prefix of a nested exception in a Java stack trace. The last one is the innermost.
 CAUSED_BY = "Caused by: "
-"""Prefix of a nested exception in a Java stack trace. The last one is the innermost."""
 
 MAX_CACHED_CLASSES = 1000
-"""Names of classes that are remembered."""
 
+# Layouts remembered per file.
 MAX_LAYOUTS = 8
-"""Layouts of one file that are remembered."""
 
 ANSI_ESCAPE_PATTERN = re.compile(rb"\x1b\[[\d;]{0,20}[mK]")
 
 
 class LogLine(NamedTuple):
-    """A line of a log, taken apart."""
+    """A log line split into fields, with its continuation lines."""
 
     file: str
+    # Counted from 1.
     number: int
-    """of the line in its file, from 1"""
+    # Seconds since 1970, reading the timestamp as UTC, since most logs do not name their time zone.
     wall: float | None
-    """its time in seconds since 1970, as if the clock on the wall showed UTC: most logs do not name their zone"""
     level: str
     thread: str
+    # Without the package; empty if the layout has no class.
     class_name: str
-    """without the package; empty if the layout has none"""
     text: str
+    # The N of ``[myid:N]``; often empty.
     myid: str = ""
-    """content of the layout's ``[myid:N]``; often empty"""
+    # The container, pod or host named in the collector's prefix.
     origin: str = ""
-    """the container, pod or host that a collector named in front"""
+    # The first continuation lines, usually a stack trace, followed by its innermost cause.
     continuation: tuple[str, ...] = ()
-    """the first continuation lines, usually of a stack trace, and its innermost cause"""
 
     @property
     def outer_class(self) -> str:
-        """The class without what is nested in it."""
+        """The top-level class name, without nested classes."""
         return self.class_name.partition("$")[0]
 
     @property
     def location(self) -> str:
-        """The place, as events name it."""
+        """``file:line``, the form used in an event's ``at`` field."""
         return f"{self.file}:{self.number}"
 
 
 @dataclass(slots=True)
 class ParseStats:
-    """Numbers of lines that a log has, and that were understood."""
+    """Line counts of a parsed log."""
 
     lines: int = 0
     with_header: int = 0
-    """lines that begin as log lines do"""
+    # Stack traces and unrelated output.
     without_header: int = 0
-    """lines that do not: stack traces, and what is no log at all"""
+    # Longer than `MAX_LINE_BYTES`.
     truncated: int = 0
-    """lines longer than `LONGEST`"""
+    # Matched by a message pattern.
     recognised: int = 0
-    """lines whose meaning is known, see `log_table`"""
 
 
+# The only exception treated as a log line of its own, because the JVM prints it without a header at any point.
 OUT_OF_MEMORY_ERROR = b"java.lang.OutOfMemoryError"
-"""The one exception that is a line of its own: Java prints it behind any line, or none."""
 
 
 class LineReader(Protocol):
-    """A file, or what reads one from its end."""
+    """A source of raw lines, such as a binary file, a reversed file or a tailed file."""
 
     def readline(self, limit: int, /) -> bytes:
-        """The next line, or the beginning of one that is longer."""
+        """Return the next line, or its first ``limit`` bytes. Return empty bytes at the end."""
 
 
 class LayoutCache:
-    """The layouts of one file: the one that its lines have now, and those that they had before."""
+    """The layouts seen in one file, most recently used first."""
 
     def __init__(self) -> None:
         self.recent: list[LogLayout] = [DEFAULT_LAYOUT]
 
     @property
     def current(self) -> LogLayout:
-        """The layout of the last line that had one."""
+        """The layout that matched last."""
         return self.recent[0]
 
     def match_other_layout(self, raw: bytes) -> Any:
-        """The parts of a line that does not have the current layout; if it has another one, that is the current now."""
+        """Match a line that the current layout rejected, using a cached layout or a newly inferred one.
+
+        A matching layout becomes the current one. Returns its match, or ``None``.
+        """
         if raw[:1] in b"\t\n" or OUT_OF_MEMORY_ERROR in raw:
             return None
-        for place, layout in enumerate(self.recent[1:], 1):
+        for index, layout in enumerate(self.recent[1:], 1):
             if match := layout.match(raw):
-                self.recent.insert(0, self.recent.pop(place))
+                self.recent.insert(0, self.recent.pop(index))
                 return match
-        found: LogLayout | None = (infer_json_layout(raw) if b'{"' in raw else None) or infer_layout(raw)
-        match = found.match(raw) if found else None
-        if found and match:
-            self.recent = [found, *self.recent[: MAX_LAYOUTS - 1]]
+        inferred: LogLayout | None = (infer_json_layout(raw) if b'{"' in raw else None) or infer_layout(raw)
+        match = inferred.match(raw) if inferred else None
+        if inferred and match:
+            self.recent = [inferred, *self.recent[: MAX_LAYOUTS - 1]]
         return match
 
 
 def read_log_lines(
     stream: LineReader,
     file: str = "",
-    tally: ParseStats | None = None,
+    stats: ParseStats | None = None,
     classes: Container[bytes] | None = None,
     origin: str | None = None,
     last: int | None = None,
     before: int = 0,
     layouts: LayoutCache | None = None,
 ) -> Iterator[LogLine]:
-    """The log lines of ``stream`` in order, only those of these ``classes`` and this ``origin`` if they are given.
+    """Yield the log lines of a stream, each with its continuation lines.
 
-    ``last`` is the number of the first line, in a file that is read from its end. Of a file that is read on, there were
-    ``before`` so many lines, in these ``layouts``.
+    A final line without a newline is ignored, because a truncated number would be misread.
 
-    A class is named without package and without nested classes. Asking for a few classes is much faster on a log at
-    a low level, where most lines are of no interest. A line that the file ends in is foreign: half a number is another.
+    Args:
+        stream: the raw lines.
+        file: the file name for source locations.
+        stats: updated with line counts.
+        classes: if given, yield only the lines of these top-level classes (without package). This is much faster on
+            DEBUG and TRACE logs, where most lines are irrelevant.
+        origin: if given, yield only the lines of this container, pod or host.
+        last: for a reversed file, its line count; lines are then numbered downwards.
+        before: when resuming a file, the number of lines already read.
+        layouts: when resuming a file, the layouts already inferred.
     """
-    tally = ParseStats() if tally is None else tally
-    held: tuple[str, int, float | None, str, str, str, str, str, str] | None = None
-    more: list[str] = []
+    stats = ParseStats() if stats is None else stats
+    # The latest log line, held back until its continuation lines have been read.
+    pending: tuple[str, int, float | None, str, str, str, str, str, str] | None = None
+    continuation: list[str] = []
     number, step = (before, 1) if last is None else (last + 1, -1)
-    layouts, stamped = layouts or LayoutCache(), None
+    layouts, last_header = layouts or LayoutCache(), None
     layout = layouts.current
     match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
-    wanted: dict[bytes | None, str | None] = {}
-    coloured = False
+    class_cache: dict[bytes | None, str | None] = {}
+    has_colors = False
     while raw := stream.readline(MAX_LINE_BYTES):
         number += step
-        tally.lines += 1
-        whole = raw[-1:] == b"\n"
-        if not whole and len(raw) == MAX_LINE_BYTES:
+        stats.lines += 1
+        is_complete = raw[-1:] == b"\n"
+        if not is_complete and len(raw) == MAX_LINE_BYTES:
             _skip_rest_of_line(stream)
-            tally.truncated += 1
-            whole = True
-        if coloured:
+            stats.truncated += 1
+            is_complete = True
+        if has_colors:
             raw = ANSI_ESCAPE_PATTERN.sub(b"", raw)
-        found = match(raw) if whole else None
-        if found is None and whole and not coloured and b"\x1b" in raw:
-            coloured, raw = True, ANSI_ESCAPE_PATTERN.sub(b"", raw)
-            found = match(raw)
-        if found is None and whole and (found := layouts.match_other_layout(raw)):
+        fields = match(raw) if is_complete else None
+        if fields is None and is_complete and not has_colors and b"\x1b" in raw:
+            has_colors, raw = True, ANSI_ESCAPE_PATTERN.sub(b"", raw)
+            fields = match(raw)
+        if fields is None and is_complete and (fields := layouts.match_other_layout(raw)):
             layout = layouts.current
             match, class_name = layout.match, layout.groups[LineFields._fields.index("class_name")]
-        if found is None:
-            front, raw = layout.strip_prefix(raw)
-            whose = (origin or "") if front is None else extract_origin(front)
-            ours = origin is None or whose == origin
-            if whole and (thrown := raw.find(OUT_OF_MEMORY_ERROR)) >= 0:
-                tally.with_header += 1
-                if ours:
-                    if held:
-                        yield LogLine(*held, tuple(more))
-                    wall = _parse_wall_time(*stamped.group(*layout.groups)[:3]) if stamped else None
-                    held, more = (file, number, wall, "", "", "", _decode_text(raw[thrown:]), "", whose), []
+        if fields is None:
+            prefix, raw = layout.strip_prefix(raw)
+            line_origin = (origin or "") if prefix is None else extract_origin(prefix)
+            is_selected = origin is None or line_origin == origin
+            if is_complete and (error_offset := raw.find(OUT_OF_MEMORY_ERROR)) >= 0:
+                stats.with_header += 1
+                if is_selected:
+                    if pending:
+                        yield LogLine(*pending, tuple(continuation))
+                    wall = _parse_wall_time(*last_header.group(*layout.groups)[:3]) if last_header else None
+                    pending, continuation = (
+                        (file, number, wall, "", "", "", _decode_text(raw[error_offset:]), "", line_origin),
+                        [],
+                    )
                 continue
-            tally.without_header += 1
-            if held and whole and ours:
+            stats.without_header += 1
+            if pending and is_complete and is_selected:
                 # A collector's prefix absorbs the tab that marks the cause of a suppressed exception.
-                is_indented = front is not None and front.endswith((b" \t", b"\t\t"))
-                _keep_continuation(more, b"\t" + raw if is_indented else raw)
+                is_indented = prefix is not None and prefix.endswith((b" \t", b"\t\t"))
+                _keep_continuation(continuation, b"\t" + raw if is_indented else raw)
             continue
-        tally.with_header += 1
-        stamped = found
+        stats.with_header += 1
+        last_header = fields
         if (
             origin is not None
-            and extract_origin(found[layout.groups[LineFields._fields.index("origin")]] or b"") != origin
+            and extract_origin(fields[layout.groups[LineFields._fields.index("origin")]] or b"") != origin
         ):
             continue
-        if held:
-            yield LogLine(*held, tuple(more))
-            held = None
-        printed_by = found[class_name]
-        if printed_by not in wanted:
-            if len(wanted) == MAX_CACHED_CLASSES:
-                wanted.clear()
-            wanted[printed_by] = _filter_class_name(printed_by, classes)
-        if (name := wanted[printed_by]) is None:
+        if pending:
+            yield LogLine(*pending, tuple(continuation))
+            pending = None
+        logger = fields[class_name]
+        if logger not in class_cache:
+            if len(class_cache) == MAX_CACHED_CLASSES:
+                class_cache.clear()
+            class_cache[logger] = _filter_class_name(logger, classes)
+        if (name := class_cache[logger]) is None:
             continue
-        minute, second, fraction, level, thread, _, myid, front, text = found.group(*layout.groups)
-        more = []
+        minute, second, fraction, level, thread, _, myid, prefix, text = fields.group(*layout.groups)
+        continuation = []
         if text is None:
-            text = raw[found.end() :]
+            text = raw[fields.end() :]
         elif b"\n" in text:
             text, *following = text.split(b"\n")
             for line in following:
-                _keep_continuation(more, line)
-        held = (
+                _keep_continuation(continuation, line)
+        pending = (
             file,
             number,
             _parse_wall_time(minute, second, fraction),
@@ -218,20 +230,20 @@ def read_log_lines(
             name,
             _decode_text(text),
             myid.decode(errors="replace") if myid else "",
-            extract_origin(front) if front else "",
+            extract_origin(prefix) if prefix else "",
         )
-    if held:
-        yield LogLine(*held, tuple(more))
+    if pending:
+        yield LogLine(*pending, tuple(continuation))
 
 
-def _keep_continuation(more: list[str], raw: bytes) -> None:
-    """Append a continuation line. Beyond `FOLLOWING_LINES`, keep only the latest cause."""
-    if len(more) < MAX_CONTINUATION_LINES or raw.startswith(CAUSED_BY.encode()):
-        more[MAX_CONTINUATION_LINES:] = [_decode_text(raw[:500])]
+def _keep_continuation(continuation: list[str], raw: bytes) -> None:
+    """Append a continuation line. Beyond `MAX_CONTINUATION_LINES`, keep only the latest cause."""
+    if len(continuation) < MAX_CONTINUATION_LINES or raw.startswith(CAUSED_BY.encode()):
+        continuation[MAX_CONTINUATION_LINES:] = [_decode_text(raw[:500])]
 
 
 def _filter_class_name(name: bytes | None, classes: Container[bytes] | None) -> str | None:
-    """The name of a class without its package, or nothing if it is not one of ``classes``."""
+    """Return the class name without its package, or ``None`` if ``classes`` excludes it."""
     short = name[name.rfind(b".") + 1 :] if name else b""
     if classes is not None and short and short.partition(b"$")[0] not in classes:
         return None
@@ -239,7 +251,6 @@ def _filter_class_name(name: bytes | None, classes: Container[bytes] | None) -> 
 
 
 def _skip_rest_of_line(stream: LineReader) -> None:
-    """Skip what is left of a line."""
     while part := stream.readline(MAX_LINE_BYTES):
         if part[-1:] == b"\n":
             break
@@ -250,6 +261,7 @@ def _decode_text(raw: bytes) -> str:
 
 
 def _parse_wall_time(minute: bytes | None, second: bytes, fraction: bytes | None) -> float | None:
+    """Convert timestamp fields to seconds since 1970, or ``None`` if they are absent or invalid."""
     if minute is None or (start := _parse_minute(minute)) is None:
         return None
     return start + int(second) + (int(fraction) / _POWERS_OF_TEN[len(fraction)] if fraction else 0)
@@ -263,16 +275,19 @@ TIMESTAMP_FORMATS = (
 
 
 @lru_cache(maxsize=256)
-def _parse_minute(written: bytes) -> float | None:
-    """Seconds until this minute; most lines share it with the line before. Without a year: in 2000, a leap year."""
-    words = re.sub(r"(?<=\d)T|\W+", " ", written.decode())
+def _parse_minute(raw: bytes) -> float | None:
+    """Convert a date and minute to seconds since 1970. Cached, because consecutive lines usually share a minute.
+
+    A missing date defaults to 1970-01-01, and a missing year to 2000, which is a leap year.
+    """
+    words = re.sub(r"(?<=\d)T|\W+", " ", raw.decode())
     if words.count(" ") == 1:
         words = f"1970 1 1 {words}"
     elif words.count(" ") == 3:
         words = re.sub(r" (\d+) ", r" \1 2000 ", words, count=1)
-    for stamp in TIMESTAMP_FORMATS:
+    for time_format in TIMESTAMP_FORMATS:
         try:
-            return datetime.strptime(words, stamp).replace(tzinfo=UTC).timestamp()
+            return datetime.strptime(words, time_format).replace(tzinfo=UTC).timestamp()
         except ValueError:
             continue
     return None

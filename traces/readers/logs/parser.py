@@ -1,12 +1,12 @@
-"""The text log of a ZooKeeper server, as events.
+"""Converts the lines of one server's text log to events.
 
-At INFO that is its life: starts, elections with every vote that it received, phases, how learners were synchronized,
-who acknowledged NEWLEADER. At DEBUG and TRACE single transactions are added. `log_table` knows the lines; here is
-what depends on more than one of them, because a log has several lives in it and many threads write it:
+An INFO log shows starts, elections with every vote received, phases, learner synchronization and the quorum for
+NEWLEADER. DEBUG and TRACE add individual transactions. `patterns` recognizes single lines. This module handles
+everything that depends on several lines:
 
-- which learner a thread of the leader serves, and what that thread said before;
-- that one loss of a role is told in up to five lines, and is one event;
-- that a process announces itself in several lines, and starts once.
+- which learner each LearnerHandler thread serves, and the state of its synchronization;
+- leaving a role, which is logged in up to five lines but is one event;
+- process startup, which is also logged in several lines.
 """
 
 from __future__ import annotations
@@ -29,82 +29,84 @@ if TYPE_CHECKING:
 THREAD_MYID_PATTERN = re.compile(r"\[myid[=:](\d{1,18})\]")
 SYNC_THREAD_PATTERN = re.compile(r"SyncThread:(\d{1,18})$")
 
+# Bounds memory use. A leader has two threads per learner.
 MAX_LEARNER_THREADS = 10_000
-"""Threads that are remembered; a leader has two for each learner."""
 
 
 def parse_server_log(
-    lines: Iterable[LogLine | UnreadableError], track: Track, tally: ParseStats | None = None
+    lines: Iterable[LogLine | UnreadableError], track: Track, stats: ParseStats | None = None
 ) -> Iterator[e.Event]:
-    """The events of the log of one server, whose files may follow one another in ``lines``.
+    """Yield the events of one server's log. ``lines`` may span several rotated files.
 
-    An error among the lines stands for what could not be read there, and becomes `event.Missing`.
-    Lines of other classes than `log_table.CLASSES` are ignored, so ``lines`` may be limited to those. A log that does
-    not begin with a start gives `event.Missing` first. If the track has no server yet, it gets the one that the log
-    names, for the events from there on; `named_in` finds it beforehand.
+    An error in ``lines`` marks an unreadable part and becomes a `Missing` event, which also precedes a log that
+    does not begin with a process start. Only lines of `LOGGER_CLASSES` matter, so the caller may filter the others.
+    If the track has no server yet, it is set from the first line that names one.
 
-    Three things to know of these events. A DIFF from disk, and a TRUNC from there, are announced before the leader
-    has gone through its log: if it then finds a gap, `event.SyncSent` with SNAP follows for the same learner, and
-    only that was sent. Most TRUNCs have no line at the leader at INFO. An `event.Counted` is an acknowledgement that
-    arrived, even if the transaction was already committed.
+    Consumers should note:
+
+    - A DIFF or TRUNC from disk is logged before the leader has scanned its log. If the leader then finds a gap, a
+      `SyncSent` with SNAP follows for the same learner, and only the SNAP was sent.
+    - At INFO, the leader does not log most TRUNCs.
+    - `Counted` reports every acknowledgement received, even for a transaction that is already committed.
     """
-    reader = reader_of(track, tally)
+    reader = reader_of(track, stats)
     for line in lines:
         yield from reader.report_gap(line) if isinstance(line, UnreadableError) else reader.parse_line(line)
     yield from reader.flush()
 
 
-def reader_of(track: Track, tally: ParseStats | None = None) -> ServerLogParser:
+def reader_of(track: Track, stats: ParseStats | None = None) -> ServerLogParser:
     """The reader that `read` asks line by line, for a log that is still written."""
-    return ServerLogParser(track, ParseStats() if tally is None else tally)
+    return ServerLogParser(track, ParseStats() if stats is None else stats)
 
 
 def extract_server_id(line: LogLine) -> int | None:
-    """The server that wrote a line, by its text, by the name of the thread, or by ``[myid:N]``."""
-    found = OWN_ID_PATTERN.match(line.text) or THREAD_MYID_PATTERN.search(line.thread)
-    if found:
-        return int(found[1])
+    """Return the id of the server that wrote a line, taken from its message, its thread name or ``[myid:N]``."""
+    match = OWN_ID_PATTERN.match(line.text) or THREAD_MYID_PATTERN.search(line.thread)
+    if match:
+        return int(match[1])
     return int(line.myid) if line.myid.isascii() and line.myid.isdigit() and len(line.myid) <= 18 else None
 
 
 @dataclass(slots=True)
 class _LearnerState:
-    """A learner, as the leader's thread that serves it has described it."""
+    """The synchronization state of one learner, as logged by the leader's LearnerHandler thread."""
 
     sid: int | None = None
     peer_last: Hex | None = None
+    # The learner's last zxid equals the leader's, so the DIFF is empty.
     is_up_to_date: bool = False
-    """true if the learner has what the leader has, so that the DIFF is empty"""
     source: Literal["memory", "disk"] | None = None
     crosses_epoch: bool = False
+    # True from the logging of the synchronization inputs until DIFF or SNAP is sent.
     awaits_sync: bool = False
-    """true from the inputs of the decision until it is sent"""
 
 
 @dataclass(slots=True)
 class _Incarnation:
-    """The process that writes the log, as far as the log has told by now."""
+    """The parser's state for one run of the server process."""
 
+    # The kinds of startup message seen so far.
     startup_messages: set[str] = field(default_factory=set)
-    """the lines of introduction that were there"""
     role: RoleName | None = None
+    # False while the role is unknown because the log begins mid-run.
     role_known: bool = False
-    """true if `role` is that; a log may begin in the middle of a role"""
     synchronizing: bool = False
     elected_leader: int | None = None
     exit_reason: str | None = None
     start_refused: bool = False
+    # By thread name, or by sid if the layout has no thread field.
     learners: dict[str, _LearnerState] = field(default_factory=dict)
-    """by the name of the thread, or by the sid if the layout has no threads"""
 
     def set_role(self, role: RoleName | None) -> None:
-        """Give the server this role from here on."""
+        """Set the role and reset the state that belongs to the previous role."""
         self.role, self.role_known, self.synchronizing, self.exit_reason = role, True, False, None
 
     def find_learner(self, line: LogLine, sid: int | None = None) -> _LearnerState:
-        """The learner that the thread of this line serves, or the line names.
+        """Return the state of the learner that the line's thread serves, or else of learner ``sid``.
 
-        If it does neither, it is of the only one that waits; of several, nobody knows which.
+        If neither is known, return the only learner that awaits synchronization, or a throwaway state if that is
+        ambiguous.
         """
         if not line.thread and sid is None:
             waiting = [learner for learner in self.learners.values() if learner.awaits_sync]
@@ -115,101 +117,109 @@ class _Incarnation:
 
 
 class ServerLogParser:
-    """Goes through a log line by line. Its methods named as words of `log_table` do what these words mean."""
+    """A line-by-line state machine that converts one server's log to events.
 
-    def __init__(self, track: Track, tally: ParseStats) -> None:
+    Some events are completed by a later line and stay pending until then. Each ``on_<kind>`` method handles one
+    `MessageKind`.
+    """
+
+    def __init__(self, track: Track, stats: ParseStats) -> None:
         self.track = track
-        self.stats = tally
+        self.stats = stats
         self.incarnation = _Incarnation()
         self.has_parsed_line = False
         self.output: list[e.Event] = []
+        # The line and release of a `Started` event. The release is logged later.
         self.pending_start: tuple[LogLine, str | None] | None = None
-        """line and release of an `event.Started` that is kept back, since the release comes later"""
+        # The line and role of a `RoleTaken` event. The leader is logged later, if at all.
         self.pending_role: tuple[LogLine, RoleName] | None = None
-        """line and role of an `event.RoleTaken` that is kept back, since the leader comes later, if at all"""
+        # The line and zxid of an `Applied` event. The digest is logged later, if at all.
         self.pending_apply: tuple[LogLine, Hex] | None = None
-        """line and zxid of an `event.Applied` that is kept back, since the digest comes later"""
 
     def parse_line(self, line: LogLine) -> list[e.Event]:
-        """The events that this line completes."""
+        """Process one line and return the events that it completes."""
         if self.track.server is None:
             self.track.server = extract_server_id(line)
         self.output = []
-        if recognised := match_message(line.outer_class, line.text):
+        if match := match_message(line.outer_class, line.text):
             self.stats.recognised += 1
-            row, fields = recognised
-            if row.kind in STARTUP_MESSAGES:
-                self.on_startup_message(line, row.kind, fields.get("release"))
+            pattern, fields = match
+            if pattern.kind in STARTUP_MESSAGES:
+                self.on_startup_message(line, pattern.kind, fields.get("release"))
             else:
-                self.dispatch(line, row.kind, fields)
+                self.dispatch(line, pattern.kind, fields)
         return self.output
 
     def report_gap(self, error: UnreadableError) -> list[e.Event]:
-        """Something could not be read, so what comes next is in the middle of a life."""
+        """Return the pending events and a `Missing` event for an unreadable part, and reset the parser's state."""
         missing = self.track.create_event(e.Missing, "", what=str(error))
         events = [*self.flush(), missing]
         self.incarnation, self.has_parsed_line = _Incarnation(), False
         return events
 
     def flush(self) -> list[e.Event]:
-        """The events that were kept back."""
+        """Return the pending events, without waiting for the lines that would complete them."""
         self.output = []
         self.emit_pending()
         return self.output
 
     def emit_pending(self) -> None:
-        """Nothing is kept back any longer."""
+        """Append all pending events to the output."""
         self.emit_pending_start()
         self.emit_pending_role()
         self.emit_pending_apply()
 
-    def dispatch(self, line: LogLine, meaning: type[e.Base] | str, fields: dict[str, Any]) -> None:
-        """Take in a line that is no introduction."""
+    def dispatch(self, line: LogLine, kind: type[e.Base] | str, fields: dict[str, Any]) -> None:
+        """Handle a message other than a startup message: emit its event directly, or call its handler."""
         if not self.has_parsed_line:
             self.has_parsed_line = True
             self.emit(e.Missing, line, what="the log begins in the middle of a life")
-        if isinstance(meaning, str):
-            MESSAGE_HANDLERS[meaning](self, line, **fields)
-        elif meaning is e.Alarm:
+        if isinstance(kind, str):
+            MESSAGE_HANDLERS[kind](self, line, **fields)
+        elif kind is e.Alarm:
             cause = _extract_exception(line) if fields["what"] == "log thread died" else None
-            self.emit(meaning, line, text=cause or line.text[:MAX_TEXT_CHARS], **fields)
+            self.emit(kind, line, text=cause or line.text[:MAX_TEXT_CHARS], **fields)
         else:
-            self.emit(meaning, line, **fields)
+            self.emit(kind, line, **fields)
 
     def emit(self, kind: type[e.Base], line: LogLine, **fields: Any) -> None:
-        """Add an event, after those that had to be before it."""
+        """Append an event to the output, after the pending events that must precede it."""
         self.emit_pending_start()
         self.emit_pending_role()
         if self.pending_apply and self.pending_apply[0].thread == line.thread:
             self.emit_pending_apply()
         self.output.append(self.track.create_event(kind, line.location, wall=line.wall, **fields))  # type: ignore[arg-type]
 
-    # Starts
+    # Startup
 
-    def on_startup_message(self, line: LogLine, word: str, release: str | None) -> None:
-        """A line that a process writes once, at its beginning. It is of a new one if this one has had it."""
-        late = self.pending_start is None and word == "release"
+    def on_startup_message(self, line: LogLine, kind: str, release: str | None) -> None:
+        """Handle a message that a process logs once at startup, and detect whether a new process has started.
+
+        A new process has started if the message is a repeat, or if no start is pending. Only the release may be
+        logged after the start has been emitted.
+        """
+        is_late_release = self.pending_start is None and kind == "release"
         if (
             not self.has_parsed_line
-            or word in self.incarnation.startup_messages
-            or not (self.pending_start or late)
+            or kind in self.incarnation.startup_messages
+            or not (self.pending_start or is_late_release)
         ):
             self.has_parsed_line = True
             self.emit_pending()
             self.incarnation = _Incarnation(role_known=True)
             self.pending_start = (line, None)
-        self.incarnation.startup_messages.add(word)
+        self.incarnation.startup_messages.add(kind)
         if self.pending_start and release:
             self.pending_start = (self.pending_start[0], release)
 
     def emit_pending_start(self) -> None:
-        """The start that was kept back is complete."""
+        """Emit the pending `Started` event, if any."""
         if self.pending_start:
             (line, release), self.pending_start = self.pending_start, None
             self.emit(e.Started, line, release=release)
 
     def refused(self, line: LogLine) -> None:
-        """The server found something on its disk that it cannot go on with."""
+        """Emit `Refused` for the first fatal startup error of this process."""
         if not self.incarnation.start_refused:
             self.incarnation.start_refused = True
             self.emit(e.Refused, line, reason=_extract_exception(line) or line.text[:MAX_TEXT_CHARS])
@@ -217,7 +227,10 @@ class ServerLogParser:
     # Roles
 
     def unreached(self, line: LogLine, address: str, to: int | None = None) -> None:
-        """A connection failed; one that names no server is to the leader, unless a name was not resolved."""
+        """Emit `Unreached` for a failed connection.
+
+        If the message names no server, the target is the elected leader.
+        """
         self.emit(
             e.Unreached,
             line,
@@ -227,11 +240,11 @@ class ServerLogParser:
         )
 
     def deaf(self, line: LogLine, address: str | None = None) -> None:
-        """A server cannot listen for elections: told as if it did not reach itself."""
+        """Report a failure to listen on the election port as `Unreached` with the server itself as target."""
         self.emit(e.Unreached, line, to=self.track.server, address=address, reason=_extract_exception(line))
 
     def looking(self, line: LogLine) -> None:
-        """A server has no role; that it left one was told before, unless those lines are missing."""
+        """Emit `Looking`, preceded by `Left` if the end of the previous role was not logged."""
         if self.incarnation.role is not None:
             self.leave(line)
         self.incarnation.role_known = True
@@ -239,12 +252,12 @@ class ServerLogParser:
         self.emit(e.Looking, line)
 
     def elected(self, _line: LogLine, leader: int) -> None:
-        """The leader that an election ends with; the log names it when the role is set."""
+        """Record the elected leader, which completes a pending `RoleTaken` event."""
         self.incarnation.elected_leader = leader
         self.emit_pending_role()
 
     def role(self, line: LogLine, role: RoleName) -> None:
-        """The role that a server has now; told up to three times."""
+        """Begin a pending `RoleTaken` event unless the role is unchanged. A role is logged up to three times."""
         if self.incarnation.role != role:
             self.emit_pending_start()
             self.emit_pending_role()
@@ -252,7 +265,7 @@ class ServerLogParser:
             self.pending_role = (line, role)
 
     def emit_pending_role(self) -> None:
-        """The role that was kept back is complete."""
+        """Emit the pending `RoleTaken` event, if any."""
         if self.pending_role:
             (line, role), self.pending_role = self.pending_role, None
             self.emit(e.RoleTaken, line, role=role, leader=self.incarnation.elected_leader)
@@ -264,9 +277,10 @@ class ServerLogParser:
         phase: e.PhaseName | None = None,
         mode: e.ModeName | None = None,
     ) -> None:
-        """Its detailed state. The mode is printed with what changes next, so it may be that of an earlier time.
+        """Handle "Peer state changed", which reports a new role, phase or synchronization mode.
 
-        It is sure when the phase was synchronization before: then it is what has just been set.
+        The logged mode may be stale. It is reported only if the previous phase was synchronization, because it has
+        then just been set.
         """
         if role == "looking":
             self.incarnation.synchronizing = False
@@ -285,11 +299,11 @@ class ServerLogParser:
             self.incarnation.synchronizing = phase == "synchronization"
 
     def cause(self, line: LogLine) -> None:
-        """The reason why a server is going to leave its role."""
+        """Record why the server is about to leave its role."""
         self.incarnation.exit_reason = line.text[:MAX_TEXT_CHARS]
 
     def leave(self, line: LogLine, role: RoleName | None = None, reason: str | None = None) -> None:
-        """A server gives up its role; the first line that says so makes the event."""
+        """Emit `Left` for the first of the lines that report the end of a role."""
         if self.incarnation.role is not None or not self.incarnation.role_known:
             reason = self.incarnation.exit_reason or _extract_exception(line) or reason
             self.emit_pending_apply()
@@ -299,27 +313,27 @@ class ServerLogParser:
         self.incarnation.set_role(None)
 
     def leave_by_exception(self, line: LogLine) -> None:
-        """An exception ended something; an election may also end like that."""
+        """Treat an unexpected exception as the end of the current role, if there is one. Elections log it too."""
         if self.incarnation.role is not None:
             self.leave(line)
 
-    # Learners of a leader
+    # The leader's view of its learners
 
     def learner(self, line: LogLine, learner: int, info: str = "") -> None:
-        """FOLLOWERINFO or OBSERVERINFO arrived."""
+        """Emit `LearnerCame` for FOLLOWERINFO or OBSERVERINFO, and associate the learner with the thread."""
         self.incarnation.learners.pop(line.thread or str(learner), None)
         self.incarnation.find_learner(line, learner).sid = learner
-        place = line.thread.removeprefix("LearnerHandler-")
+        remote = line.thread.removeprefix("LearnerHandler-")
         self.emit(
             e.LearnerCame,
             line,
             learner=learner,
             observer=":observer" in info,
-            address=parse_address(place) if place != line.thread else None,
+            address=parse_address(remote) if remote != line.thread else None,
         )
 
     def inputs(self, line: LogLine, learner: int, **zxids: Hex) -> None:
-        """The inputs of a leader's decision."""
+        """Record and emit the zxids from which the leader chooses DIFF, TRUNC or SNAP."""
         state = self.incarnation.find_learner(line, learner)
         state.sid, state.awaits_sync = learner, True
         state.peer_last = zxids["peer_last"]
@@ -328,34 +342,34 @@ class ServerLogParser:
         self.emit(e.SyncInputs, line, learner=learner, **zxids)
 
     def source(self, line: LogLine, learner: int, source: Literal["memory", "disk"]) -> None:
-        """The source of the proposals for this learner."""
+        """Record whether this learner's missing proposals come from memory or from disk."""
         self.incarnation.find_learner(line, learner).source = source
 
     def diff(self, line: LogLine, learner: int, zxid: Hex) -> None:
-        """DIFF."""
+        """Emit `SyncSent` for a DIFF."""
         state = self.incarnation.find_learner(line, learner)
         state.awaits_sync = False
         source = state.source or ("nothing" if state.is_up_to_date else None)
         self.emit(e.SyncSent, line, learner=learner, mode="diff", zxid=zxid, source=source)
 
     def trunc(self, line: LogLine, learner: int, zxid: Hex) -> None:
-        """TRUNC, or an empty DIFF that is not sent.
+        """Emit `SyncSent` for a TRUNC, unless the line really reports an empty DIFF that is never sent.
 
-        Releases 3.6 to 3.8 print this text for both (``LearnerHandler.queueCommittedProposals``). A learner whose last
-        zxid is the beginning of an epoch never gets TRUNC, and the others never this DIFF. It is not sent because such
-        a leader has no record on disk that follows the learner's last; it then finds a gap and sends SNAP.
+        Releases 3.6 to 3.8 log the same text for both (``LearnerHandler.queueCommittedProposals``). A learner whose
+        last zxid has counter 0 never receives TRUNC, and no other learner triggers this DIFF. The DIFF is not sent
+        because the leader has no record on disk after the learner's last one; it finds a gap and sends SNAP.
         """
         peer_last = self.incarnation.find_learner(line, learner).peer_last
         if peer_last is not None and peer_last & 0xFFFFFFFF:
             self.emit(e.SyncSent, line, learner=learner, mode="trunc", zxid=zxid)
 
     def crosses_epoch(self, line: LogLine, learner: int) -> None:
-        """TRUNC is not possible; SNAP will follow."""
+        """Record that a TRUNC would cross an epoch boundary, so a SNAP will follow."""
         state = self.incarnation.find_learner(line, learner)
         state.sid, state.crosses_epoch = learner, True
 
     def snap(self, line: LogLine, zxid: Hex) -> None:
-        """SNAP; the line does not name the learner."""
+        """Emit `SyncSent` for a SNAP if the learner can be identified. The message does not name it."""
         state = self.incarnation.find_learner(line)
         if state.sid is not None:
             crosses_epoch, state.crosses_epoch, state.awaits_sync = state.crosses_epoch, False, False
@@ -364,37 +378,37 @@ class ServerLogParser:
             )
 
     def learner_lost(self, line: LogLine, address: str) -> None:
-        """The last words of a thread that served a learner."""
+        """Emit `LearnerLost` when a LearnerHandler thread exits."""
         learner = self.incarnation.learners.pop(line.thread, _LearnerState())
         self.emit(e.LearnerLost, line, learner=learner.sid, address=address)
 
     def acknowledged(self, line: LogLine, zxid: Hex) -> None:
-        """An ACK. That of UPTODATE has the beginning of the epoch as its zxid, where no transaction is."""
+        """Emit `Counted` for an ACK. The ACK of UPTODATE has counter 0, is not a transaction's, and is skipped."""
         if zxid & 0xFFFFFFFF and line.thread:
             own = SYNC_THREAD_PATTERN.match(line.thread)
             sender = int(own[1]) if own else self.incarnation.learners.get(line.thread, _LearnerState()).sid
             self.emit(e.Counted, line, zxid=zxid, sender=sender)
 
-    # The rest
+    # Other messages
 
     def connected(self, line: LogLine, address: str) -> None:
-        """A learner reached its leader."""
+        """Emit `Connected` when a learner reaches its leader."""
         self.emit(e.Connected, line, address=address, leader=self.incarnation.elected_leader)
 
     def applying(self, line: LogLine, zxid: Hex) -> None:
-        """A transaction reaches the end of the pipeline."""
+        """Begin a pending `Applied` event when a transaction reaches FinalRequestProcessor."""
         self.emit_pending_apply()
         self.emit_pending_start()
         self.pending_apply = (line, zxid)
 
     def applied(self, line: LogLine, zxid: Hex, digest: int) -> None:
-        """The digest of the tree after a transaction."""
+        """Emit `Applied` with the data tree's digest, replacing the pending event for the same zxid."""
         if self.pending_apply and self.pending_apply[1] == zxid:
             self.pending_apply = None
         self.emit(e.Applied, line, zxid=zxid, digest=digest)
 
     def emit_pending_apply(self) -> None:
-        """The application that was kept back has no digest."""
+        """Emit the pending `Applied` event, if any, without a digest."""
         if self.pending_apply:
             (line, zxid), self.pending_apply = self.pending_apply, None
             self.emit(e.Applied, line, zxid=zxid)
@@ -429,7 +443,6 @@ MESSAGE_HANDLERS: dict[str, Callable[..., None]] = {
         ServerLogParser.applied,
     )
 }
-"""The method for each word of the table."""
 
 
 def _extract_exception(line: LogLine) -> str | None:
@@ -437,7 +450,9 @@ def _extract_exception(line: LogLine) -> str | None:
     if not line.continuation:
         return None
     causes = (
-        more.removeprefix(CAUSED_BY) for more in reversed(line.continuation) if more.startswith(CAUSED_BY)
+        text_line.removeprefix(CAUSED_BY)
+        for text_line in reversed(line.continuation)
+        if text_line.startswith(CAUSED_BY)
     )
     text = next(causes, line.continuation[0]).strip()
     return (
@@ -446,9 +461,12 @@ def _extract_exception(line: LogLine) -> str | None:
 
 
 def _is_commit_without_proposal(line: LogLine) -> bool:
-    """True if a learner ended because a COMMIT came for which it had no proposal (ZOOKEEPER-4394)."""
+    """Return whether the line's exception shows that a learner got a COMMIT without a proposal (ZOOKEEPER-4394)."""
     return (
         bool(line.continuation)
         and line.continuation[0].startswith("java.lang.NullPointerException")
-        and any('"pif" is null' in more or "Learner.syncWithLeader" in more for more in line.continuation[:2])
+        and any(
+            '"pif" is null' in text_line or "Learner.syncWithLeader" in text_line
+            for text_line in line.continuation[:2]
+        )
     )

@@ -1,10 +1,10 @@
-"""Meanings of the log lines of a server: one row for each kind of line, as data.
+"""The table of ZooKeeper log messages that zabcheck recognizes.
 
-Read from the sources of releases 3.5 to 3.9 and of what will be 3.10, class by class; the texts are checked against
-real logs. Where releases differ there is one row for each text, which may then share its meaning.
+The patterns were taken from the sources of releases 3.5 to 3.9 and the 3.10 development branch, and are tested
+against real logs. A message that differs between releases has one pattern per wording.
 
-A row whose `Row.meaning` is a class of `event` says all by itself: what its pattern captures are the fields. Where it
-is a word, the meaning depends on what was before, and `server_log` knows what to do.
+If a pattern's ``kind`` is an event class, the captured groups are that event's fields. If it is a `MessageKind`,
+the interpretation depends on earlier lines, and `parser` has a handler for it.
 """
 
 from __future__ import annotations
@@ -20,112 +20,113 @@ if TYPE_CHECKING:
 
     Convert = Callable[[str], Any]
 
+# Server text stored in an event is truncated to this length.
 MAX_TEXT_CHARS = 400
-"""Characters of a server's text that are kept in an event."""
 
+# A message prefix of at least this many characters is distinctive enough to search for anywhere in a line.
 MIN_DISTINCTIVE_PREFIX = 8
-"""Characters at which the beginning of a text is long enough to be looked for anywhere in a line."""
 
 
 class MessagePattern(NamedTuple):
-    """A kind of line."""
+    """One recognized log message and the way to extract its fields."""
 
+    # The top-level Java classes that log the message.
     classes: tuple[str, ...]
-    """that print it, without nested classes"""
+    # The literal start of the message.
     prefix: str
-    """beginning of the text"""
     kind: type[e.Base] | str
+    # Matched directly after the prefix.
     pattern: re.Pattern[str]
-    """of what follows the start"""
+    # The conversion function for each named group.
     converters: Mapping[str, Convert]
-    """for each group of the pattern, what makes a field of it"""
+    # Fields that have the same value for every such message.
     constants: Mapping[str, Any]
-    """fields that are the same for all lines of this kind"""
 
     def extract_fields(self, text: str) -> dict[str, Any] | None:
-        """The fields that this text has, or nothing if it is of another kind, or if a number is too large to be one."""
-        found = self.pattern.match(text, len(self.prefix))
-        if found is None:
+        """Return the fields of a message that starts with the prefix, or ``None`` if the rest does not match.
+
+        A number that is out of range counts as a mismatch.
+        """
+        match = self.pattern.match(text, len(self.prefix))
+        if match is None:
             return None
         try:
             return {
                 **self.constants,
                 **{
-                    name: convert(found[name])
+                    name: convert(match[name])
                     for name, convert in self.converters.items()
-                    if found[name] is not None
+                    if match[name] is not None
                 },
             }
         except ValueError:
             return None
 
 
-def parse_long(written: str) -> int:
-    """A signed 64-bit number."""
-    value = int(written)
+def parse_long(text: str) -> int:
+    """Parse a decimal Java ``long``. Raises `ValueError` if it is out of range."""
+    value = int(text)
     if not -(1 << 63) <= value < 1 << 63:
-        raise ValueError(written)
+        raise ValueError(text)
     return value
 
 
-def parse_hex(written: str) -> Hex:
-    """A zxid, a round or an epoch in hexadecimal; at most 16 digits are captured."""
-    return Hex(int(written, 16))
+def parse_hex(text: str) -> Hex:
+    """Parse a hexadecimal zxid, round or epoch. The patterns capture at most 16 digits."""
+    return Hex(int(text, 16))
 
 
-def parse_long_as_hex(written: str) -> Hex:
-    """A zxid or an epoch that is printed as Java prints a ``long``."""
-    return Hex(parse_long(written) % (1 << 64))
+def parse_long_as_hex(text: str) -> Hex:
+    """Parse a zxid or epoch that is logged as a decimal Java ``long``, as an unsigned value."""
+    return Hex(parse_long(text) % (1 << 64))
 
 
-def parse_zxid_epoch(written: str) -> Hex:
-    """The epoch of a zxid."""
-    return Hex(int(written, 16) >> 32)
+def parse_zxid_epoch(text: str) -> Hex:
+    """Parse a hexadecimal zxid and return its epoch."""
+    return Hex(int(text, 16) >> 32)
 
 
-def parse_sids(written: str) -> tuple[int, ...]:
-    """A set of servers, such as ``1, 3``; while a change is pending, the union of two: ``[1, 3],[1, 4]``."""
-    return tuple(sorted({parse_long(sid) for sid in re.findall(r"\d+", written)}))
+def parse_sids(text: str) -> tuple[int, ...]:
+    """Parse a set of server ids such as ``1, 3``, or the union of ``[1, 3],[1, 4]`` during a reconfiguration."""
+    return tuple(sorted({parse_long(sid) for sid in re.findall(r"\d+", text)}))
 
 
-def parse_address(written: str) -> str:
-    """A socket address without the host name that Java puts before it."""
-    host, _, rest = written.rpartition("/")
+def parse_address(text: str) -> str:
+    """Convert Java's ``name/ip:port`` to ``ip:port``, or to ``name:port`` if the name is unresolved."""
+    host, _, rest = text.rpartition("/")
     return host + rest.removeprefix("<unresolved>") if rest.startswith("<") else rest
 
 
-def strip_directory(written: str) -> str:
-    """The name of a file without its folders."""
-    return written.rpartition("/")[2]
+def strip_directory(text: str) -> str:
+    return text.rpartition("/")[2]
 
 
-def truncate_text(written: str) -> str:
-    """A text of the server, not all of it if it is long."""
-    return written[:MAX_TEXT_CHARS]
+def truncate_text(text: str) -> str:
+    return text[:MAX_TEXT_CHARS]
 
 
 def capture_hex(group: str) -> str:
-    """Pattern of a hexadecimal number with ``0x``."""
+    """Return a regular expression that captures a ``0x`` hexadecimal number as ``group``."""
     return rf"0x(?P<{group}>[0-9a-f]{{1,16}})(?![0-9a-f])"
 
 
 def capture_decimal(group: str) -> str:
-    """Pattern of a decimal number."""
+    """Return a regular expression that captures a decimal number as ``group``."""
     return rf"(?P<{group}>-?\d{{1,20}})(?!\d)"
 
 
 def define_message(
     classes: str,
-    start: str,
-    meaning: type[e.Base] | str,
+    prefix: str,
+    kind: type[e.Base] | str,
     pattern: str = "",
     constants: Mapping[str, Any] | None = None,
     /,
-    **fields: Convert,
+    **converters: Convert,
 ) -> MessagePattern:
-    """A row of the table; ``classes`` are separated by spaces."""
+    """Create a `MessagePattern`. ``classes`` is space-separated, and each keyword is a group's converter."""
     return MessagePattern(
-        tuple(classes.split()), start, meaning, re.compile(pattern), fields, constants or {}
+        tuple(classes.split()), prefix, kind, re.compile(pattern), converters, constants or {}
     )
 
 
@@ -149,8 +150,8 @@ STARTUP_PATTERNS = (
         r"(?P<release>[\d.]{1,40}(?:-(?:SNAPSHOT|alpha|beta))?)", release=str,
     ),
     *(
-        define_message("QuorumPeerMain ZooKeeperServerMain", f"{what}, exiting abnormally", "refused")
-        for what in ("Invalid arguments", "Invalid config", "Unable to access datadir", "Unable to start AdminServer",
+        define_message("QuorumPeerMain ZooKeeperServerMain", f"{error}, exiting abnormally", "refused")
+        for error in ("Invalid arguments", "Invalid config", "Unable to access datadir", "Unable to start AdminServer",
                      "Unexpected exception")
     ),
     define_message("QuorumPeer", "Unable to load database on disk", "refused"),
@@ -174,7 +175,7 @@ ELECTION_PATTERNS = (
         version=parse_hex),
     define_message("FastLeaderElection", "restarting leader election", e.ElectionRestarted),
     define_message("QuorumPeer", "Restarting Leader Election", e.ElectionRestarted),
-    # until 3.5; "peerEPoch" with or without a comma after it
+    # Up to 3.5. The comma after "peerEPoch" is optional.
     define_message("FastLeaderElection", "Notification: ", e.Notified,
         rf"(?:[0-9a-fx]{{1,18}} \(message format version\), )?{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), "
         rf"{capture_hex('round')} \(n\.round\), (?P<state>{STATES}) \(n\.state\), {capture_decimal('sender')} \(n\.sid\), "
@@ -186,7 +187,7 @@ ELECTION_PATTERNS = (
         rf"{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), {capture_hex('round')} \(n\.round\), {capture_decimal('to')} \(recipient\), "
         rf"-?\d+ \(myid\), {capture_hex('epoch')} \(n\.peerEpoch\)",
         leader=parse_long, zxid=parse_hex, round=parse_hex, to=parse_long, epoch=parse_hex),
-    # later releases of 3.8, and 3.9
+    # Later 3.8 releases and 3.9.
     define_message("FastLeaderElection", "Sending Notification: ", e.NotificationSent,
         rf"{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), {capture_hex('epoch')} \(n\.peerEpoch\), {capture_hex('round')} "
         rf"\(n\.round\), {capture_decimal('to')} \(recipient\)",
@@ -240,7 +241,7 @@ LEADER_PATTERNS = (
         zxid=parse_hex, learner=parse_long),
     define_message("LearnerHandler", "Sending TRUNC zxid=", "trunc", rf"{capture_hex('zxid')} {{1,2}}for peer sid: {capture_decimal('learner')}$",
         zxid=parse_hex, learner=parse_long),
-    # at DEBUG
+    # Logged at DEBUG.
     define_message("LearnerHandler", "Sending TRUNC to follower zxidToSend=", e.SyncSent,
         rf"{capture_hex('zxid')} for peer sid: ?{capture_decimal('learner')}$", {"mode": "trunc"}, zxid=parse_hex, learner=parse_long),
     define_message("LearnerHandler", "Cannot send TRUNC to peer sid: ", "crosses_epoch", capture_decimal("learner"), learner=parse_long),
@@ -253,7 +254,7 @@ LEADER_PATTERNS = (
     define_message("Leader", "NEWLEADER ACK from sid: ", e.Alarm, ".* is from a different epoch ",
         {"what": "foreign acknowledgement"}),
     define_message("Leader", "Going to commit null", e.Alarm, "", {"what": "null proposal"}),
-    # at DEBUG and TRACE
+    # Logged at DEBUG or TRACE.
     define_message("Leader", "Proposing:: ", e.Proposed, REQUEST, zxid=parse_hex),
     define_message("Leader", "Ack zxid: ", "acknowledged", capture_hex("zxid") + "$", zxid=parse_hex),
 )  # fmt: skip
@@ -270,14 +271,14 @@ LEARNER_PATTERNS = (
     define_message("Learner", "Truncating log to get in sync with the leader ", e.SyncReceived, capture_hex("zxid"), {"mode": "trunc"},
         zxid=parse_hex),
     define_message("Learner", "Learner received NEWLEADER message", e.NewleaderReceived),
-    # from 3.8.5 and 3.9.2
+    # Since 3.8.5 and 3.9.2.
     define_message("Learner", "Set the current epoch to ", e.EpochSet, capture_decimal("epoch") + "$", epoch=parse_long_as_hex),
     define_message("Learner", "Sent NEWLEADER ack to leader with zxid ", e.NewleaderAcked, r"(?P<epoch>[0-9a-f]{1,16})$",
         epoch=parse_zxid_epoch),
     define_message("Learner", "Learner received UPTODATE message", e.UptodateReceived),
-    # The learner expects 1 after 0, which it takes for the last one when it joins.
+    # After joining, a learner's last queued zxid is 0, so it warns about its first proposal.
     define_message("Learner Follower", "Got zxid ", e.FirstProposal, rf"{capture_hex('zxid')} expected 0x1$", zxid=parse_hex),
-    # from 3.9.4
+    # Since 3.9.4.
     define_message("Learner", "DIFF sync got first proposal ", e.FirstProposal, capture_hex("zxid") + "$", zxid=parse_hex),
     define_message("Learner", "Committing ", e.Alarm, r"\S+ but got no proposal", {"what": "null proposal"}),
     define_message("FollowerZooKeeperServer", "Committing ", e.Alarm, r"\S+ without seeing txn", {"what": "null proposal"}),
@@ -305,7 +306,7 @@ STORAGE_PATTERNS = (
     define_message("DataTree", "First digest mismatch on txn: ", e.Alarm, "", {"what": "digest mismatch"}),
     define_message("RateLogger", "Message:Digests are not matching. Value is Zxid.", e.Alarm, "",
         {"what": "digest mismatch"}),
-    # at DEBUG
+    # Logged at DEBUG.
     define_message("CommitProcessor", "Committing request:: ", e.Committed, REQUEST, zxid=parse_hex),
     define_message("FinalRequestProcessor", "Processing request:: ", "applying", REQUEST, zxid=parse_hex),
     define_message("DataTree", "Digests are matching for Zxid: ", "applied",
@@ -321,6 +322,7 @@ MESSAGE_PATTERNS = (
     + STORAGE_PATTERNS
 )
 
+# The key "" is for layouts without a class field.
 PATTERNS_BY_CLASS = {
     "": MESSAGE_PATTERNS,
     **{
@@ -328,46 +330,45 @@ PATTERNS_BY_CLASS = {
         for outer in {c for r in MESSAGE_PATTERNS for c in r.classes}
     },
 }
-"""The rows that a line of a class may be of; where a layout names no class, all of them."""
 
+# A fast filter: most log lines start with none of these.
 PREFIXES_BY_CLASS = {outer: tuple(r.prefix for r in rows) for outer, rows in PATTERNS_BY_CLASS.items()}
-"""Beginnings of the known lines of each class; most lines of a log have none of them."""
 
+# Lines of other classes can be skipped.
 LOGGER_CLASSES = frozenset(outer.encode() for outer in PATTERNS_BY_CLASS if outer)
-"""The classes whose lines are worth reading, for `log_lines`."""
 
+# Finds a known message anywhere in a line of unknown layout.
 KNOWN_MESSAGE_PATTERN = re.compile(
     b"|".join(
         re.escape(r.prefix.encode()) for r in MESSAGE_PATTERNS if len(r.prefix) >= MIN_DISTINCTIVE_PREFIX
     )
 )
-"""Beginnings of texts that are long enough to be looked for anywhere in a line."""
 
+# Messages in which a server states its own id.
 OWN_ID_PATTERN = re.compile(
     r"(?:Starting quorum peer, myid=|New election\. My id = {1,2}|About to leave FLE instance: .{1,60}, my id=|My id )"
     r"(\d{1,18})(?!\d)"
 )
-"""Texts in which a server names itself."""
 
+# The names of ZooKeeper's server threads.
 KNOWN_THREAD_PATTERN = re.compile(
     rb"main\b|QuorumPeer|Worker(?:Receiver|Sender)\b|LearnerHandler-|Listener(?:Thread|Handler)|SyncThread:|ProcessThread\("
     rb"|CommitProc|LeaderConnector|Snapshot Thread|SessionTracker|NIO|PurgeTask"
 )
-"""Names of threads of a server."""
 
 
 def logs_sync_details(release: str) -> bool:
-    """False for 3.4, which prints neither NEWLEADER and UPTODATE nor the inputs of a synchronization.
+    """Return whether this release logs NEWLEADER, UPTODATE and the synchronization inputs.
 
-    So there it says nothing that such a line is absent.
+    Release 3.4 does not, so the absence of those lines proves nothing there.
     """
     return not release.startswith("3.4.")
 
 
-def match_message(outer: str, text: str) -> tuple[MessagePattern, dict[str, Any]] | None:
-    """The row for a text that this class printed, and the fields in the text."""
-    if text.startswith(PREFIXES_BY_CLASS.get(outer, ())):
-        for kind in PATTERNS_BY_CLASS[outer]:
-            if text.startswith(kind.prefix) and (fields := kind.extract_fields(text)) is not None:
-                return kind, fields
+def match_message(outer_class: str, text: str) -> tuple[MessagePattern, dict[str, Any]] | None:
+    """Return the pattern that matches a message logged by this top-level class, and the extracted fields."""
+    if text.startswith(PREFIXES_BY_CLASS.get(outer_class, ())):
+        for pattern in PATTERNS_BY_CLASS[outer_class]:
+            if text.startswith(pattern.prefix) and (fields := pattern.extract_fields(text)) is not None:
+                return pattern, fields
     return None

@@ -1,8 +1,7 @@
-"""The files of one log in the order in which they were written.
+"""Orders the rotated files of one log chronologically.
 
-A server that has run for long leaves ``zookeeper.log`` and older parts of it. Numbered parts count backwards
-(``zookeeper.log.1`` is the youngest of them), dated ones forwards, and any may be compressed. Read in a wrong order a
-log shows lives that end before they began.
+Numbered files count backwards (``zookeeper.log.1`` is the newest rotated file), dated files count forwards, and any
+of them may be compressed. In the wrong order, a process would appear to stop before it started.
 """
 
 from __future__ import annotations
@@ -19,11 +18,12 @@ INDEX_SUFFIX_PATTERN = re.compile(r"\.(\d{1,9})(?:\.log)?$")
 
 
 def sort_rotated_files(names: Iterable[str]) -> list[str]:
-    """These names of files, those written first at the beginning and the current one at the end."""
+    """Return the file names oldest first, ending with the current file."""
     return sorted(names, key=_compute_sort_key)
 
 
 def _compute_sort_key(path: str) -> tuple[int, tuple[int, ...], str]:
+    """Return a key that sorts dated files first, then numbered files by descending index, then the current file."""
     name = COMPRESSED_SUFFIX_PATTERN.sub("", path.replace("\\", "/").rpartition("/")[2])
     if dated := DATE_PATTERN.search(name):
         within_day = re.findall(r"\d{1,18}", name[dated.end() :])

@@ -1,4 +1,4 @@
-"""Logs that are being written: lines as they come, across rotation, and standard input as such a file."""
+"""Reads logs while they are being written, like ``tail -F``. Standard input is spooled to a file for this."""
 
 from __future__ import annotations
 
@@ -21,53 +21,52 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.lines import LogLine
 
 SPOOL_FILE_PREFIX = "zabcheck-standard-input-"
+# Limits the lines read from one file per poll, so that a busy log does not starve the others.
 LINES_PER_POLL = 10_000
-"""Lines of one file that are read before others have their turn."""
 
 
 class StdinSpool:
-    """A copy of standard input on the disk, which grows: what a server wrote before is read more than once."""
+    """Copies a stream to a temporary file in a background thread, so that it can be read more than once."""
 
     def __init__(self, stream: BinaryIO) -> None:
         self._stream = stream
-        self._file = tempfile.NamedTemporaryFile(prefix=SPOOL_FILE_PREFIX)  # noqa: SIM115 - lives as long
+        self._file = tempfile.NamedTemporaryFile(prefix=SPOOL_FILE_PREFIX)  # noqa: SIM115 - open for the spool's lifetime
         self._last_write_time = time.monotonic()
         self._thread = Thread(target=self._copy_stream, daemon=True)
         self._thread.start()
 
     def _copy_stream(self) -> None:
         read = getattr(self._stream, "read1", self._stream.read)
-        with suppress(ValueError, OSError):  # it was closed
-            while piece := read(CHUNK_SIZE):
-                self._file.write(piece)
+        with suppress(ValueError, OSError):  # The stream or the file was closed.
+            while chunk := read(CHUNK_SIZE):
+                self._file.write(chunk)
                 self._file.flush()
                 self._last_write_time = time.monotonic()
 
     @property
     def name(self) -> str:
-        """The path of the copy."""
+        """The path of the temporary file."""
         return self._file.name
 
     @property
     def has_ended(self) -> bool:
-        """True if nothing more comes."""
+        """Whether the whole stream has been copied."""
         return not self._thread.is_alive()
 
-    def wait_until_idle(self, quiet: float, longest: float) -> None:
-        """Return when the stream has ended or was quiet for so many seconds, after the ``longest`` time anyway."""
-        begun = time.monotonic()
-        while not self.has_ended and time.monotonic() - max(self._last_write_time, begun) < quiet:
-            self._thread.join(quiet / 4)
-            if time.monotonic() - begun >= longest:
+    def wait_until_idle(self, idle_seconds: float, timeout: float) -> None:
+        """Block until the stream ends, is silent for ``idle_seconds``, or ``timeout`` seconds have passed."""
+        start_time = time.monotonic()
+        while not self.has_ended and time.monotonic() - max(self._last_write_time, start_time) < idle_seconds:
+            self._thread.join(idle_seconds / 4)
+            if time.monotonic() - start_time >= timeout:
                 return
 
 
 class LogTailer:
-    """The lines of a server in a file that is written. When the file is replaced or emptied, its successor follows."""
+    """Follows a growing log file, and reopens it when it is rotated or truncated."""
 
     def __init__(self, log: ServerLog) -> None:
         self._log = log
-        self._shown = "standard input" if SPOOL_FILE_PREFIX in log.name else log.name
         self._stream = log.open()
         self._file_id = get_file_id(log.name)
         self._layouts = LayoutCache()
@@ -75,10 +74,10 @@ class LogTailer:
         self._line_number = 0
         self._remaining_lines: float = 0
 
-    def read_new_lines(self, at_once: float = LINES_PER_POLL) -> Iterator[LogLine]:
-        """The lines that came since the last time, so many at most."""
+    def read_new_lines(self, max_lines: float = LINES_PER_POLL) -> Iterator[LogLine]:
+        """Yield the log lines written since the last call, reading at most ``max_lines`` from each file."""
         while True:
-            self._remaining_lines = at_once
+            self._remaining_lines = max_lines
             yield from read_log_lines(
                 self,
                 self._log.name,
@@ -96,15 +95,15 @@ class LogTailer:
 
     @property
     def is_caught_up(self) -> bool:
-        """True if the last lines were all that there are."""
+        """Whether the last read reached the end of the file rather than the line limit."""
         return self._remaining_lines > 0
 
     def is_reading(self, name: str) -> bool:
-        """True if this file is the one that is read."""
+        """Return whether ``name`` refers to the open file, possibly after a rename."""
         return get_file_id(name) == self._file_id
 
     def readline(self, limit: int) -> bytes:
-        """The next line, if it is whole."""
+        """Return the next complete line. Return empty bytes, and buffer any partial line, if there is none yet."""
         if self._remaining_lines <= 0:
             return b""
         line = self._partial_line + self._stream.readline(limit - len(self._partial_line))
@@ -117,10 +116,10 @@ class LogTailer:
         return line
 
     def _was_rotated(self) -> bool:
-        """True if its name stands for another file now, or for one that was emptied."""
+        """Return whether the path now refers to a different file, or the file was truncated."""
         now = get_file_id(self._log.name)
         if now is None:
-            return False  # between two names
+            return False  # Renamed, but the new file does not exist yet.
         try:
             return now != self._file_id or os.path.getsize(self._log.name) < self._stream.tell()  # noqa: PTH202 - a name
         except (OSError, UnreadableError):
@@ -128,9 +127,9 @@ class LogTailer:
 
 
 def get_file_id(name: str) -> tuple[int, int] | None:
-    """The device and number of a file, which it keeps when it is renamed."""
+    """Return a file's (device, inode), which survives renaming, or ``None`` if the file is inaccessible."""
     try:
-        found = os.stat(name)  # noqa: PTH116 - a name
+        status = os.stat(name)  # noqa: PTH116 - a name
     except OSError:
         return None
-    return found.st_dev, found.st_ino
+    return status.st_dev, status.st_ino

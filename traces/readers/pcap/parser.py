@@ -1,7 +1,7 @@
-"""A packet capture as events: the messages between servers.
+"""Decodes the quorum and election messages in a packet capture to events.
 
-Each direction of a connection is a track. Whether a connection is one of the quorum or of an election is recognised by
-how it begins, or by its port; what is neither is named, since it may be either one, encrypted.
+Each direction of a connection is a track. A connection's protocol is detected from its first bytes or its port. A
+connection with an unknown protocol is reported, since it may be encrypted ZooKeeper traffic.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.pcap.segments import Endpoint
 
 PeerProtocol: TypeAlias = Literal["quorum", "election"]
+# The zxid field of these packets is a placeholder.
 PACKETS_WITHOUT_ZXID = frozenset({"REQUEST", "REVALIDATE", "SYNC", "UPTODATE"})
-"""Types of packets whose zxid is a filler."""
+# Bytes buffered from the accepting side while a connection's protocol is unknown.
 MAX_UNIDENTIFIED_BYTES = 1 << 16
-"""Bytes that wait for a connection to be recognised."""
 
 
 def read_capture(
@@ -51,30 +51,30 @@ def read_capture(
     ports: Mapping[int, PeerProtocol] | None = None,
     prefix: str = "wire",
 ) -> Iterator[Base]:
-    """The events of the capture in ``stream``, in the order in which its frames complete them.
+    """Yield the events of a capture, in the order of the frames that complete them.
 
-    ``addresses`` are those of the servers as far as known, ``ports`` the ones they listen on. Events of several
-    captures need different prefixes.
+    ``addresses`` maps known endpoints or hosts to server ids, and ``ports`` maps listening ports to protocols.
+    Track names start with ``prefix``, which must differ between the captures of one recording.
     """
     return _CaptureParser(name, SidResolver(addresses or {}), ports or {}, prefix).read(stream)
 
 
 @dataclass(eq=False)
 class _FlowState:
-    """One direction, as far as it is understood."""
+    """The decoding state of one direction of a connection."""
 
     flow: TcpFlow
     track: Track
     decoder: QuorumDecoder | ElectionDecoder | None = None
+    # Bytes received before the protocol was detected.
     buffered: bytearray = field(default_factory=bytearray)
-    """bytes from before the connection was recognised"""
+    # The sending server.
     sid: int | None = None
-    """of the server that writes here"""
 
 
 @dataclass(eq=False)
 class _ConnectionState:
-    """A connection on which something was said."""
+    """The decoding state of both directions of a connection."""
 
     name: str
     client: _FlowState
@@ -84,7 +84,7 @@ class _ConnectionState:
 
 
 class _CaptureParser:
-    """One capture being read."""
+    """The state of decoding one capture."""
 
     def __init__(
         self, name: str, addresses: SidResolver, ports: Mapping[int, PeerProtocol], prefix: str
@@ -94,88 +94,99 @@ class _CaptureParser:
         self.ports = ports
         self.prefix = prefix
         self.connection_count = 0
+        # (version, committed) pairs that have been emitted.
         self.seen_configs: set[tuple[int, bool]] = set()
         self.capture_track = Track(prefix)
         self.location = name
         self.time: float | None = None
 
     def read(self, stream: BinaryIO) -> Iterator[Base]:
-        """See `zabcheck.traces.readers.pcap.parser.read`."""
-        streams = TcpReassembler()
-        for found in read_tcp_segments(stream, self.name):
-            self.location = f"{self.name}, frame {found.frame_number}"
-            if isinstance(found, CaptureGap):
-                yield self.capture_track.create_event(e.Missing, self.location, what=found.reason)
+        """Reassemble the capture's TCP streams and yield their events."""
+        reassembler = TcpReassembler()
+        for segment in read_tcp_segments(stream, self.name):
+            self.location = f"{self.name}, frame {segment.frame_number}"
+            if isinstance(segment, CaptureGap):
+                yield self.capture_track.create_event(e.Missing, self.location, what=segment.reason)
                 continue
-            self.time = found.time
-            for piece in streams.feed(found):
-                yield from self._on_stream_item(piece)
-        for lost in streams.finish():
+            self.time = segment.time
+            for item in reassembler.feed(segment):
+                yield from self._on_stream_item(item)
+        for lost in reassembler.finish():
             yield from self._on_lost(lost)
 
-    def _on_stream_item(self, piece: StreamData | StreamLost | StreamEnd) -> Iterator[Base]:
-        if isinstance(piece, StreamEnd):
-            talk = piece.flow.connection.parser_state
-            if isinstance(talk, _ConnectionState):
-                side = talk.client if talk.client.flow is piece.flow else talk.server
-                yield self._create_event(side, e.Closed, connection=talk.name)
-        elif isinstance(piece, StreamData):
-            yield from self._on_data(piece.flow, piece.data)
+    def _on_stream_item(self, item: StreamData | StreamLost | StreamEnd) -> Iterator[Base]:
+        """Yield the events for one output of the reassembler: data, a gap, or the end of a flow."""
+        if isinstance(item, StreamEnd):
+            state = item.flow.connection.parser_state
+            if isinstance(state, _ConnectionState):
+                side = state.client if state.client.flow is item.flow else state.server
+                yield self._create_event(side, e.Closed, connection=state.name)
+        elif isinstance(item, StreamData):
+            yield from self._on_data(item.flow, item.data)
         else:
-            yield from self._on_lost(piece)
+            yield from self._on_lost(item)
 
     def _on_lost(self, lost: StreamLost) -> Iterator[Base]:
-        talk, side = self._get_states(lost.flow)
+        """Stop decoding a flow that has a gap. Emit `Missing`, or `Unrecognised` if no ZooKeeper port is involved."""
+        state, side = self._get_states(lost.flow)
         side.decoder = None
-        talk.abandoned |= talk.protocol is None
-        ends = lost.flow.source, lost.flow.target
-        what = f"connection {_format_endpoint(ends[0])} - {_format_endpoint(ends[1])}: {lost.reason}"
-        foreign = self.ports and talk.protocol is None and not any(port in self.ports for _, port in ends)
-        yield self._create_event(side, e.Unrecognised if foreign else e.Missing, what=what)
+        state.abandoned |= state.protocol is None
+        endpoints = lost.flow.source, lost.flow.target
+        message = (
+            f"connection {_format_endpoint(endpoints[0])} - {_format_endpoint(endpoints[1])}: {lost.reason}"
+        )
+        foreign = (
+            self.ports and state.protocol is None and not any(port in self.ports for _, port in endpoints)
+        )
+        yield self._create_event(side, e.Unrecognised if foreign else e.Missing, what=message)
 
     def _on_data(self, flow: TcpFlow, data: bytes) -> Iterator[Base]:
-        talk, side = self._get_states(flow)
-        if talk.abandoned:
+        """Decode the next bytes of a flow, buffering them until the connection's protocol is known."""
+        state, side = self._get_states(flow)
+        if state.abandoned:
             return
-        if talk.protocol is not None:
-            yield from self._decode(talk, side, data)
+        if state.protocol is not None:
+            yield from self._decode(state, side, data)
             return
         side.buffered += data
-        why = self._detect_protocol(talk)
-        if why:
-            talk.abandoned = True
-            ends = (
-                f"{_format_endpoint(talk.client.flow.source)} - {_format_endpoint(talk.server.flow.source)}"
+        reason = self._detect_protocol(state)
+        if reason:
+            state.abandoned = True
+            endpoints = (
+                f"{_format_endpoint(state.client.flow.source)} - {_format_endpoint(state.server.flow.source)}"
             )
-            yield self._create_event(side, e.Unrecognised, what=f"connection {ends}: {why}")
-        elif talk.protocol is not None:
-            for each in (talk.client, talk.server):
-                early, each.buffered = bytes(each.buffered), bytearray()
-                if early:
-                    yield from self._decode(talk, each, early)
+            yield self._create_event(side, e.Unrecognised, what=f"connection {endpoints}: {reason}")
+        elif state.protocol is not None:
+            for direction in (state.client, state.server):
+                buffered, direction.buffered = bytes(direction.buffered), bytearray()
+                if buffered:
+                    yield from self._decode(state, direction, buffered)
 
-    def _detect_protocol(self, talk: _ConnectionState) -> str | None:
-        """Find out what is spoken; returns why that cannot be read."""
-        start = talk.client.buffered[:8]
-        port = self.ports.get(talk.server.flow.source[1])
+    def _detect_protocol(self, state: _ConnectionState) -> str | None:
+        """Set the connection's protocol and decoders if enough bytes have arrived.
+
+        Returns the reason if the connection cannot be decoded, otherwise ``None``.
+        """
+        start = state.client.buffered[:8]
+        port = self.ports.get(state.server.flow.source[1])
         if start[:2] == b"\x16\x03":
             return "encrypted by TLS"
         if len(start) < 8:
             return (
                 "the side that did not connect speaks first"
-                if len(talk.server.buffered) > MAX_UNIDENTIFIED_BYTES
+                if len(state.server.buffered) > MAX_UNIDENTIFIED_BYTES
                 else None
             )
         (number,) = struct.unpack(">q", start)
         if number == SASL_MAGIC:
             return "the servers authenticate each other by SASL, which is not read"
         if number in PROTOCOL_VERSIONS or (number >= 0 and port == "election"):
-            talk.protocol = "election"
-            talk.client.decoder = ElectionDecoder(from_initiator=True)
-            talk.server.decoder = ElectionDecoder(from_initiator=False)
-        elif number >> 32 in (11, 16) or port == "quorum":
-            talk.protocol = "quorum"
-            talk.client.decoder, talk.server.decoder = (
+            state.protocol = "election"
+            state.client.decoder = ElectionDecoder(from_initiator=True)
+            state.server.decoder = ElectionDecoder(from_initiator=False)
+        elif number >> 32 in (11, 16) or port == "quorum":  # FOLLOWERINFO or OBSERVERINFO
+            state.protocol = "quorum"
+            state.client.decoder, state.server.decoder = (
                 QuorumDecoder(keep_payloads=False),
                 QuorumDecoder(keep_payloads=False),
             )
@@ -184,68 +195,71 @@ class _CaptureParser:
         return None
 
     def _get_states(self, flow: TcpFlow) -> tuple[_ConnectionState, _FlowState]:
-        """The conversation on a connection, which begins with its first bytes."""
+        """Return the decoding states of the flow's connection and of the flow, creating them on first use."""
         connection: TcpConnection = flow.connection
-        talk = connection.parser_state
-        if not isinstance(talk, _ConnectionState):
+        state = connection.parser_state
+        if not isinstance(state, _ConnectionState):
             self.connection_count += 1
             name = f"{self.prefix}/{self.connection_count}"
-            talk = _ConnectionState(
+            state = _ConnectionState(
                 name,
                 self._create_flow_state(name, connection.client),
                 self._create_flow_state(name, connection.server),
             )
-            connection.parser_state = talk
-        return talk, talk.client if talk.client.flow is flow else talk.server
+            connection.parser_state = state
+        return state, state.client if state.client.flow is flow else state.server
 
     def _create_flow_state(self, name: str, flow: TcpFlow) -> _FlowState:
         track = Track(f"{name}/{_format_endpoint(flow.source)}-{_format_endpoint(flow.target)}")
         return _FlowState(flow, track, sid=self.resolver.resolve(flow.source))
 
-    def _decode(self, talk: _ConnectionState, side: _FlowState, data: bytes) -> Iterator[Base]:
-        other = talk.server if side is talk.client else talk.client
+    def _decode(self, state: _ConnectionState, side: _FlowState, data: bytes) -> Iterator[Base]:
+        """Feed bytes to a flow's decoder and yield an event per message. A decoding error ends the flow."""
+        other = state.server if side is state.client else state.client
         decoder = side.decoder
         if decoder is None:
             return
         damage = None
         try:
-            found = decoder.feed(data)
+            messages = decoder.feed(data)
         except DecodeError as error:
             damage = error
-            found = decoder.take_decoded()
-        for each in found:
-            if isinstance(each, IgnoredMessage):
-                yield self._create_event(side, e.Unrecognised, what=each.reason)
-            elif isinstance(each, InitialMessage):
-                yield self._on_handshake(side, each)
-            elif isinstance(each, VoteMessage):
-                yield self._on_vote(side, other, each)
-                yield from self._emit_new_configs(parse_config_text(each.config.encode(), committed=True))
+            messages = decoder.take_decoded()
+        for message in messages:
+            if isinstance(message, IgnoredMessage):
+                yield self._create_event(side, e.Unrecognised, what=message.reason)
+            elif isinstance(message, InitialMessage):
+                yield self._on_handshake(side, message)
+            elif isinstance(message, VoteMessage):
+                yield self._on_vote(side, other, message)
+                yield from self._emit_new_configs(parse_config_text(message.config.encode(), committed=True))
             else:
-                yield self._on_quorum_packet(talk, side, other, each)
+                yield self._on_quorum_packet(state, side, other, message)
                 yield from self._emit_new_configs(
-                    parse_config_text(each.data)
-                    if each.type == "NEWLEADER"
-                    else parse_reconfig_transaction(each.transaction)
+                    parse_config_text(message.data)
+                    if message.type == "NEWLEADER"
+                    else parse_reconfig_transaction(message.transaction)
                 )
         if damage:
             side.decoder = None
-            ends = f"{_format_endpoint(side.flow.source)} - {_format_endpoint(side.flow.target)}"
-            yield self._create_event(side, e.Unrecognised, what=f"connection {ends}: {damage}")
+            endpoints = f"{_format_endpoint(side.flow.source)} - {_format_endpoint(side.flow.target)}"
+            yield self._create_event(side, e.Unrecognised, what=f"connection {endpoints}: {damage}")
 
-    def _emit_new_configs(self, found: Iterable[dict[str, Any]]) -> Iterator[Base]:
-        """An event for each configuration that is new, or newly known to be committed."""
-        for fields in found:
+    def _emit_new_configs(self, configs: Iterable[dict[str, Any]]) -> Iterator[Base]:
+        """Yield a `Configured` event for each configuration that is new or newly known to be committed."""
+        for fields in configs:
             if (key := (fields["version"], fields["committed"])) not in self.seen_configs:
                 self.seen_configs.add(key)
                 yield self.capture_track.create_event(e.Configured, self.location, wall=self.time, **fields)
 
     def _on_handshake(self, side: _FlowState, hello: InitialMessage) -> Base:
+        """Return a `Handshake` event, and record the sender's id for its flow and host."""
         side.sid = hello.sid
         self.resolver.add_sender(side.flow.source[0], hello.sid)
         return self._create_event(side, e.Handshake, sender=hello.sid, address=hello.address or None)
 
     def _on_vote(self, side: _FlowState, other: _FlowState, vote: VoteMessage) -> Base:
+        """Return a `Ballot` event, and record the addresses in the notification's configuration."""
         if vote.config:
             self.resolver.add_configuration(vote.config)
         self._resolve_sids(side, other)
@@ -261,8 +275,9 @@ class _CaptureParser:
         )
 
     def _on_quorum_packet(
-        self, talk: _ConnectionState, side: _FlowState, other: _FlowState, packet: QuorumPacket
+        self, state: _ConnectionState, side: _FlowState, other: _FlowState, packet: QuorumPacket
     ) -> Base:
+        """Return a `Sent` event, and record any server id or configuration in the packet."""
         if packet.sid is not None:
             side.sid = packet.sid
         if packet.type == "NEWLEADER" and packet.data:
@@ -271,7 +286,7 @@ class _CaptureParser:
         return self._create_event(
             side,
             e.Sent,
-            connection=talk.name,
+            connection=state.name,
             type=packet.type,
             to=other.sid,
             zxid=None if packet.type in PACKETS_WITHOUT_ZXID else Hex(packet.zxid),
@@ -280,7 +295,7 @@ class _CaptureParser:
         )
 
     def _resolve_sids(self, *sides: _FlowState) -> None:
-        """Look for the sids again: more is known as the capture goes on."""
+        """Retry resolving unknown server ids, since later traffic may have revealed their addresses."""
         for side in sides:
             if side.sid is None:
                 side.sid = self.resolver.resolve(side.flow.source)
@@ -290,6 +305,6 @@ class _CaptureParser:
 
 
 def _format_endpoint(endpoint: Endpoint) -> str:
-    """An address and a port, in one word."""
+    """Return ``host:port``, with an IPv6 host in brackets."""
     host, port = endpoint
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

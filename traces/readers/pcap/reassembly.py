@@ -1,8 +1,12 @@
-"""TCP streams from captured segments: what one side of a connection wrote, in the order it wrote it.
+"""TCP stream reassembly: rebuilds the bytes that each side of a connection sent from captured segments.
 
-Segments come twice, late and in any order, and sequence numbers wrap around. What was never captured is recognised by
-the acknowledgement of the other side, or by how much waits behind it; then the direction is given up, because a stream
-without frames cannot be understood again in its middle.
+Segments may be retransmitted, overlap or arrive out of order, and sequence numbers wrap around (RFC 1982 serial
+number arithmetic). Out-of-order data is buffered until the bytes before it arrive.
+
+The output of a flow is always a contiguous prefix of the sent stream, with each byte delivered once. This assumes
+that retransmissions carry the same bytes and that segments are within 2**31 of the expected sequence number. A gap
+in the capture is detected when the peer acknowledges bytes that never appear, or when the buffer overflows. The
+flow is then abandoned, because ZooKeeper's protocols have no markers at which a decoder could resynchronize.
 """
 
 from __future__ import annotations
@@ -18,44 +22,41 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.readers.pcap.segments import Endpoint, TcpSegment
 
+# Out-of-order bytes per flow. A receive window is rarely larger.
 MAX_BUFFERED_BYTES = 1 << 23
-"""Bytes that wait for others before them, in one direction; a receive window is seldom larger."""
 MAX_BUFFERED_SEGMENTS = 1 << 13
+# Segments to wait for data that the peer has already acknowledged, before treating it as not captured. A
+# multi-queue capture may write frames out of order.
 MAX_REORDER_SEGMENTS = 64
-"""Segments of a connection that may come before a missing one which the other side has acknowledged.
-
-A capture on several queues may write frames in another order than they came.
-"""
+# The least recently active connections are evicted.
 MAX_CONNECTIONS = 1 << 14
-"""Connections that are remembered; the ones that were quiet for longest are forgotten."""
 HALF_SEQUENCE_SPACE = 1 << 31
 SEQUENCE_SPACE = 1 << 32
 
 
 @dataclass(eq=False)
 class TcpFlow:
-    """One direction of a connection."""
+    """The reassembly state of one direction of a connection."""
 
     connection: TcpConnection
     source: Endpoint
     target: Endpoint
     syn_sequence: int | None = None
-    """the sequence number of its SYN"""
+    # Whether the initial sequence number is known.
     is_synchronized: bool = False
-    """true if it is known where it begins"""
+    # The next byte to deliver. Unwrapped, so it may exceed 32 bits.
     next_sequence: int = 0
-    """the sequence number of the next byte, not wrapped around"""
+    # Payloads by unwrapped sequence number.
     out_of_order: dict[int, bytes] = field(default_factory=dict)
     buffered_bytes: int = 0
     fin_sequence: int | None = None
-    """the sequence number of the FIN"""
+    # The connection's segment count when the peer first acknowledged bytes that were not captured.
     gap_noticed_at: int | None = None
-    """the count of segments when the other side had acknowledged what was not captured"""
+    # The flow has ended or was abandoned.
     is_finished: bool = False
-    """nothing more comes from it: it ended, or was given up"""
 
     def unwrap_sequence(self, sequence: int) -> int:
-        """The full number that is nearest to the next byte."""
+        """Return the unwrapped value of a 32-bit sequence number that is nearest to `next_sequence`."""
         return (
             self.next_sequence
             + (sequence - self.next_sequence + HALF_SEQUENCE_SPACE) % SEQUENCE_SPACE
@@ -65,37 +66,35 @@ class TcpFlow:
 
 @dataclass(eq=False)
 class TcpConnection:
-    """Two directions. ``client`` is the side that connected, if that is known."""
+    """The two flows of a TCP connection, the client's first."""
 
     number: int
     flows: tuple[TcpFlow, ...] = ()
     syn_seen: bool = False
-    """true if the beginning was seen"""
     segment_count: int = 0
     has_data: bool = False
-    """true if any data came"""
+    # Reserved for the consumer of the reassembled streams.
     parser_state: object = None
-    """the reader's own record of the connection"""
 
     @property
     def client(self) -> TcpFlow:
-        """The stream of the side that connected."""
+        """The flow from the side that opened the connection, if that is known."""
         return self.flows[0]
 
     @property
     def server(self) -> TcpFlow:
-        """The stream of the other side."""
+        """The flow from the side that accepted the connection."""
         return self.flows[1]
 
     @property
     def is_finished(self) -> bool:
-        """True if both directions are."""
+        """Whether both flows have ended or were abandoned."""
         return self.client.is_finished and self.server.is_finished
 
 
 @dataclass(frozen=True, slots=True)
 class StreamData:
-    """The next bytes of a direction."""
+    """The next in-order bytes of a flow."""
 
     flow: TcpFlow
     data: bytes
@@ -103,7 +102,7 @@ class StreamData:
 
 @dataclass(frozen=True, slots=True)
 class StreamLost:
-    """From here on a direction cannot be read."""
+    """A gap in the capture, after which a flow yields no more data."""
 
     flow: TcpFlow
     reason: str
@@ -111,20 +110,20 @@ class StreamLost:
 
 @dataclass(frozen=True, slots=True)
 class StreamEnd:
-    """A direction is over."""
+    """The end of a flow, by FIN or RST, with no data missing."""
 
     flow: TcpFlow
 
 
 class TcpReassembler:
-    """All connections of a capture."""
+    """Reassembles all TCP connections of a capture."""
 
     def __init__(self) -> None:
         self._connections: OrderedDict[frozenset[Endpoint], TcpConnection] = OrderedDict()
         self._count = 0
 
     def feed(self, segment: TcpSegment) -> Iterator[StreamData | StreamLost | StreamEnd]:
-        """The data that a segment completes."""
+        """Process one segment and yield the data, gaps and flow ends that result from it."""
         connection, flow = self._find_or_open_connection(segment)
         if connection is None or flow is None:
             return
@@ -134,8 +133,8 @@ class TcpReassembler:
             self._on_syn(flow, other, segment)
         if segment.length and not connection.syn_seen and not connection.has_data:
             connection.has_data = True
-            for each in connection.flows:
-                each.is_finished = True
+            for direction in connection.flows:
+                direction.is_finished = True
             yield StreamLost(flow, "the connection began before the capture")
             return
         if (
@@ -144,24 +143,24 @@ class TcpReassembler:
             and not other.is_synchronized
             and not other.is_finished
         ):
-            # The answer to the SYN was not captured, but its acknowledgement tells where that side begins.
+            # The SYN-ACK was not captured, but the ACK for it gives that side's initial sequence number.
             other.is_synchronized, other.next_sequence = True, segment.acknowledged
         if flow.is_synchronized and not flow.is_finished:
             yield from self._on_payload(flow, segment)
         elif segment.length and not flow.is_finished and connection.syn_seen:
             yield self._abandon_flow(flow)
         if segment.flags & RST:
-            for each in connection.flows:
-                if not each.is_finished:
-                    missing = each.gap_noticed_at is not None or each.out_of_order
-                    yield self._abandon_flow(each) if missing else StreamEnd(each)
-                    each.is_finished = True
-                    each.out_of_order.clear()
+            for direction in connection.flows:
+                if not direction.is_finished:
+                    missing = direction.gap_noticed_at is not None or direction.out_of_order
+                    yield self._abandon_flow(direction) if missing else StreamEnd(direction)
+                    direction.is_finished = True
+                    direction.out_of_order.clear()
         elif segment.flags & ACK and other.is_synchronized and not other.is_finished:
             yield from self._on_ack(connection, other, segment)
 
     def finish(self) -> Iterator[StreamLost]:
-        """The gaps that are left when no more segments come."""
+        """Yield a `StreamLost` for each flow that still has a gap at the end of the capture."""
         for connection in self._connections.values():
             for flow in connection.flows:
                 if not flow.is_finished and (flow.gap_noticed_at is not None or flow.out_of_order):
@@ -170,24 +169,27 @@ class TcpReassembler:
     def _find_or_open_connection(
         self, segment: TcpSegment
     ) -> tuple[TcpConnection, TcpFlow] | tuple[None, None]:
-        """The connection and direction of a segment; a SYN may begin another on the same ports."""
+        """Return the segment's connection and flow. A new SYN on the same ports starts a new connection.
+
+        Returns ``(None, None)`` for an empty segment of an unknown connection.
+        """
         key = frozenset((segment.source, segment.target))
         connection = self._connections.get(key)
-        opens = bool(segment.flags & SYN)
+        is_syn = bool(segment.flags & SYN)
         if connection is not None:
             flow = next(f for f in connection.flows if f.source == segment.source)
-            answers = bool(segment.flags & ACK) and flow.syn_sequence is None and connection.syn_seen
-            if not opens or answers or flow.syn_sequence == segment.sequence:
+            is_syn_reply = bool(segment.flags & ACK) and flow.syn_sequence is None and connection.syn_seen
+            if not is_syn or is_syn_reply or flow.syn_sequence == segment.sequence:
                 self._connections.move_to_end(key)
                 return connection, flow
-        elif not opens and not segment.length:
+        elif not is_syn and not segment.length:
             return None, None
         self._count += 1
         connection = TcpConnection(self._count)
-        ends = segment.source, segment.target
-        if opens and segment.flags & ACK:
-            ends = ends[1], ends[0]
-        connection.flows = TcpFlow(connection, *ends), TcpFlow(connection, ends[1], ends[0])
+        endpoints = segment.source, segment.target
+        if is_syn and segment.flags & ACK:
+            endpoints = endpoints[1], endpoints[0]
+        connection.flows = TcpFlow(connection, *endpoints), TcpFlow(connection, endpoints[1], endpoints[0])
         self._connections[key] = connection
         self._connections.move_to_end(key)
         while len(self._connections) > MAX_CONNECTIONS:
@@ -196,7 +198,7 @@ class TcpReassembler:
 
     @staticmethod
     def _on_syn(flow: TcpFlow, other: TcpFlow, segment: TcpSegment) -> None:
-        """Number the bytes of a direction; the SYN of the accepting side tells the numbers of both."""
+        """Set the flow's initial sequence number. A SYN-ACK also gives that of the opposite flow."""
         flow.syn_sequence = segment.sequence
         if not flow.is_synchronized:
             flow.is_synchronized, flow.next_sequence = True, (segment.sequence + 1) % SEQUENCE_SPACE
@@ -207,7 +209,7 @@ class TcpReassembler:
     def _on_payload(
         self, flow: TcpFlow, segment: TcpSegment
     ) -> Iterator[StreamData | StreamLost | StreamEnd]:
-        """Take the bytes of a segment, and hand on what is next."""
+        """Buffer the payload and yield the bytes now in order. End the flow at its FIN, or abandon it on overflow."""
         start = flow.unwrap_sequence((segment.sequence + bool(segment.flags & SYN)) % SEQUENCE_SPACE)
         if segment.flags & FIN and flow.fin_sequence is None:
             flow.fin_sequence = start + segment.length
@@ -227,6 +229,7 @@ class TcpReassembler:
 
     @staticmethod
     def _buffer_payload(flow: TcpFlow, start: int, data: bytes) -> None:
+        """Buffer the undelivered part of a payload. Of two payloads with the same start, keep the longer."""
         if start < flow.next_sequence:
             start, data = flow.next_sequence, data[flow.next_sequence - start :]
         old = flow.out_of_order.get(start, b"")
@@ -236,7 +239,7 @@ class TcpReassembler:
 
     @staticmethod
     def _drain_in_order(flow: TcpFlow) -> Iterator[StreamData]:
-        """The bytes that nothing is missing before."""
+        """Remove and yield the buffered bytes that are contiguous with those already delivered."""
         while flow.out_of_order:
             start = flow.next_sequence if flow.next_sequence in flow.out_of_order else min(flow.out_of_order)
             if start > flow.next_sequence:
@@ -249,9 +252,9 @@ class TcpReassembler:
         flow.gap_noticed_at = None
 
     def _on_ack(self, connection: TcpConnection, flow: TcpFlow, segment: TcpSegment) -> Iterator[StreamLost]:
-        """Notice what the other side got and the capture did not."""
-        reached = flow.unwrap_sequence(segment.acknowledged)
-        if reached > flow.next_sequence:
+        """Abandon ``flow`` if the peer's ACK covers bytes that stay missing for `MAX_REORDER_SEGMENTS` segments."""
+        acknowledged = flow.unwrap_sequence(segment.acknowledged)
+        if acknowledged > flow.next_sequence:
             if flow.gap_noticed_at is None:
                 flow.gap_noticed_at = connection.segment_count
             elif connection.segment_count - flow.gap_noticed_at > MAX_REORDER_SEGMENTS:

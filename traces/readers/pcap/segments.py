@@ -1,7 +1,7 @@
-"""Packet captures: the TCP segments in a pcap or pcapng file.
+"""Extracts the TCP segments from a pcap or pcapng file.
 
-Only frames with TCP in them are handed on. What is damaged is told as `Gap`, so that a reader of streams knows that
-bytes may be missing; a file that is no capture at all, or whose blocks do not add up, cannot be read.
+Other frames are skipped. Damaged frames and a truncated file are reported as `CaptureGap`, so that consumers know
+that bytes may be missing. A file that is not a capture, or has invalid block lengths, raises `UnreadableError`.
 """
 
 from __future__ import annotations
@@ -19,23 +19,23 @@ from zabcheck.formats.errors import UnreadableError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+# Far above libpcap's maximum frame size of 256 KiB.
 MAX_BLOCK_BYTES = 1 << 24
-"""No frame and no block is longer; libpcap stops at 256 KiB."""
+# (IP address, port)
 Endpoint: TypeAlias = tuple[str, int]
-"""An IP address as text, and a port."""
 
 FIN, SYN, RST, ACK = 1, 2, 4, 16
 
+# The exceptions that dpkt raises for a malformed frame.
 FRAME_DECODE_ERRORS = (dpkt.Error, struct.error, ValueError, IndexError, KeyError, TypeError, AttributeError)
-"""Errors that decoding a frame raises when the bytes are no such frame."""
 
 
 @dataclass(frozen=True, slots=True)
 class TcpSegment:
-    """A TCP segment, as it was captured."""
+    """A captured TCP segment."""
 
+    # Counted from 1, as in Wireshark.
     frame_number: int
-    """of the frame in the capture, from 1, as other tools count"""
     time: float
     source: Endpoint
     target: Endpoint
@@ -43,21 +43,21 @@ class TcpSegment:
     acknowledged: int
     flags: int
     data: bytes
+    # Payload bytes sent. ``data`` is shorter if the capture's snapshot length truncated the frame.
     length: int
-    """bytes that were sent; ``data`` is shorter if the capture was told to keep only the beginning of frames"""
 
 
 @dataclass(frozen=True, slots=True)
 class CaptureGap:
-    """Something that the capture does not contain, though it should."""
+    """A report that frames are missing from the capture or cannot be decoded."""
 
+    # The last frame read before the report.
     frame_number: int
-    """of the last frame before it"""
     reason: str
 
 
 def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | CaptureGap]:
-    """The TCP segments of the capture in ``stream``, in the order of the file ``name``."""
+    """Yield the TCP segments of the capture file ``name`` in file order, followed by any gaps."""
     source = _CaptureStream(stream, name)
     magic = source.peek(4)
     frames = _read_pcapng_frames(source) if magic == b"\n\r\r\n" else _read_pcap_frames(source)
@@ -67,12 +67,12 @@ def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | Capt
             if (decode := LINK_DECODERS.get(link)) is None:
                 raise source.make_error(f"frames of link type {link} cannot be read")
             try:
-                found = _extract_tcp_segment(number, time, decode(frame))
+                segment = _extract_tcp_segment(number, time, decode(frame))
             except FRAME_DECODE_ERRORS:
                 damaged += 1
                 continue
-            if found is not None:
-                yield found
+            if segment is not None:
+                yield segment
     except EOFError:
         yield CaptureGap(number, f"the file ends inside the frame after number {number}")
     if damaged:
@@ -80,7 +80,7 @@ def read_tcp_segments(stream: BinaryIO, name: str) -> Iterator[TcpSegment | Capt
 
 
 class _CaptureStream:
-    """A stream that never reads more than a frame at a time, and tells an end at a boundary from one in a frame."""
+    """A file reader with bounded reads that distinguishes a clean end of file from a truncated record."""
 
     def __init__(self, stream: BinaryIO, name: str) -> None:
         self.stream = stream
@@ -89,47 +89,47 @@ class _CaptureStream:
         self._lookahead = b""
 
     def peek(self, size: int) -> bytes:
-        """The next bytes, which stay to be read."""
-        found = self._read_up_to(size)
-        self.offset -= len(found)
-        self._lookahead = found + self._lookahead
-        return found
+        """Return up to ``size`` bytes without consuming them."""
+        data = self._read_up_to(size)
+        self.offset -= len(data)
+        self._lookahead = data + self._lookahead
+        return data
 
     def read(self, size: int) -> bytes:
-        """The next bytes; raises `EOFError` at an end in the middle."""
+        """Return ``size`` bytes, or empty bytes at the end of the file. Raises `EOFError` on a partial read."""
         if not 0 <= size <= MAX_BLOCK_BYTES:
             raise self.make_error(f"a length of {size} is not possible")
-        found = self._read_up_to(size)
-        if found and len(found) < size:
+        data = self._read_up_to(size)
+        if data and len(data) < size:
             raise EOFError
-        return found
+        return data
 
     def read_exactly(self, size: int) -> bytes:
-        """The bytes that must follow."""
-        found = self.read(size)
-        if len(found) < size:
+        """Return ``size`` bytes. Raises `EOFError` if fewer remain."""
+        data = self.read(size)
+        if len(data) < size:
             raise EOFError
-        return found
+        return data
 
-    def make_error(self, why: str) -> UnreadableError:
-        """The error for what was just read."""
-        return UnreadableError(self.name, self.offset, why)
+    def make_error(self, reason: str) -> UnreadableError:
+        """Return an `UnreadableError` for the current file offset."""
+        return UnreadableError(self.name, self.offset, reason)
 
     def _read_up_to(self, size: int) -> bytes:
-        found, self._lookahead = self._lookahead[:size], self._lookahead[size:]
+        data, self._lookahead = self._lookahead[:size], self._lookahead[size:]
         try:
-            while len(found) < size and (more := self.stream.read(size - len(found))):
-                found += more
-        except EOFError:  # the file was compressed, and is cut off
+            while len(data) < size and (more := self.stream.read(size - len(data))):
+                data += more
+        except EOFError:  # A truncated compressed file.
             pass
         except (OSError, ValueError, zlib.error) as error:
             raise self.make_error(f"{error}") from error
-        self.offset += len(found)
-        return found
+        self.offset += len(data)
+        return data
 
 
 def _read_pcap_frames(source: _CaptureStream) -> Iterator[tuple[float, int, bytes]]:
-    """Time, link type and bytes of each frame of a pcap file."""
+    """Yield (time, link type, bytes) for each frame of a pcap file."""
     try:
         reader = dpkt.pcap.Reader(source)
         link = reader.datalink() & 0xFFFF
@@ -147,7 +147,7 @@ def _read_pcap_frames(source: _CaptureStream) -> Iterator[tuple[float, int, byte
 
 @dataclass
 class _CaptureInterface:
-    """One of the places where a capture was taken, as the capture describes it."""
+    """A pcapng interface description: the link type and how to convert timestamps to seconds."""
 
     link_type: int
     ticks_per_second: int = 10**6
@@ -155,9 +155,10 @@ class _CaptureInterface:
 
 
 def _read_pcapng_frames(source: _CaptureStream) -> Iterator[tuple[float, int, bytes]]:
-    """The same of a pcapng file: sections, each with interfaces of its own and in its own byte order.
+    """Yield (time, link type, bytes) for each frame of a pcapng file.
 
-    Written out because `dpkt.pcapng.Reader` takes all frames for those of the first interface.
+    Each section has its own byte order and interfaces. `dpkt.pcapng.Reader` is not used because it attributes every
+    frame to the first interface.
     """
     order = "<"
     interfaces: list[_CaptureInterface] = []
@@ -174,48 +175,49 @@ def _read_pcapng_frames(source: _CaptureStream) -> Iterator[tuple[float, int, by
         kind, length = struct.unpack(order + "II", head)
         body = source.read_exactly(_check_block_length(source, length, 12) - 8)[:-4]
         try:
-            if kind == 1:
+            if kind == 1:  # Interface Description Block
                 interfaces.append(_parse_interface(order, body))
-            elif kind in (2, 6):
+            elif kind in (2, 6):  # Packet Block (obsolete), Enhanced Packet Block
                 number, high, low, size = struct.unpack_from(
                     order + ("HxxIII" if kind == 2 else "IIII"), body
                 )
-                place = interfaces[number]
-                time = place.offset + (high << 32 | low) / place.ticks_per_second
-                yield time, place.link_type, body[20 : 20 + size]
-            elif kind == 3:
+                interface = interfaces[number]
+                time = interface.offset + (high << 32 | low) / interface.ticks_per_second
+                yield time, interface.link_type, body[20 : 20 + size]
+            elif kind == 3:  # Simple Packet Block, which has no timestamp
                 yield 0.0, interfaces[0].link_type, body[4 : 4 + struct.unpack_from(order + "I", body)[0]]
         except (struct.error, IndexError) as error:
             raise source.make_error(f"a block of type {kind} is damaged: {error}") from error
 
 
-def _check_block_length(source: _CaptureStream, length: int, least: int) -> int:
-    """The length of a block if it is possible."""
-    if not least <= length <= MAX_BLOCK_BYTES or length % 4:
+def _check_block_length(source: _CaptureStream, length: int, minimum: int) -> int:
+    """Return a pcapng block length, or raise `UnreadableError` if it is out of range or misaligned."""
+    if not minimum <= length <= MAX_BLOCK_BYTES or length % 4:
         raise source.make_error(f"a block cannot be {length} bytes long")
     return length
 
 
 def _parse_interface(order: str, body: bytes) -> _CaptureInterface:
-    """An interface, with the options that say what a time stamp means."""
-    found = _CaptureInterface(struct.unpack_from(order + "H", body)[0])
-    at = 8
-    while at + 4 <= len(body):
-        code, size = struct.unpack_from(order + "HH", body, at)
-        value = body[at + 4 : at + 4 + size]
+    """Parse a pcapng Interface Description Block, including its timestamp options."""
+    interface = _CaptureInterface(struct.unpack_from(order + "H", body)[0])
+    offset = 8
+    while offset + 4 <= len(body):
+        code, size = struct.unpack_from(order + "HH", body, offset)
+        value = body[offset + 4 : offset + 4 + size]
         if code == 9 and value:  # if_tsresol
-            found.ticks_per_second = (2 if value[0] & 0x80 else 10) ** min(value[0] & 0x7F, 63)
+            interface.ticks_per_second = (2 if value[0] & 0x80 else 10) ** min(value[0] & 0x7F, 63)
         elif code == 14 and len(value) == 8:  # if_tsoffset
-            (found.time_offset,) = struct.unpack(order + "q", value)
-        at += 4 + (size + 3) // 4 * 4
-    return found
+            (interface.time_offset,) = struct.unpack(order + "q", value)
+        offset += 4 + (size + 3) // 4 * 4
+    return interface
 
 
 def _decode_raw_ip(frame: bytes) -> Any:
-    """A frame that is an IP packet, of either version."""
+    """Decode a frame without a link-layer header as an IPv4 or IPv6 packet."""
     return dpkt.ip6.IP6(frame) if frame[:1] and frame[0] >> 4 == 6 else dpkt.ip.IP(frame)
 
 
+# By pcap LINKTYPE value.
 LINK_DECODERS: dict[int, Callable[[bytes], Any]] = {
     0: dpkt.loopback.Loopback,
     108: dpkt.loopback.Loopback,
@@ -228,11 +230,10 @@ LINK_DECODERS: dict[int, Callable[[bytes], Any]] = {
     113: dpkt.sll.SLL,
     276: dpkt.sll2.SLL2,
 }
-"""The decoder of each link type's frames."""
 
 
 def _extract_tcp_segment(number: int, time: float, frame: Any) -> TcpSegment | None:
-    """The TCP segment in a frame, if there is one."""
+    """Return the TCP segment in a decoded frame, or ``None`` if the frame is not TCP."""
     packet = frame
     while not isinstance(packet, dpkt.ip.IP | dpkt.ip6.IP6):
         if not isinstance(packet, dpkt.Packet):
@@ -260,15 +261,15 @@ def _extract_tcp_segment(number: int, time: float, frame: Any) -> TcpSegment | N
 
 
 def _format_ip_address(raw: bytes) -> str:
-    """An address as text; one of IPv4 inside IPv6 is shown as IPv4."""
-    found = ip_address(raw)
-    if isinstance(found, IPv6Address) and found.ipv4_mapped:
-        found = found.ipv4_mapped
-    return str(found)
+    """Format a packed IP address. An IPv4-mapped IPv6 address is formatted as IPv4."""
+    address = ip_address(raw)
+    if isinstance(address, IPv6Address) and address.ipv4_mapped:
+        address = address.ipv4_mapped
+    return str(address)
 
 
 def normalize_host(host: str) -> str:
-    """The text that `Endpoint` has for an address; a name stays as it is."""
+    """Return an IP address in the canonical form used by `Endpoint`. A host name is returned unchanged."""
     try:
         return _format_ip_address(ip_address(host.strip("[]")).packed)
     except ValueError:
