@@ -41,7 +41,7 @@ ModeName = Literal["diff", "trunc", "snap"]
 class Base(
     msgspec.Struct,
     tag_field="kind",
-    tag=lambda name: "".join("_" * (i > 0) + c.lower() if c.isupper() else c for i, c in enumerate(name)),
+    tag="base",
     omit_defaults=True,
     forbid_unknown_fields=True,
     kw_only=True,
@@ -64,7 +64,7 @@ class Base(
     """The source location: a file and a line, frame or byte offset."""
 
 
-class Recording(Base):
+class Recording(Base, tag="recording"):
     """The header of a stored recording, which describes the recorded ensemble."""
 
     schema: int = SCHEMA
@@ -83,19 +83,19 @@ class Recording(Base):
     """The number of logs of each server that has several. They overlap, so each is validated separately."""
 
 
-class Unrecognised(Base):
+class Unrecognised(Base, tag="unrecognised"):
     """Input that no reader could interpret."""
 
     what: str
 
 
-class Missing(Base):
+class Missing(Base, tag="missing"):
     """A gap in the source, such as a log that starts mid-run or a file that was deleted by rotation."""
 
     what: str
 
 
-class Damaged(Missing):
+class Damaged(Missing, tag="damaged"):
     """A damaged file that prevents some or all releases from starting.
 
     ``last`` is the last zxid before the damage.
@@ -107,40 +107,40 @@ class Damaged(Missing):
 # Server lifecycle, from text logs
 
 
-class Started(Base):
+class Started(Base, tag="started"):
     """A server process started. Any previous process has stopped or crashed."""
 
     release: str | None = None
 
 
-class Refused(Base):
+class Refused(Base, tag="refused"):
     """A server refused to start because of its stored data or its configuration."""
 
     reason: str
 
 
-class Loaded(Base):
+class Loaded(Base, tag="loaded"):
     """The database was loaded from disk, at startup or after TRUNC. ``zxid`` is its last zxid."""
 
     zxid: Hex
     digest: int | None = None
 
 
-class Looking(Base):
+class Looking(Base, tag="looking"):
     """A server entered the LOOKING state, at startup or after leaving its role."""
 
 
-class ElectionBegan(Base):
+class ElectionBegan(Base, tag="election_began"):
     """An election round began (``lookForLeader``). ``zxid`` is the zxid in the server's vote for itself."""
 
     zxid: Hex
 
 
-class Steered(Base):
+class Steered(Base, tag="steered"):
     """A debugger set the next election round (``replay --on apache``), so its votes do not follow from earlier ones."""
 
 
-class Notified(Base):
+class Notified(Base, tag="notified"):
     """A server received an election notification. Notifications from itself are the record of its own votes."""
 
     sender: int
@@ -157,7 +157,7 @@ class Notified(Base):
     """The version of the sender's configuration, if it has one."""
 
 
-class NotificationSent(Base):
+class NotificationSent(Base, tag="notification_sent"):
     """A server sent an election notification or queued it for sending."""
 
     to: int
@@ -168,20 +168,20 @@ class NotificationSent(Base):
     state: RoleName | None = None
 
 
-class VoteTimeout(Base):
+class VoteTimeout(Base, tag="vote_timeout"):
     """No notification arrived within the timeout, so the server resent its vote."""
 
     milliseconds: int
 
 
-class RoleTaken(Base):
+class RoleTaken(Base, tag="role_taken"):
     """An election ended and the server took this role."""
 
     role: RoleName
     leader: int | None = None
 
 
-class PhaseEntered(Base):
+class PhaseEntered(Base, tag="phase_entered"):
     """A server entered a phase of the protocol (``QuorumPeer.ZabState``)."""
 
     phase: PhaseName
@@ -189,14 +189,14 @@ class PhaseEntered(Base):
     mode: ModeName | None = None
 
 
-class Connected(Base):
+class Connected(Base, tag="connected"):
     """A learner connected to its leader."""
 
     address: str | None = None
     leader: int | None = None
 
 
-class LearnerCame(Base):
+class LearnerCame(Base, tag="learner_came"):
     """A leader received FOLLOWERINFO or OBSERVERINFO."""
 
     learner: int
@@ -204,7 +204,7 @@ class LearnerCame(Base):
     address: str | None = None
 
 
-class SyncInputs(Base):
+class SyncInputs(Base, tag="sync_inputs"):
     """The zxids from which a leader chooses DIFF, TRUNC or SNAP for a learner."""
 
     learner: int
@@ -214,7 +214,7 @@ class SyncInputs(Base):
     peer_last: Hex
 
 
-class SyncSent(Base):
+class SyncSent(Base, tag="sync_sent"):
     """A leader began to synchronize a learner by DIFF, TRUNC or SNAP."""
 
     learner: int
@@ -227,32 +227,32 @@ class SyncSent(Base):
     """Whether SNAP was chosen because a TRUNC would have crossed an epoch boundary."""
 
 
-class SyncReceived(Base):
+class SyncReceived(Base, tag="sync_received"):
     """A learner received DIFF, TRUNC or SNAP."""
 
     mode: ModeName
     zxid: Hex
 
 
-class NewleaderReceived(Base):
+class NewleaderReceived(Base, tag="newleader_received"):
     """A learner received NEWLEADER."""
 
     epoch: Hex | None = None
 
 
-class EpochSet(Base):
+class EpochSet(Base, tag="epoch_set"):
     """A server wrote its ``currentEpoch`` file."""
 
     epoch: Hex
 
 
-class NewleaderAcked(Base):
+class NewleaderAcked(Base, tag="newleader_acked"):
     """A learner acknowledged NEWLEADER."""
 
     epoch: Hex | None = None
 
 
-class Activated(Base):
+class Activated(Base, tag="activated"):
     """A quorum acknowledged NEWLEADER, which establishes the leader's epoch."""
 
     epoch: Hex
@@ -260,17 +260,17 @@ class Activated(Base):
     """The servers that acknowledged, including the leader."""
 
 
-class UptodateReceived(Base):
+class UptodateReceived(Base, tag="uptodate_received"):
     """A learner received UPTODATE and now serves clients."""
 
 
-class FirstProposal(Base):
+class FirstProposal(Base, tag="first_proposal"):
     """A learner received its first proposal after joining a leader."""
 
     zxid: Hex
 
 
-class Unreached(Base):
+class Unreached(Base, tag="unreached"):
     """A server failed to connect to an election peer or to its leader.
 
     If ``to`` is the server itself, it failed to listen on its election port.
@@ -281,41 +281,41 @@ class Unreached(Base):
     reason: str | None = None
 
 
-class Left(Base):
+class Left(Base, tag="left"):
     """A server stopped leading, following or observing."""
 
     role: RoleName | None = None
     reason: str | None = None
 
 
-class LearnerLost(Base):
+class LearnerLost(Base, tag="learner_lost"):
     """A leader's connection to a learner closed."""
 
     learner: int | None = None
     address: str | None = None
 
 
-class SnapshotTaken(Base):
+class SnapshotTaken(Base, tag="snapshot_taken"):
     """A server began to write a snapshot at this zxid."""
 
     zxid: Hex
     file: str | None = None
 
 
-class LogFileOpened(Base):
+class LogFileOpened(Base, tag="log_file_opened"):
     """A server created a transaction log file whose first record has this zxid."""
 
     zxid: Hex
 
 
-class LoggedAgain(Base):
+class LoggedAgain(Base, tag="logged_again"):
     """A server logged a transaction whose zxid is not greater than the last logged zxid."""
 
     zxid: Hex
     last: Hex
 
 
-class Alarm(Base):
+class Alarm(Base, tag="alarm"):
     """A server reported a serious error."""
 
     what: Literal[
@@ -332,7 +332,7 @@ class Alarm(Base):
     text: str | None = None
 
 
-class Configured(Base):
+class Configured(Base, tag="configured"):
     """A versioned configuration, read from a file, a transaction or a packet, or reported by a server."""
 
     version: Hex
@@ -345,14 +345,14 @@ class Configured(Base):
     """True if some server activated the configuration; false if it may only have been proposed."""
 
 
-class ElectionRestarted(Base):
+class ElectionRestarted(Base, tag="election_restarted"):
     """A server changed its membership and reset its election round (``restartLeaderElection``)."""
 
 
 # Individual transactions, from DEBUG or TRACE logs or from a server that records its own events
 
 
-class Proposed(Base):
+class Proposed(Base, tag="proposed"):
     """A leader proposed a transaction."""
 
     zxid: Hex
@@ -360,27 +360,27 @@ class Proposed(Base):
     """The record's checksum; see `Record`."""
 
 
-class Logged(Base):
+class Logged(Base, tag="logged"):
     """A server persisted a transaction to its log."""
 
     zxid: Hex
     body: Hex | None = None
 
 
-class Counted(Base):
+class Counted(Base, tag="counted"):
     """A leader received an acknowledgement. For the leader's own acknowledgement, ``sender`` is its own sid."""
 
     zxid: Hex
     sender: int | None = None
 
 
-class Committed(Base):
+class Committed(Base, tag="committed"):
     """A leader committed a transaction, or a learner was informed of the commit."""
 
     zxid: Hex
 
 
-class Applied(Base):
+class Applied(Base, tag="applied"):
     """A server applied a transaction to its data tree."""
 
     zxid: Hex
@@ -391,14 +391,14 @@ class Applied(Base):
 # Contents of a data directory
 
 
-class Image(Base):
+class Image(Base, tag="image"):
     """The start of a disk image: the final disk or a named copy. The rest of the track lists its contents."""
 
     name: str = ""
     """The name of the copy; empty for the final disk."""
 
 
-class Snapshot(Base):
+class Snapshot(Base, tag="snapshot"):
     """A snapshot file. Snapshots are fuzzy: writing began at ``zxid``, and later transactions may be included."""
 
     zxid: Hex
@@ -408,14 +408,14 @@ class Snapshot(Base):
     digest_zxid: Hex | None = None
 
 
-class LogFile(Base):
+class LogFile(Base, tag="log_file"):
     """A transaction log file. Its records follow on the track."""
 
     zxid: Hex
     """The zxid in the file name."""
 
 
-class Record(Base):
+class Record(Base, tag="record"):
     """A record in a transaction log."""
 
     zxid: Hex
@@ -435,11 +435,11 @@ class Record(Base):
     """The znodes deleted. Set under the same conditions as `made`."""
 
 
-class Torn(Base):
+class Torn(Base, tag="torn"):
     """A torn write: the last record of a log file is incomplete. Servers ignore such a record."""
 
 
-class Epochs(Base):
+class Epochs(Base, tag="epochs"):
     """The contents of the ``acceptedEpoch`` and ``currentEpoch`` files."""
 
     accepted: int | None = None
@@ -451,14 +451,14 @@ class Epochs(Base):
 # Packets between servers
 
 
-class Handshake(Base):
+class Handshake(Base, tag="handshake"):
     """The first message on an election connection, which identifies the connecting server."""
 
     sender: int
     address: str | None = None
 
 
-class Sent(Base):
+class Sent(Base, tag="sent"):
     """A captured packet on a quorum connection, sent by ``server`` to ``to``.
 
     The track is one direction of one connection, so its packets arrived in track order.
@@ -476,7 +476,7 @@ class Sent(Base):
     """The checksum of a proposal; see `Record`."""
 
 
-class Ballot(Base):
+class Ballot(Base, tag="ballot"):
     """A captured notification on an election connection."""
 
     state: RoleName
@@ -487,7 +487,7 @@ class Ballot(Base):
     to: int | None = None
 
 
-class Closed(Base):
+class Closed(Base, tag="closed"):
     """One direction of a captured connection was closed."""
 
     connection: str
@@ -496,7 +496,7 @@ class Closed(Base):
 # Clients
 
 
-class Operation(Base):
+class Operation(Base, tag="operation"):
     """A client request and its response. ``server`` is the server that the client was connected to."""
 
     client: str
@@ -520,7 +520,7 @@ class Operation(Base):
     session: Hex | None = None
 
 
-class Claim(Base):
+class Claim(Base, tag="claim"):
     """A client asserts or withdraws a claim, such as holding a lock."""
 
     client: str
@@ -540,13 +540,13 @@ class Claim(Base):
     """Whether other clients may hold the claim at the same time."""
 
 
-class Lock(Base):
+class Lock(Base, tag="lock"):
     """A user's declaration that the children of this znode form a lock queue."""
 
     path: str
 
 
-class SessionState(Base):
+class SessionState(Base, tag="session_state"):
     """A client's connection state changed."""
 
     client: str
@@ -557,7 +557,7 @@ class SessionState(Base):
 # Steps of a model
 
 
-class Step(Base):
+class Step(Base, tag="step"):
     """A model step, recorded by a simulation or by an implementation that runs the model's functions.
 
     The step is on the track of its actor. A skipped sequence number is an unobserved step. So is a step without a
@@ -583,3 +583,8 @@ Event = (
     | Image | Snapshot | LogFile | Record | Torn | Damaged | Epochs
     | Handshake | Sent | Ballot | Closed | Operation | Claim | Lock | SessionState | Step
 )  # fmt: skip
+
+
+def get_kind_name(event_class: type[Base]) -> str:
+    """Return the event's key in the ``kinds`` of a report: its tag in CamelCase, such as ``RoleTaken``."""
+    return str(event_class.__struct_config__.tag).title().replace("_", "")

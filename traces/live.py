@@ -13,11 +13,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Notified, Started
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
 from zabcheck.traces.membership.members import build_recorded_ensemble
-from zabcheck.traces.readers.logs.parser import reader_of
+from zabcheck.traces.readers.logs.parser import ServerLogParser
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.rotation import COMPRESSED_SUFFIX_PATTERN, sort_rotated_files
 from zabcheck.traces.readers.logs.tail import LINES_PER_POLL, LogTailer
@@ -52,7 +53,7 @@ class _LiveLog:
             and Path(last.name).is_file()
         ):
             self._tailer = LogTailer(self._rotated_files.pop())
-        self._parser = reader_of(Track(f"s{sid}/log", sid))
+        self._parser = ServerLogParser(Track(f"s{sid}/log", sid))
         self._last_line_time = time.monotonic()
 
     @property
@@ -165,7 +166,7 @@ class LiveValidator:
         learners whose own state is unknown are added.
         """
         memo = {id(self._validator.members): self._validator.members}
-        outcome = deepcopy(self._validator, memo).build_outcome()
+        outcome = add_advice(deepcopy(self._validator, memo).build_outcome(), self.recording.conflict_kind)
         incident = outcome.incident
         if incident is None or incident.leader is None:
             return outcome

@@ -11,6 +11,7 @@ from zabcheck.checker.suggestions import require_known
 from zabcheck.formats import zxids
 from zabcheck.model import MODEL_NAMES, shipped
 from zabcheck.model.transaction import ZERO_ZXID
+from zabcheck.traces.diagnosis.advice import add_advice
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
 from zabcheck.traces.rule_engine import Validator, merge_outcomes
@@ -70,7 +71,7 @@ def validate_recording(
         outcomes.append(shrink_findings(validator, validator.build_outcome(unfinished)))
         if unfinished:
             break
-    outcome = merge_outcomes(outcomes)
+    outcome = add_advice(merge_outcomes(outcomes), recording.conflict_kind)
     return add_ingest_remarks(
         recording, add_finding_events(outcome) if unfinished else add_root_cause(outcome, recording)
     )
@@ -113,7 +114,7 @@ def validate_partial(recording: OpenRecording, events: Iterable[Base], unfinishe
     """
     validator = Validator(recording.members, unknown_membership_reason=recording.membership_conflict)
     validator.feed(events)
-    return validator.build_outcome(unfinished)
+    return add_advice(validator.build_outcome(unfinished), recording.conflict_kind)
 
 
 def _iter_within_limits(

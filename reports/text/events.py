@@ -30,7 +30,7 @@ def format_event_kind(event: Base) -> str:
 
 
 def format_event_fields(event: Base, exclude: frozenset[str] = frozenset()) -> str:
-    """Return ``name=value`` for each field that is specific to the event's kind, not default, and not in ``exclude``."""
+    """Return ``name=value`` for each kind-specific field that is neither at its default nor in ``exclude``."""
     fields = serialize_event(event).items()
     return " ".join(
         f"{name}={_format_value(value)}" for name, value in fields if name not in _COMMON_FIELDS | exclude

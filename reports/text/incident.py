@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import re
-from itertools import groupby
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from zabcheck.reports.text.humanize import join_with_and
+from zabcheck.model.formatting import join_with_and
+from zabcheck.traces.results.incident import Advice, AdviceKind, ConflictKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator
 
     from zabcheck.traces.results.incident import Incident, ReportedError
     from zabcheck.traces.results.outcome import Outcome
@@ -17,72 +16,48 @@ if TYPE_CHECKING:
 # The JSON report lists all errors.
 MAX_ERROR_GROUPS = 4
 
-# A leader's errors for lacking a quorum. During an outage they are the symptom, not the cause.
-NO_QUORUM_PATTERN = re.compile(
-    "Not sufficient followers|Only [0-9]+ followers|epoch from quorum|acked by quorum"
-)
-
-RESOLVE = "make {host} resolve where server {server} runs."
-
-
-class Remedy(NamedTuple):
-    """The next step for a recognised error."""
-
-    pattern: str
-    """matched against the `Complaint` as ``ABOUT REASON ADDRESS``"""
-    step: str
-
-    def matches(self, error: ReportedError) -> bool:
-        """Return whether this remedy applies to the complaint."""
-        return bool(re.search(self.pattern, f"{error.about} {error.reason} {error.address}"))
-
-
-REMEDIES = (
-    Remedy(
-        "less than accepted epoch|Epoch of leader is lower",
+ADVICE_TEMPLATES = {
+    AdviceKind.RESCUE_LOST_WRITES: (
+        "stop the clients and back up all data directories: the lost writes are still on {to}."
+    ),
+    AdviceKind.PRESERVE_ALL_VOLUMES: (
+        "stop the clients, back up all data directories, and keep every remaining volume and backup."
+    ),
+    AdviceKind.BACK_UP_BEFORE_REPAIR: "back up all data directories before you change any of them.",
+    AdviceKind.COPY_DATA_DIRECTORIES: (
+        "copy all data directories now: one of them, or a backup, may have it."
+    ),
+    AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH: (
         "back up server {server} and keep its data: its epoch is ahead of the leader's, "
-        "so it may hold the only copy of some writes.",
+        "so it may hold the only copy of some writes."
     ),
-    Remedy("^id", "give each server its own number in the file myid, that of its line server.N."),
-    Remedy(r"^listen.*Unresolved address.*(?<! None)$", RESOLVE),
-    Remedy(
-        "^listen.*(?:Unresolved address|assign requested address|Address not available|already in use)",
-        "see that the address in the line server.{server} is one of the machine where it runs, and free.",
+    AdviceKind.ASSIGN_UNIQUE_IDS: (
+        "give each server its own number in the file myid, that of its line server.N."
     ),
-    Remedy(
-        "not in the peer list",
-        "write the N of its line server.N into the file myid of server {server}, or add that line to every zoo.cfg.",
+    AdviceKind.FIX_NAME_RESOLUTION: "make {host} resolve where server {server} runs.",
+    AdviceKind.FIX_LISTEN_ADDRESS: (
+        "see that the address in the line server.{server} is one of the machine where it runs, and free."
     ),
-    Remedy(
-        "[Nn]o space left",
-        "make room on the disk of server {server}, and start it. Do not delete snapshots or transaction logs by hand.",
+    AdviceKind.ADD_TO_PEER_LIST: (
+        "write the N of its line server.N into the file myid of server {server}, or add that line to every zoo.cfg."
     ),
-    Remedy(
-        "OutOfMemory|heap space|buffer memory",
-        "give server {server} more memory, such as a larger heap (-Xmx).",
+    AdviceKind.FREE_DISK_SPACE: (
+        "make room on the disk of server {server}, and start it. Do not delete snapshots or transaction logs by hand."
     ),
-    Remedy("Address (?:already )?in use", "find out which process is using the ports of server {server}."),
-    Remedy(
-        "^start (?:Error processing |myid file is missing|[^ ]+ is not set|serverid |Unrecognised |Address unresolved)",
-        "correct the configuration of server {server}, and start it.",
+    AdviceKind.ADD_MEMORY: "give server {server} more memory, such as a larger heap (-Xmx).",
+    AdviceKind.FREE_PORTS: "find out which process is using the ports of server {server}.",
+    AdviceKind.FIX_CONFIGURATION: "correct the configuration of server {server}, and start it.",
+    AdviceKind.REPLACE_WILDCARD_ADDRESS: (
+        "write an address of {to} that others reach into its line server.N, in every zoo.cfg."
     ),
-    Remedy("^reach (?:unknown host|Unresolved|.*service not known)", RESOLVE),
-    Remedy(
-        r"^reach.* 0\.0\.0\.0:",
-        "write an address of {to} that others reach into its line server.N, in every zoo.cfg.",
+    AdviceKind.START_PEER: "start {to}, or see why nothing listens at {address}.",
+    AdviceKind.CHECK_NETWORK: (
+        "see why server {server} cannot connect to {address}: a firewall, a network policy, a wrong address."
     ),
-    Remedy("^reach Connection refused", "start {to}, or see why nothing listens at {address}."),
-    Remedy(
-        "^reach (?:[Cc]onnect(?:ion)? timed out|No route to host|(?:Network|Host) is unreachable)",
-        "see why server {server} cannot connect to {address}: a firewall, a network policy, a wrong address.",
+    AdviceKind.RAISE_INIT_LIMIT: (
+        "raise initLimit on all servers, if server {server} is slow to get the data."
     ),
-    Remedy("^join.*initLimit", "raise initLimit on all servers, if server {server} is slow to get the data."),
-)
-"""In order of priority.
-
-Each pattern names a specific error, so that an unknown error gets no remedy. No step may remove, replace or skip
-stored data: an error message cannot show that another server has a complete copy.
-"""
+}
 
 
 def describe_incident(outcome: Outcome) -> tuple[str, ...]:
@@ -110,7 +85,7 @@ def _generate_sentences(incident: Incident, outcome: Outcome) -> Iterator[str]:
         yield f"No leader yet when the logs end; {loss}."
     if incident.leader is not None:
         followers_clause = (
-            f"{format_servers(incident.followers)} {_verb(incident.followers, 'follow')} it"
+            f"{format_servers(incident.followers)} {_conjugate(incident.followers, 'follow')} it"
             if incident.followers
             else ""
         )
@@ -121,9 +96,7 @@ def _generate_sentences(incident: Incident, outcome: Outcome) -> Iterator[str]:
         yield f"{lost.observed}."
     yield from _describe_replaced_disks(incident)
     damaged = {damage.server: damage for damage in incident.damages}
-    groups = _group_errors(
-        c for c in _filter_root_errors(incident) if c.about != "start" or c.server not in damaged
-    )
+    groups = incident.group_root_errors()
     for damage in damaged.values():
         before = f", after {damage.last}" if damage.last else ""
         verb = "does not start" if damage.server in incident.out else "has a damaged file"
@@ -141,19 +114,31 @@ def _generate_sentences(incident: Incident, outcome: Outcome) -> Iterator[str]:
     if incident.changed and (
         incident.needs_help or any(f.doubt == incident.changed for f in outcome.findings)
     ):
-        differ = "name different" in incident.changed
+        configs_differ = incident.conflict_kind is ConflictKind.DIFFERENT_CONFIGS
+        # The sentence may start with a path, which must keep its case.
         word, space, rest = incident.changed.partition(" ")
-        step = ": unless somebody reconfigured it, give all servers the same list" if differ else ""
+        step = ": unless somebody reconfigured it, give all servers the same list" if configs_differ else ""
         yield f"{word.capitalize() if word.isalpha() else word}{space}{rest}{step}."
     if incident.is_outage and not incident.needed:
-        yield f"{format_servers(incident.left)} may be up: no quorum, which is a majority in each of most groups."
+        servers = format_servers(incident.left)
+        yield f"{servers} may be up: no quorum, which is a majority in each of most groups."
     if incident.is_outage and incident.needed > 1:
         yield f"A leader needs {incident.needed} of the servers {join_with_and(incident.voters)}."
-    step = recommend_next_step(incident, groups)
-    if (lost or outcome.has_lost) and not step:
-        step = "copy all data directories now: one of them, or a backup, may have it."
-    if step:
-        yield f"Next: {step}"
+    if incident.advice:
+        yield f"Next: {format_advice(incident.advice)}"
+    elif lost or outcome.has_lost:
+        yield f"Next: {format_advice(Advice(AdviceKind.COPY_DATA_DIRECTORIES))}"
+
+
+def format_advice(advice: Advice) -> str:
+    """Return the advice as an imperative sentence that starts in lower case."""
+    addresses = join_with_and(advice.addresses)
+    return ADVICE_TEMPLATES[advice.kind].format(
+        server=advice.server,
+        to=format_servers(advice.peers).lower() if advice.peers else addresses,
+        address=addresses,
+        host=join_with_and(address.rpartition(":")[0] or address for address in advice.addresses),
+    )
 
 
 def _format_time_clause(word: str, time: str) -> str:
@@ -161,22 +146,12 @@ def _format_time_clause(word: str, time: str) -> str:
     return f"{word} {time}" if time else ""
 
 
-def _filter_root_errors(incident: Incident) -> Iterator[ReportedError]:
-    """Yield the errors that may be causes.
-
-    Omits failures to reach a server that reports its own fatal error and, during an outage, a leader's lack of
-    quorum.
-    """
-    down = {c.server for c in incident.complaints if c.about in ("start", "stop")}
-    for error in incident.complaints:
-        if error.to not in down and not (incident.is_outage and NO_QUORUM_PATTERN.search(error.reason)):
-            yield error
-
-
 def _describe_one_way_partitions(incident: Incident) -> Iterator[str]:
     """Yield a sentence for each pair of servers whose connections fail in one direction only."""
     blocked = {
-        (c.server, c.to) for c in incident.complaints if c.about == "reach" and "refused" not in c.reason
+        (error.server, error.to)
+        for error in incident.complaints
+        if error.about == "reach" and "refused" not in error.reason
     }
     for server, to in sorted((a, b) for a, b in blocked if b in incident.out and (b, a) not in blocked):
         yield f"Server {to} does reach server {server}: the way from {server} to {to} is blocked."
@@ -192,7 +167,8 @@ def _describe_replaced_disks(incident: Incident) -> Iterator[str]:
         if replaced:
             sids = tuple(sorted(r.server for r in replaced))
             disks = f"{disk} disks" if len(sids) > 1 else f"an {disk} disk"
-            yield f"{format_servers(sids)} came back with {disks}{_format_time_clause(' at', min(r.when for r in replaced))}: {explanation}."
+            when = _format_time_clause(" at", min(r.when for r in replaced))
+            yield f"{format_servers(sids)} came back with {disks}{when}: {explanation}."
     if incident.loss:
         yield (
             f"What came after {incident.loss.after} is gone{_format_time_clause(' since', incident.loss.when)}, "
@@ -200,20 +176,12 @@ def _describe_replaced_disks(incident: Incident) -> Iterator[str]:
         )
 
 
-def _group_errors(errors: Iterable[ReportedError]) -> list[list[ReportedError]]:
-    """Group errors by server, kind and reason. Connection errors are grouped across servers and sorted last."""
-
-    def key(error: ReportedError) -> tuple[int, str, str]:
-        return 1 << 64 if error.about == "reach" else error.server, error.about, error.reason
-
-    return [list(group) for _, group in groupby(sorted(errors, key=key), key)]
-
-
 def _describe_error_group(group: list[ReportedError], day: str) -> str:
     """Return one sentence for a group of equal errors, with their count and times. The date ``day`` is omitted."""
-    error, times = group[0], sum(c.times for c in group)
+    example, times = group[0], sum(error.times for error in group)
     first, last = (
-        time.removeprefix(day).lstrip() for time in (min(c.first for c in group), max(c.last for c in group))
+        time.removeprefix(day).lstrip()
+        for time in (min(error.first for error in group), max(error.last for error in group))
     )
     when = [f"{times} times"] if times > 1 else []
     if first:
@@ -227,65 +195,20 @@ def _describe_error_group(group: list[ReportedError], day: str) -> str:
         "reach": _describe_unreachable_peers(group),
         "listen": "cannot listen for elections",
         "id": "is not alone",
-    }[error.about]
+    }[example.about]
     occurrences = f" ({', '.join(when)})" if when else ""
-    return f"Server {error.server} {predicate}: {error.reason}{occurrences}."
+    return f"Server {example.server} {predicate}: {example.reason}{occurrences}."
 
 
 def _describe_unreachable_peers(group: list[ReportedError]) -> str:
-    """The servers that cannot reach others, and those others, without the first word and number."""
-    by_server = {
-        server: [c for c in group if c.server == server] for server in sorted({c.server for c in group})
-    }
-    clauses = [f"{server} cannot reach {_format_targets(incident)}" for server, incident in by_server.items()]
-    return (
-        ", ".join(clauses)
-        .removeprefix(f"{group[0].server} ")
-        .replace(" servers ", " ")
-        .replace(" server ", " ")
-    )
-
-
-def _format_targets(group: list[ReportedError]) -> str:
-    """The servers that another cannot reach, or an address where no server is named."""
-    sids = tuple(sorted({c.to for c in group if c.to is not None}))
-    return format_servers(sids).lower() if sids else join_with_and(sorted({str(c.address) for c in group}))
-
-
-def recommend_next_step(incident: Incident, groups: list[list[ReportedError]]) -> str:
-    """Return the next safe step, or an empty string if none is needed or the cause is unknown."""
-    if incident.changed and "a myid of its own" in incident.changed:
-        return ""
-    if incident.loss and incident.loss.still_on:
-        having = format_servers(incident.loss.still_on).lower()
-        return f"stop the clients and back up all data directories: the lost writes are still on {having}."
-    if incident.loss:
-        return "stop the clients, back up all data directories, and keep every remaining volume and backup."
-    if any(damage.server in incident.out for damage in incident.damages):
-        return "back up all data directories before you change any of them."
-    unknown = [c for group in groups for c in group if not any(remedy.matches(c) for remedy in REMEDIES)]
-    for remedy in REMEDIES:
-        for group in groups:
-            fitting = [c for c in group if remedy.matches(c) and not _is_superseded(c, unknown)]
-            fitting = [c for c in fitting if c.server == fitting[0].server]
-            if fitting:
-                addresses = sorted({str(c.address) for c in fitting})
-                return remedy.step.format(
-                    server=fitting[0].server,
-                    to=_format_targets(fitting),
-                    address=join_with_and(addresses),
-                    host=join_with_and(address.rpartition(":")[0] or address for address in addresses),
-                )
-    return ""
-
-
-def _is_superseded(error: ReportedError, others: Iterable[ReportedError]) -> bool:
-    """Return whether the server later reported a fatal error, or another error for the same connection."""
-    return any(
-        other.about in ("start", "stop") or (other.about == "reach" and other.to == error.to)
-        for other in others
-        if other.server == error.server and other.first > error.last
-    )
+    """Return ``cannot reach 2 and 3, 2 cannot reach 3``. The caller names the first server, as the subject."""
+    clauses: list[str] = []
+    for server in sorted({error.server for error in group}):
+        errors = [error for error in group if error.server == server]
+        sids = sorted({error.to for error in errors if error.to is not None})
+        targets = join_with_and(sids or sorted({str(error.address) for error in errors}))
+        clauses.append(f"{server} cannot reach {targets}" if clauses else f"cannot reach {targets}")
+    return ", ".join(clauses)
 
 
 def format_servers(sids: tuple[int, ...]) -> str:
@@ -293,6 +216,6 @@ def format_servers(sids: tuple[int, ...]) -> str:
     return f"Server{'s' * (len(sids) > 1)} {join_with_and(sids)}"
 
 
-def _verb(sids: tuple[int, ...], verb: str) -> str:
+def _conjugate(sids: tuple[int, ...], verb: str) -> str:
     """Conjugate a regular verb for one server or several."""
     return verb if len(sids) > 1 else f"{verb}s"

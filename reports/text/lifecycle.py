@@ -6,13 +6,14 @@ change alone would be unclear: for a crash, a lost copy, and the root cause.
 
 from __future__ import annotations
 
+import re
 import textwrap
 from dataclasses import replace
 from itertools import pairwise, starmap
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.counterexample.lifecycle import Standing
-from zabcheck.reports.text.humanize import join_with_and
+from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
@@ -24,6 +25,20 @@ if TYPE_CHECKING:
 MAX_UNMERGED_EVENTS = 10
 ROOT_CAUSE_LABEL = "here it goes wrong"
 EXPECTED_LABEL = "should have been"
+
+
+class _Actor(NamedTuple):
+    """An actor's display name, and its number if it is a server."""
+
+    name: str
+    server_number: str | None
+
+    @classmethod
+    def from_lane(cls, lane: str) -> _Actor:
+        """Parse a lane name. Models call a server ``3`` or ``s3``, and recordings ``server 3``."""
+        if match := re.fullmatch(r"(?:s|server )?(\d+)", lane):
+            return cls(f"server {match[1]}", match[1])
+        return cls(sanitize_line(lane), None)
 
 
 def format_lifecycle(lifecycle: Lifecycle, width: int) -> list[str]:
@@ -84,10 +99,9 @@ def is_relied_on(event: LifecycleEvent) -> bool:
     return event.status not in {"", "discarded"}
 
 
-def format_actor(actor_name: str) -> str:
+def format_actor(lane: str) -> str:
     """Return an actor's display name: ``server 3`` for ``s3`` or ``3``, otherwise the model's own name."""
-    number = actor_name.removeprefix("s")
-    return f"server {number}" if number.isdecimal() else sanitize_line(actor_name)
+    return _Actor.from_lane(lane).name
 
 
 def _wrap_with_prefix(prefix: str, text: str, width: int) -> list[str]:
@@ -137,7 +151,7 @@ class _ChangeDescriber:
     """Generates the sentence for each change between consecutive events of one lifecycle."""
 
     def __init__(self, lifecycle: Lifecycle) -> None:
-        self._actors = tuple(map(format_actor, lifecycle.lanes))
+        self._actors = tuple(map(_Actor.from_lane, lifecycle.lanes))
         self._subject = format_subject(lifecycle)
         self._root_cause_number = lifecycle.turning_point
 
@@ -147,29 +161,29 @@ class _ChangeDescriber:
         Changes to passive roles, such as following, are mentioned only if nothing else changed.
         """
         changed = [
-            (actor_name, old, new)
-            for actor_name, old, new in zip(self._actors, before.standings, after.standings, strict=True)
+            (actor, old, new)
+            for actor, old, new in zip(self._actors, before.standings, after.standings, strict=True)
             if old != new
         ]
         loses = f"{'loses' if is_relied_on(before) else 'no longer has'} {self._subject}"
-        lost = [(actor_name, loses) for actor_name, old, new in changed if old.place and not new.place]
+        lost = [(actor, loses) for actor, old, new in changed if old.place and not new.place]
         active = [
             (
-                actor_name,
+                actor,
                 "still " * old.role.startswith(f"{new.role} ")
-                + self._describe_new_role(actor_name, before, after, new),
+                + self._describe_new_role(actor, before, after, new),
             )
-            for actor_name, old, new in changed
+            for actor, old, new in changed
             if new.active and new.role != old.role
         ]
         gained = [
-            (actor_name, f"has {self._subject} {new.place}")
-            for actor_name, old, new in changed
+            (actor, f"has {self._subject} {new.place}")
+            for actor, old, new in changed
             if new.place not in ("", old.place)
         ]
         others = [
-            (actor_name, new.role)
-            for actor_name, old, new in changed
+            (actor, new.role)
+            for actor, old, new in changed
             if new.role not in ("", old.role) and not new.active
         ]
         status = "" if after.status == before.status else after.status or f"no longer {before.status}"
@@ -190,41 +204,38 @@ class _ChangeDescriber:
         """Join a cause and its effect in one sentence, without repeating a shared subject or the effect."""
         if effect and effect in cause:
             return cause
-        for actor_name in self._actors:
-            if cause.startswith(f"{actor_name} ") and effect.startswith(f"{actor_name} "):
-                return f"{cause}{',' * (' and ' in cause)} and{effect.removeprefix(actor_name)}"
+        for actor in self._actors:
+            if cause.startswith(f"{actor.name} ") and effect.startswith(f"{actor.name} "):
+                return f"{cause}{',' * (' and ' in cause)} and{effect.removeprefix(actor.name)}"
         return ": ".join(filter(None, (cause, effect)))
 
     def _describe_new_role(
-        self, subject_actor: str, before: LifecycleEvent, after: LifecycleEvent, new: Standing
+        self, subject_actor: _Actor, before: LifecycleEvent, after: LifecycleEvent, new: Standing
     ) -> str:
         """Describe an actor's new role, noting if it lacks the subject or if another actor is still active."""
         if new.active and is_relied_on(before) and not new.place:
             return f"{new.role} without {self._subject}"
         others = [
-            f"{actor_name} {other.role}"
-            for actor_name, old, other in zip(self._actors, before.standings, after.standings, strict=True)
-            if new.active and old.active and other.active and actor_name != subject_actor
+            f"{actor.name} {other.role}"
+            for actor, old, other in zip(self._actors, before.standings, after.standings, strict=True)
+            if new.active and old.active and other.active and actor != subject_actor
         ]
         return f"{new.role} while {' and '.join(others)}" if others else new.role
 
 
-def _group_by_action(actions: Iterable[tuple[str, str]]) -> list[str]:
+def _group_by_action(actions: Iterable[tuple[_Actor, str]]) -> list[str]:
     """Return one clause per distinct action in (actor, action) pairs, naming all actors that perform it."""
-    actors_by_action: dict[str, list[str]] = {}
-    for actor_name, action in actions:
-        actors_by_action.setdefault(action, []).append(actor_name)
+    actors_by_action: dict[str, list[_Actor]] = {}
+    for actor, action in actions:
+        actors_by_action.setdefault(action, []).append(actor)
     return [
-        f"{first} {action}" + (f", {format_actors(others)} too" if others else "")
+        f"{first.name} {action}" + (f", {_join_actors(others)} too" if others else "")
         for action, (first, *others) in actors_by_action.items()
     ]
 
 
-def format_actors(names: Sequence[str]) -> str:
-    """The actors by name: ``servers 1 and 3``."""
-    numbers = [name.removeprefix("server ") for name in names]
-    return (
-        f"servers {join_with_and(numbers)}"
-        if names[1:] and all(map(str.isdecimal, numbers))
-        else join_with_and(names)
-    )
+def _join_actors(actors: Sequence[_Actor]) -> str:
+    """Return ``servers 1 and 3`` for several servers, otherwise the actors' full names."""
+    if len(actors) > 1 and all(actor.server_number for actor in actors):
+        return f"servers {join_with_and(actor.server_number for actor in actors)}"
+    return join_with_and(actor.name for actor in actors)

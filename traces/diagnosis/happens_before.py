@@ -15,7 +15,19 @@ import math
 from collections import Counter, deque
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from zabcheck.traces import event as e
+from zabcheck.traces.event import (
+    Ballot,
+    Base,
+    ElectionBegan,
+    LogFileOpened,
+    NotificationSent,
+    Notified,
+    Operation,
+    Record,
+    Sent,
+    SyncReceived,
+    SyncSent,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -56,7 +68,7 @@ def get_clock_name(track: str) -> str:
 class HappensBefore:
     """The cause-effect pairs between the tracks of a recording, and the clock corrections derived from them."""
 
-    def __init__(self, events: Iterable[e.Base]) -> None:
+    def __init__(self, events: Iterable[Base]) -> None:
         self._causes: dict[tuple[Any, ...], TimedEvent] = {}
         # A cause that occurs more than once is ambiguous and yields no edge.
         self._cause_counts: Counter[tuple[Any, ...]] = Counter()
@@ -101,17 +113,17 @@ class HappensBefore:
         return timed.time + self.skews.get(timed.clock, 0)
 
     def _estimate_utc_offset(self) -> int | None:
-        """Estimate the logs' UTC offset from transaction records, which are in UTC, or else from captures or clients."""
+        """Estimate the logs' UTC offset from transaction records, which are in UTC, else from captures or clients."""
         if self._utc_offset_counts:
             return self._utc_offset_counts.most_common(1)[0][0]
         known = [self.skews[clock] for clock in UTC_CLOCKS if clock in self.skews and len(self.skews) > 1]
         return round(known[0] / UTC_OFFSET_STEP_SECONDS) * UTC_OFFSET_STEP_SECONDS if known else None
 
-    def _index_event(self, event: e.Base, timed: TimedEvent) -> None:
-        """Register the event as a cause, an effect, or both, keyed by the message that it concerns."""
-        if isinstance(event, e.ElectionBegan):
+    def _index_event(self, event: Base, timed: TimedEvent) -> None:
+        """Register the event as a cause, an effect or both, keyed by its message."""
+        if isinstance(event, ElectionBegan):
             self._vote_triggers[event.server, event.server] = timed
-        elif isinstance(event, e.Notified):
+        elif isinstance(event, Notified):
             vote = (event.leader, event.zxid, event.epoch, event.round)
             if event.sender != event.server:
                 self._vote_triggers.setdefault((event.server, *vote), timed)
@@ -121,30 +133,30 @@ class HappensBefore:
                 own = (event.server,) if event.leader == event.server else vote
                 if trigger := self._vote_triggers.get((event.server, *own)):
                     self._add_cause(trigger, "vote", event.sender, event.state, *vote)
-        elif isinstance(event, (e.NotificationSent, e.Ballot)):
+        elif isinstance(event, (NotificationSent, Ballot)):
             ballot = (event.state, event.leader, event.zxid, event.epoch, event.round)
             self._add_cause(timed, "ballot", event.server, event.to, *ballot)
-            if isinstance(event, e.Ballot):
+            if isinstance(event, Ballot):
                 self._add_effect(timed, "vote", event.server, *ballot)
-        elif isinstance(event, e.Operation):
+        elif isinstance(event, Operation):
             if event.zxid and event.start is not None:
                 self._add_cause(timed._replace(time=event.start), "asked", event.zxid)
                 self._add_effect(timed, "proposed", event.zxid)
-        elif isinstance(event, e.Sent):
+        elif isinstance(event, Sent):
             if event.type == "PROPOSAL":
                 self._add_effect(timed, "asked", event.zxid)
                 if ("proposed", event.zxid) not in self._causes:
                     self._add_cause(timed, "proposed", event.zxid)
-        elif isinstance(event, e.LogFileOpened):
+        elif isinstance(event, LogFileOpened):
             self._log_file_openings.setdefault(event.zxid, timed)
-        elif isinstance(event, e.Record):
+        elif isinstance(event, Record):
             if opened := self._log_file_openings.pop(event.zxid, None):
                 self._utc_offset_counts[
                     round((opened.time - timed.time) / UTC_OFFSET_STEP_SECONDS) * UTC_OFFSET_STEP_SECONDS
                 ] += 1
-        elif isinstance(event, e.SyncSent):
+        elif isinstance(event, SyncSent):
             self._add_cause(timed, "sync", event.learner, event.mode, event.zxid)
-        elif isinstance(event, e.SyncReceived):
+        elif isinstance(event, SyncReceived):
             self._add_effect(timed, "sync", event.server, event.mode, event.zxid)
 
     def _add_cause(self, timed: TimedEvent, *key: Any) -> None:

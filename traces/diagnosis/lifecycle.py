@@ -7,16 +7,36 @@ which transactions it recovered, and establishing an epoch commits the leader's 
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from enum import Enum
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from zabcheck.checker.counterexample.lifecycle import Standing
-from zabcheck.traces import event as e
+from zabcheck.model.formatting import join_with_and
+from zabcheck.traces.event import (
+    Activated,
+    Base,
+    Claim,
+    Committed,
+    Counted,
+    ElectionBegan,
+    FirstProposal,
+    Loaded,
+    Logged,
+    Operation,
+    Proposed,
+    Record,
+    RoleTaken,
+    Sent,
+    SessionState,
+    SnapshotTaken,
+    SyncReceived,
+    UptodateReceived,
+)
 from zabcheck.traces.results.outcome import DISCARDED, LOST
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable
 
-    from zabcheck.traces.event import Base
 
 MEMORY, DISK, SNAPSHOT = "in memory", "on disk", "in a snapshot"
 COMMITTED = "committed"
@@ -25,26 +45,82 @@ LOOKING = "looks for a leader"
 MERGE_WINDOW_SECONDS = 10.0
 
 
-class ProcessStopped(e.Base):
+class ProcessStopped(Base, tag="stopped"):
     """A synthetic event for the end of a process, which logs do not record. Its time is the server's last activity."""
+
+
+class Actor(NamedTuple):
+    """A server or client that takes part in a lifecycle."""
+
+    kind: Literal["server", "client"]
+    name: str
+
+    @classmethod
+    def from_sid(cls, sid: int | None) -> Actor:
+        return cls("server", str(sid))
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.name}"
+
+
+class Action(Enum):
+    """The kind of a lifecycle step, with its phrase for one actor and for several. ``{}`` is the step's argument."""
+
+    STOP = "stops", "stop"
+    RESTART = "starts again", "start again"
+    LOAD = "reads its disk", "read its disk"
+    LOAD_FROM_SNAPSHOT = (
+        "reads its disk again, and a snapshot still has it",
+        "read its disk again, and a snapshot still has it",
+    )
+    LEAVE_LEADER = "leaves its leader", "leave its leader"
+    ESTABLISH_EPOCH = "leads epoch {}", "lead epoch {}"
+    RECEIVE_TRUNC = "is told to cut its log", "are told to cut its log"
+    RECEIVE_SNAP = "gets a snapshot from its leader", "get a snapshot from its leader"
+    RECEIVE_BY_SYNC = "gets it from {}", "get it from {}"
+    RECEIVE_PROPOSAL = "gets it from its leader", "get it from its leader"
+    PROPOSE = "proposes it", "propose it"
+    PERSIST = "has it on disk", "have it on disk"
+    COMMIT = "has the acknowledgements of a quorum", "have the acknowledgements of a quorum"
+    # Steps of clients are never merged, so they need no plural.
+    CLAIM = "{}", ""
+    WITHDRAW_CLAIM = "no longer {}", ""
+    LOSE_SESSION = "hears that its session is over", ""
+    WRITE = "is told that it is written", ""
+    READ = "reads it", ""
+    MISS_RESPONSE = "gets no answer", ""
+    FAIL_TO_READ = "does not find it", ""
+    # A finding that no other step shows. It has no actors, and its argument is a whole sentence.
+    VIOLATE = "", "{}"
+
+    def __init__(self, singular: str, plural: str) -> None:
+        self.singular = singular
+        self.plural = plural
 
 
 @dataclass
 class LifecycleStep:
     """One step of a lifecycle, with the state of all actors after it."""
 
-    action: str
-    actors: list[str]
+    action: Action
+    # The epoch, leader or claim that completes the action's phrase.
+    argument: object
+    actors: list[Actor]
     # Whether the step changed the subject's location or status.
     affects_subject: bool
     events: list[Base]
     time: float | None = None
-    actor_states: dict[str, Standing] = field(default_factory=dict)
+    actor_states: dict[Actor, Standing] = field(default_factory=dict)
     status: str = ""
 
     @property
     def description(self) -> str:
-        return f"{together(self.actors)} {self.action if len(self.actors) == 1 else of_several(self.action)}".strip()
+        """The step as a sentence, such as ``servers 1 and 2 start again``."""
+        if len(self.actors) == 1:
+            return f"{self.actors[0]} {self.action.singular.format(self.argument)}".strip()
+        phrase = self.action.plural.format(self.argument)
+        names = join_with_and(sorted(actor.name for actor in self.actors))
+        return f"servers {names} {phrase}" if names else phrase
 
 
 class LifecycleTracker:
@@ -62,13 +138,13 @@ class LifecycleTracker:
         self._acknowledged: set[int] = set()
         self._zxid = zxid
         self._path = path
-        self._actor_states = dict.fromkeys(map(format_server_name, servers), Standing())
+        self._actor_states = dict.fromkeys(map(Actor.from_sid, servers), Standing())
         self._servers = frozenset(self._actor_states)
         self._status = ""
-        self._leader = ""
-        self._leader_epochs: dict[str, int] = {}
+        self._leader: Actor | None = None
+        self._leader_epochs: dict[Actor, int] = {}
         # Servers that took a snapshot while they had the transaction.
-        self._snapshot_holders: set[str] = set()
+        self._snapshot_holders: set[Actor] = set()
         self._time: float | None = None
         # Whether the current event created or extended a step.
         self._step_recorded = False
@@ -76,7 +152,7 @@ class LifecycleTracker:
         self._failed_read_recorded = False
         self.steps: list[LifecycleStep] = []
         # The actor states before the first step that affects the subject.
-        self.initial_states: dict[str, Standing] | None = None
+        self.initial_states: dict[Actor, Standing] | None = None
 
     def process_event(self, time: float | None, event: Base) -> None:
         """Apply the next event. ``time`` is its display time."""
@@ -95,28 +171,36 @@ class LifecycleTracker:
     def _is_tracked_zxid(self, zxid: int | None) -> bool:
         return zxid is not None and self._zxid is not None and int(zxid) == self._zxid
 
-    def _has_transaction(self, actor: str) -> bool:
-        return bool(self._actor_states[actor].place) if actor in self._actor_states else False
+    def _has_transaction(self, actor: Actor | None) -> bool:
+        return actor is not None and actor in self._actor_states and bool(self._actor_states[actor].place)
 
-    def _update_actor(self, actor: str, **changes: object) -> None:
+    def _update_actor(self, actor: Actor, **changes: object) -> None:
         self._actor_states[actor] = replace(self._actor_states.get(actor, Standing()), **changes)  # type: ignore[arg-type]
 
-    def _set_location(self, actor: str, place: str) -> None:
+    def _set_location(self, actor: Actor, place: str) -> None:
         """Set where the actor holds the transaction. An empty ``place`` means that it has no copy."""
         self._update_actor(actor, place=place, durable=place in (DISK, SNAPSHOT))
 
-    def _record_step(self, event: Base, actor: str, action: str, *, affects_subject: bool = True) -> None:
+    def _record_step(
+        self,
+        event: Base,
+        actor: Actor,
+        action: Action,
+        argument: object = None,
+        *,
+        affects_subject: bool = True,
+    ) -> None:
         """Append a step, or add the server to the previous step if it did the same at about the same time."""
         self._step_recorded = True
         last = self.steps[-1] if self.steps else None
         elapsed = (self._time or 0) - ((last and last.time) or 0)
         if (
             last is None
-            or last.action != action
+            or (last.action, last.argument) != (action, argument)
             or elapsed > MERGE_WINDOW_SECONDS
             or actor not in self._servers
         ):
-            self.steps.append(LifecycleStep(action, [actor], affects_subject, [event]))
+            self.steps.append(LifecycleStep(action, argument, [actor], affects_subject, [event]))
             return
         last.actors += [actor] if actor not in last.actors else []
         last.affects_subject |= affects_subject
@@ -126,31 +210,31 @@ class LifecycleTracker:
 
     def on_stopped(self, event: ProcessStopped) -> None:
         """Mark the server as down. Its disk contents become known when it restarts."""
-        actor = format_server_name(event.server)
+        actor = Actor.from_sid(event.server)
         self._clear_role(actor, down=True)
-        self._record_step(event, actor, "stops", touches=False)
+        self._record_step(event, actor, Action.STOP, affects_subject=False)
 
-    def _clear_role(self, actor: str, *, down: bool = False) -> None:
+    def _clear_role(self, actor: Actor, *, down: bool = False) -> None:
         """Mark the server as LOOKING or down."""
         self._update_actor(actor, down=down, role="is down" if down else LOOKING, active=False, idle=not down)
         self._leader_epochs.pop(actor, None)
 
-    def on_loaded(self, event: e.Loaded) -> None:
+    def on_loaded(self, event: Loaded) -> None:
         """Update the server's copy from the history that it loaded at startup or after TRUNC."""
-        actor = format_server_name(event.server)
+        actor = Actor.from_sid(event.server)
         before = self._actor_states.get(actor, Standing())
         has_transaction = self._history_contains_transaction(event.zxid, before)
         if before.down:
             self._clear_role(actor)
             self._set_location(actor, DISK if has_transaction else "")
-            self._record_step(event, actor, "starts again", touches=bool(before.place))
+            self._record_step(event, actor, Action.RESTART, affects_subject=bool(before.place))
         elif has_transaction and not before.place:
             in_snapshot = actor in self._snapshot_holders
             self._set_location(actor, SNAPSHOT if in_snapshot else DISK)
             self._record_step(
                 event,
                 actor,
-                "reads its disk again, and a snapshot still has it" if in_snapshot else "reads its disk",
+                Action.LOAD_FROM_SNAPSHOT if in_snapshot else Action.LOAD,
             )
 
     def _history_contains_transaction(self, zxid: int, before: Standing) -> bool:
@@ -162,74 +246,72 @@ class LifecycleTracker:
             return False
         return zxid >> 32 == self._zxid >> 32 or bool(before.place)
 
-    def on_election_began(self, event: e.ElectionBegan) -> None:
+    def on_election_began(self, event: ElectionBegan) -> None:
         """Clear the server's role, and drop its copy if it votes with an older zxid."""
-        actor = format_server_name(event.server)
+        actor = Actor.from_sid(event.server)
         self._clear_role(actor)
         if self._has_transaction(actor) and self._zxid is not None and event.zxid < self._zxid:
             self._set_location(actor, "")
-            self._record_step(event, actor, "leaves its leader")
+            self._record_step(event, actor, Action.LEAVE_LEADER)
 
-    def on_role_taken(self, event: e.RoleTaken) -> None:
+    def on_role_taken(self, event: RoleTaken) -> None:
         """Remember the most recently elected leader."""
         if event.role == "leading":
-            self._leader = format_server_name(event.server)
+            self._leader = Actor.from_sid(event.server)
 
-    def on_activated(self, event: e.Activated) -> None:
+    def on_activated(self, event: Activated) -> None:
         """Establish an epoch. An earlier transaction is committed if the leader has it, otherwise lost or discarded."""
-        actor, epoch = format_server_name(event.server), int(event.epoch)
+        actor, epoch = Actor.from_sid(event.server), int(event.epoch)
         if self._leader_epochs.get(actor) == epoch:
             return
         for other, state in self._actor_states.items():
             if state.active:
                 self._update_actor(other, role=LOOKING, active=False, idle=True)
         for sid in event.supporters:
-            self._update_actor(format_server_name(sid), role="follows", active=False, idle=False, down=False)
+            self._update_actor(Actor.from_sid(sid), role="follows", active=False, idle=False, down=False)
         self._leader, self._leader_epochs = actor, {actor: epoch}
         self._update_actor(actor, role=f"leads epoch {epoch}", active=True, idle=False, down=False)
         before = self._status
         if self._zxid is not None and epoch > self._zxid >> 32 and self.initial_states is not None:
             lost = LOST if before in (COMMITTED, LOST) else DISCARDED
             self._status = COMMITTED if self._has_transaction(actor) else lost
-        self._record_step(event, actor, f"leads epoch {epoch}", touches=self._status != before)
+        self._record_step(event, actor, Action.ESTABLISH_EPOCH, epoch, affects_subject=self._status != before)
 
-    def on_uptodate(self, event: e.UptodateReceived) -> None:
+    def on_uptodate(self, event: UptodateReceived) -> None:
         """Mark the server as following."""
-        self._update_actor(
-            format_server_name(event.server), role="follows", active=False, idle=False, down=False
-        )
+        self._update_actor(Actor.from_sid(event.server), role="follows", active=False, idle=False, down=False)
 
     # Copies of the transaction
 
-    def on_snapshot_taken(self, event: e.SnapshotTaken) -> None:
+    def on_snapshot_taken(self, event: SnapshotTaken) -> None:
         """Remember that a snapshot contains the transaction, which then survives log truncation."""
-        if self._has_transaction(actor := format_server_name(event.server)):
+        if self._has_transaction(actor := Actor.from_sid(event.server)):
             self._snapshot_holders.add(actor)
 
-    def on_sync_received(self, event: e.SyncReceived) -> None:
+    def on_sync_received(self, event: SyncReceived) -> None:
         """Add or remove the learner's copy according to DIFF, TRUNC or SNAP."""
-        actor = format_server_name(event.server)
+        actor = Actor.from_sid(event.server)
         learner_has, leader_has = self._has_transaction(actor), self._has_transaction(self._leader)
         if self._zxid is None:
             return
         if event.mode == "trunc" and event.zxid < self._zxid and learner_has:
             self._set_location(actor, "")
-            self._record_step(event, actor, "is told to cut its log")
+            self._record_step(event, actor, Action.RECEIVE_TRUNC)
         elif event.mode == "snap" and learner_has and not leader_has:
             self._set_location(actor, "")
-            self._record_step(event, actor, "gets a snapshot from its leader")
+            self._record_step(event, actor, Action.RECEIVE_SNAP)
         elif event.mode != "trunc" and leader_has and not learner_has and event.zxid >= self._zxid:
             self._set_location(actor, MEMORY if event.mode == "diff" else SNAPSHOT)
-            self._record_step(event, actor, f"gets it from {self._leader}")
+            self._record_step(event, actor, Action.RECEIVE_BY_SYNC, self._leader)
 
-    def on_first_proposal(self, event: e.FirstProposal) -> None:
+    def on_first_proposal(self, event: FirstProposal) -> None:
         """Give the learner an in-memory copy if this proposal is the transaction."""
-        actor = format_server_name(event.server)
+        actor = Actor.from_sid(event.server)
         if self._is_tracked_zxid(event.zxid) and not self._has_transaction(actor):
             self._set_location(actor, MEMORY)
-            self._record_step(event, actor, "gets it from its leader")
+            self._record_step(event, actor, Action.RECEIVE_PROPOSAL)
 
-    def on_proposed(self, event: e.Record | e.Proposed | e.Sent) -> None:
+    def on_proposed(self, event: Record | Proposed | Sent) -> None:
         """Give the leader an in-memory copy. Its own disk write is inferred later."""
         if (
             self._is_tracked_zxid(event.zxid)
@@ -238,41 +320,45 @@ class LifecycleTracker:
             and not self._has_transaction(self._leader)
         ):
             self._set_location(self._leader, MEMORY)
-            self._record_step(event, self._leader, "proposes it")
+            self._record_step(event, self._leader, Action.PROPOSE)
 
-    def on_logged(self, event: e.Logged) -> None:
+    def on_logged(self, event: Logged) -> None:
         self._record_ack(event, event.zxid, event.server)
 
-    def on_ack_counted(self, event: e.Counted) -> None:
+    def on_ack_counted(self, event: Counted) -> None:
         self._record_ack(event, event.zxid, event.sender)
 
     def _record_ack(self, event: Base, zxid: int | None, sid: int | None) -> None:
         """Record that server ``sid`` has the transaction on disk, if ``zxid`` is the tracked zxid."""
         if not self._is_tracked_zxid(zxid) or sid is None:
             return
-        actor = format_server_name(sid)
+        actor = Actor.from_sid(sid)
         self._acknowledged.add(sid)
         if not self._actor_states.get(actor, Standing()).durable:
             self._set_location(actor, DISK)
-            self._record_step(event, actor, "has it on disk")
+            self._record_step(event, actor, Action.PERSIST)
 
-    def on_committed(self, event: e.Committed | e.Sent) -> None:
+    def on_committed(self, event: Committed | Sent) -> None:
         """Mark the transaction as committed.
 
         If the observed acknowledgements are not a quorum, the leader's own was needed, so the leader has it on
         disk.
         """
         if self._is_tracked_zxid(event.zxid) and not self._status:
-            if self._has_transaction(self._leader) and not self._is_quorum(frozenset(self._acknowledged)):
+            if (
+                self._leader
+                and self._has_transaction(self._leader)
+                and not self._is_quorum(frozenset(self._acknowledged))
+            ):
                 self._set_location(self._leader, DISK)
             self._status = COMMITTED
             self._record_step(
                 event,
-                self._leader or format_server_name(event.server),
-                "has the acknowledgements of a quorum",
+                self._leader or Actor.from_sid(event.server),
+                Action.COMMIT,
             )
 
-    def on_packet(self, event: e.Sent) -> None:
+    def on_packet(self, event: Sent) -> None:
         """Handle a captured ACK, PROPOSAL or COMMIT.
 
         Proposals and commits from earlier epochs are ignored, since they only synchronize a learner.
@@ -281,7 +367,7 @@ class LifecycleTracker:
             return
         if event.type == "ACK":
             self._record_ack(event, event.zxid, event.server)
-        elif self._leader_epochs.get(format_server_name(event.server)) == event.zxid >> 32:
+        elif self._leader_epochs.get(Actor.from_sid(event.server)) == event.zxid >> 32:
             if event.type == "PROPOSAL":
                 self.on_proposed(event)
             elif event.type == "COMMIT":
@@ -289,79 +375,61 @@ class LifecycleTracker:
 
     # Clients
 
-    def on_claim(self, event: e.Claim) -> None:
+    def on_claim(self, event: Claim) -> None:
         """Record that a client acquired or released the tracked lock."""
-        actor = f"client {event.client}"
+        actor = Actor("client", event.client)
         if event.of == self._path:
             self._update_actor(actor, role=event.belief if event.holds else "", active=event.holds)
-            self._record_step(event, actor, event.belief if event.holds else f"no longer {event.belief}")
+            self._record_step(
+                event, actor, Action.CLAIM if event.holds else Action.WITHDRAW_CLAIM, event.belief
+            )
 
-    def on_session_state(self, event: e.SessionState) -> None:
+    def on_session_state(self, event: SessionState) -> None:
         """Record that the client holding the lock learned that its session expired."""
-        actor = f"client {event.client}"
+        actor = Actor("client", event.client)
         if event.state == "LOST" and actor in self._actor_states and self._actor_states[actor].active:
             self._update_actor(actor, role="", active=False)
-            self._record_step(event, actor, "hears that its session is over")
+            self._record_step(event, actor, Action.LOSE_SESSION)
 
-    def on_operation(self, event: e.Operation) -> None:
+    def on_operation(self, event: Operation) -> None:
         """Record a client's write or read of the transaction, a missing response, or a read that failed to find it."""
-        actor = f"client {event.client}"
+        actor = Actor("client", event.client)
         wrote = self._is_tracked_zxid(event.zxid)
         if event.ok and (wrote or self._is_tracked_zxid(event.mzxid)):
             if actor not in self._actor_states:
                 self._update_actor(actor, role="was told that it is written" if wrote else "has read it")
                 self._status = self._status or COMMITTED
-                self._record_step(event, actor, "is told that it is written" if wrote else "reads it")
+                self._record_step(event, actor, Action.WRITE if wrote else Action.READ)
         elif event.path != self._path or self._path is None:
             return
         elif event.ok is None and event.op in {"create", "set"} and not self._status:
-            self._record_step(event, actor, "gets no answer")
+            self._record_step(event, actor, Action.MISS_RESPONSE)
         elif (
             event.error == "NoNodeError"
             and self._status in {LOST, DISCARDED}
             and not self._failed_read_recorded
         ):
             self._failed_read_recorded = True
-            self._record_step(event, actor, "does not find it")
+            self._record_step(event, actor, Action.FAIL_TO_READ)
 
 
-def format_server_name(sid: int | None) -> str:
-    """Return the actor name of a server, such as ``server 1``."""
-    return f"server {sid}"
-
-
-def of_several(action: str) -> str:
-    """A verb and what follows it, of several."""
-    verb, space, more = action.partition(" ")
-    return f"{ {'is': 'are', 'has': 'have', 'does': 'do'}.get(verb, verb.removesuffix('s')) }{space}{more}"
-
-
-def together(actor: Sequence[str]) -> str:
-    """Several of one kind, as the beginning of a sentence: ``servers 1, 2 and 3``."""
-    if len(actor) < 2:
-        return "".join(actor)
-    kind = actor[0].partition(" ")[0]
-    *others, last = sorted(one.partition(" ")[2] for one in actor)
-    return f"{kind}s {', '.join(others)} and {last}"
-
-
-EVENT_HANDLERS: dict[type[e.Base], Callable[[LifecycleTracker, Any], None]] = {
+EVENT_HANDLERS: dict[type[Base], Callable[[LifecycleTracker, Any], None]] = {
     ProcessStopped: LifecycleTracker.on_stopped,
-    e.Loaded: LifecycleTracker.on_loaded,
-    e.ElectionBegan: LifecycleTracker.on_election_began,
-    e.RoleTaken: LifecycleTracker.on_role_taken,
-    e.Activated: LifecycleTracker.on_activated,
-    e.UptodateReceived: LifecycleTracker.on_uptodate,
-    e.SnapshotTaken: LifecycleTracker.on_snapshot_taken,
-    e.SyncReceived: LifecycleTracker.on_sync_received,
-    e.FirstProposal: LifecycleTracker.on_first_proposal,
-    e.Record: LifecycleTracker.on_proposed,
-    e.Proposed: LifecycleTracker.on_proposed,
-    e.Logged: LifecycleTracker.on_logged,
-    e.Counted: LifecycleTracker.on_ack_counted,
-    e.Committed: LifecycleTracker.on_committed,
-    e.Sent: LifecycleTracker.on_packet,
-    e.Operation: LifecycleTracker.on_operation,
-    e.Claim: LifecycleTracker.on_claim,
-    e.SessionState: LifecycleTracker.on_session_state,
+    Loaded: LifecycleTracker.on_loaded,
+    ElectionBegan: LifecycleTracker.on_election_began,
+    RoleTaken: LifecycleTracker.on_role_taken,
+    Activated: LifecycleTracker.on_activated,
+    UptodateReceived: LifecycleTracker.on_uptodate,
+    SnapshotTaken: LifecycleTracker.on_snapshot_taken,
+    SyncReceived: LifecycleTracker.on_sync_received,
+    FirstProposal: LifecycleTracker.on_first_proposal,
+    Record: LifecycleTracker.on_proposed,
+    Proposed: LifecycleTracker.on_proposed,
+    Logged: LifecycleTracker.on_logged,
+    Counted: LifecycleTracker.on_ack_counted,
+    Committed: LifecycleTracker.on_committed,
+    Sent: LifecycleTracker.on_packet,
+    Operation: LifecycleTracker.on_operation,
+    Claim: LifecycleTracker.on_claim,
+    SessionState: LifecycleTracker.on_session_state,
 }

@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import math
+import re
 from dataclasses import replace
 from operator import itemgetter
 from typing import TYPE_CHECKING, TypeGuard
 
 from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
-from zabcheck.traces import event as e
 from zabcheck.traces.diagnosis.happens_before import UTC_CLOCKS, get_clock_name
 from zabcheck.traces.diagnosis.lifecycle import (
     EVENT_HANDLERS,
+    Action,
+    Actor,
     LifecycleStep,
     LifecycleTracker,
     ProcessStopped,
-    format_server_name,
 )
 from zabcheck.traces.diagnosis.timeline import Timeline
+from zabcheck.traces.event import Activated, Claim, Closed, Operation, Record, SessionState, Started
 from zabcheck.traces.results.finding import find_view_index
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.outcome import RelevantEvent
@@ -60,7 +62,7 @@ def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
     lifecycle_events = _build_lifecycle_events(steps, event_numbers)
     lifecycle = Lifecycle(
         subject=subject,
-        lanes=tuple(steps[-1].actor_states),
+        lanes=tuple(map(str, steps[-1].actor_states)),
         moments=lifecycle_events,
         meaning=meaning,
         turning_point=lifecycle_events[faulty].number,
@@ -85,12 +87,12 @@ def _track_lifecycle(findings: Sequence[Finding], timeline: Timeline) -> tuple[s
     Returns the subject's name, a short description of it, and the finished tracker.
     """
     members = timeline.recording.members
-    lock_path = next((event.of for event in findings[0].events if isinstance(event, e.Claim)), None)
+    lock_path = next((event.of for event in findings[0].events if isinstance(event, Claim)), None)
     zxid = next((finding.zxid for finding in findings if finding.zxid is not None), None)
     entries = _collect_lifecycle_inputs(timeline, zxid)
     if lock_path is not None:
         tracker = LifecycleTracker((), members.is_quorum, None, lock_path)
-        entries = [entry for entry in entries if isinstance(entry[1], (e.Claim, e.SessionState))]
+        entries = [entry for entry in entries if isinstance(entry[1], (Claim, SessionState))]
         subject, description = lock_path, ""
     else:
         path = next((event.path for _, event in entries if _has_transaction_path(event, zxid)), None)
@@ -108,12 +110,12 @@ def _build_lifecycle_events(
 
     The first step describes the initial state and gets the number 0.
     """
-    lanes = tuple(steps[-1].actor_states)
+    actors = tuple(steps[-1].actor_states)
     return tuple(
         LifecycleEvent(
             number=event_numbers[step.events[0].track, step.events[0].seq] if index else 0,
             happening=step.description if index or step.affects_subject else "",
-            standings=tuple(step.actor_states.get(lane, Standing()) for lane in lanes),
+            standings=tuple(step.actor_states.get(actor, Standing()) for actor in actors),
             status=step.status,
             time=format_log_time(step.time).rpartition(" ")[2],
         )
@@ -149,14 +151,14 @@ def _compute_display_time(event: Base, timeline: Timeline | None) -> float | Non
     return event.wall + (timeline.happens_before.skews.get(clock_name, 0) if clock_name in UTC_CLOCKS else 0)
 
 
-def _has_transaction_path(event: Base, zxid: int | None) -> TypeGuard[e.Record | e.Operation]:
+def _has_transaction_path(event: Base, zxid: int | None) -> TypeGuard[Record | Operation]:
     """Return whether the event gives the znode path that transaction ``zxid`` wrote.
 
     The caller has already dropped the records of other transactions.
     """
-    if isinstance(event, e.Operation):
+    if isinstance(event, Operation):
         return zxid is not None and zxid in (event.zxid, event.mzxid)
-    return isinstance(event, e.Record)
+    return isinstance(event, Record)
 
 
 def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tuple[float | None, Base]]:
@@ -169,17 +171,17 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
     # By server: the index in ``entries`` after its last activity, and the time of that activity.
     last_activity: dict[int | None, tuple[int, float | None]] = {}
     stops: list[tuple[int, float | None, int | None]] = []
-    records: list[tuple[float | None, e.Record]] = []
+    records: list[tuple[float | None, Record]] = []
     for time, event in timeline:
         if event.track.endswith("/disk"):
-            if isinstance(event, e.Record) and event.zxid == zxid:
+            if isinstance(event, Record) and event.zxid == zxid:
                 records.append((time, event))
             continue
-        if isinstance(event, e.Started) and event.server in last_activity:
+        if isinstance(event, Started) and event.server in last_activity:
             stops.append((*last_activity[event.server], event.server))
         if type(event) in EVENT_HANDLERS:
             entries.append((time, event))
-        if event.track.endswith("/log") or isinstance(event, e.Closed):
+        if event.track.endswith("/log") or isinstance(event, Closed):
             last_activity[event.server] = len(entries), time
     for index, time, server in sorted(stops, key=lambda stop: stop[0], reverse=True):
         entries.insert(
@@ -199,7 +201,7 @@ def _find_epoch_leader(entries: Iterable[tuple[float | None, Base]], zxid: int |
     """Return the server that established the epoch of ``zxid``, if known."""
     epoch = (zxid or 0) >> 32
     return next(
-        (event.server for _, event in entries if isinstance(event, e.Activated) and event.epoch == epoch),
+        (event.server for _, event in entries if isinstance(event, Activated) and event.epoch == epoch),
         None,
     )
 
@@ -223,14 +225,16 @@ def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tup
     decisive = (cause.cause,) if cause.cause else cause.events
     matching = [step for step in steps if any(event in decisive for event in step.events)]
     server_steps = [
-        step for step in steps if step.affects_subject and format_server_name(cause.server) in step.actors
+        step for step in steps if step.affects_subject and Actor.from_sid(cause.server) in step.actors
     ]
     faulty = next(reversed(matching or [step for step in server_steps if (step.time or 0) <= time]), None)
     if faulty is None:
         index = sum((step.time or 0) <= time for step in steps)
         states, status = (steps[index - 1].actor_states, steps[index - 1].status) if index else ({}, "")
         faulty = LifecycleStep(
-            cause.observed,
+            Action.VIOLATE,
+            # Reports have always shown a leading "servers" in the singular here.
+            re.sub("^servers ", "server ", cause.observed),
             [],
             True,
             [cause.events[-1], *cause.events[:-1]],

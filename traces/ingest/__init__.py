@@ -5,6 +5,6 @@
 combines these into an `OpenRecording`, and `redaction` replaces identifying data in it. An *event file* is a
 recording that is already stored as events (JSON Lines).
 
-May import `checker`, `model`, `formats`, msgspec and, within `traces`, the event schema, `membership` and
-`readers`.
+May import `checker`, `model`, `formats`, msgspec and, within `traces`, the event schema, `membership`,
+`readers` and `results`.
 """

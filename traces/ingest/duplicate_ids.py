@@ -7,6 +7,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker import UsageError
+from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES, STARTING_PEER_MESSAGE
 
 if TYPE_CHECKING:
@@ -79,5 +80,5 @@ def _reject_multiple_recordings(sid: int, folders: list[str]) -> None:
 
 def describe_duplicate_id(sid: int, locations: list[str]) -> str:
     """Return the message that tells the user which servers share an id and how to fix that."""
-    names = f"{', '.join(locations[:-1])} and {locations[-1]}"
+    names = join_with_and(locations)
     return f"{names} are all server {sid}, which only one may be: give each a myid of its own"

@@ -25,6 +25,7 @@ from zabcheck.formats.config.config_string import to_model_configuration
 from zabcheck.formats.config.dynamic_files import NEXT_SUFFIX
 from zabcheck.formats.config.java_properties import MAX_FILE_SIZE
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE
 from zabcheck.model.zookeeper.catalog.versions import resolve_release, version_key
 from zabcheck.traces import jsonl
@@ -45,6 +46,7 @@ from zabcheck.traces.readers.logs import parser
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.rotation import sort_rotated_files
 from zabcheck.traces.readers.pcap import parser as wire
+from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:
@@ -84,6 +86,8 @@ class OpenRecording:
     stored_log_counts: Mapping[int, int] = field(default_factory=dict)
     # The versioned configurations found in configuration files.
     config_events: tuple[Configured, ...] = ()
+    # The kind of conflict that `membership_conflict` describes.
+    conflict_kind: ConflictKind | None = None
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -240,16 +244,7 @@ def open_recording(
     )
     config_events, ensembles = _build_config_events(configs), _select_latest_ensembles(configs)
     ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
-    conflict = None
-    if len(ensembles) > 1:
-        *lists, last = (
-            f"{config.files[-1]} ({', '.join(str(s.sid) for s in config.voters)})" for config in ensembles
-        )
-        conflict = f"{', '.join(lists)} and {last} name different ensembles"
-    elif files.duplicate_ids:
-        conflict = next(
-            describe_duplicate_id(sid, locations) for sid, locations in files.duplicate_ids.items()
-        )
+    conflict_kind, conflict = _find_membership_conflict(ensembles, files)
     notes = []
     if files.unrecognized:
         relative = [other.removeprefix(f"{names[0].rstrip('/')}/") for other in files.unrecognized]
@@ -275,12 +270,28 @@ def open_recording(
         tuple(locks),
         stored_log_counts=header.logs if header else {},
         config_events=config_events,
+        conflict_kind=conflict_kind,
     )
     if redaction is None:
         return recording
-    from zabcheck.traces.ingest.redaction import redact_recording  # noqa: PLC0415 - it is a recording too
+    from zabcheck.traces.ingest.redaction import redact_recording  # noqa: PLC0415 - import cycle
 
     return redact_recording(recording, redaction)
+
+
+def _find_membership_conflict(
+    ensembles: Sequence[EnsembleConfig], files: DiscoveredFiles
+) -> tuple[ConflictKind, str] | tuple[None, None]:
+    """Return the kind and description of the first disagreement on the membership, if there is one."""
+    if len(ensembles) > 1:
+        configs = join_with_and(
+            f"{config.files[-1]} ({', '.join(str(s.sid) for s in config.voters)})" for config in ensembles
+        )
+        return ConflictKind.DIFFERENT_CONFIGS, f"{configs} name different ensembles"
+    if files.duplicate_ids:
+        sid, locations = next(iter(files.duplicate_ids.items()))
+        return ConflictKind.DUPLICATE_ID, describe_duplicate_id(sid, locations)
+    return None, None
 
 
 def _build_config_events(configs: Sequence[EnsembleConfig]) -> tuple[Configured, ...]:

@@ -95,7 +95,7 @@ class Redactor:
     def redact_host(self, host: str) -> str:
         """Redact a host name or IP address. Both parts of Java's ``name/address`` form get the same pseudonym."""
         name, _, address = host.lower().rpartition("/")
-        if address in ("localhost", "0.0.0.0"):  # noqa: S104 - no socket
+        if address in ("localhost", "0.0.0.0"):  # noqa: S104 - compared, not bound
             return address
         if name:
             known = self._pseudonyms["host"]
@@ -293,9 +293,10 @@ def redact_recording(recording: OpenRecording, redactor: Redactor) -> RedactedRe
             redactor.redact_host(address.host)
     redactor.register_paths(_list_paths(recording.files))
     fields: dict[str, Any] = {f: getattr(recording, f) for f in recording.__dataclass_fields__} | {
-        "changed": recording.membership_conflict and redactor.redact_text(recording.membership_conflict),
+        "membership_conflict": recording.membership_conflict
+        and redactor.redact_text(recording.membership_conflict),
         "notes": tuple(map(redactor.redact_text, recording.notes)),
-        "unread": tuple(map(redactor.redact_text, recording.read_errors)),
+        "read_errors": tuple(map(redactor.redact_text, recording.read_errors)),
     }
     return RedactedRecording(
         **fields,

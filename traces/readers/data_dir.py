@@ -7,7 +7,7 @@ contents; the rules determine the history that a server would recover from them.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.config.config_string import CONFIG_NODE
 from zabcheck.formats.disk import epoch_files
@@ -18,7 +18,19 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams import snappy
 from zabcheck.formats.transactions import MULTI, RECONFIG, TXN_HEADER, decode_txn, fingerprint_txn
 from zabcheck.formats.zxids import parse_zxid_from_name
-from zabcheck.traces import event as e
+from zabcheck.traces.event import (
+    Configured,
+    Damaged,
+    Epochs,
+    Event,
+    Hex,
+    Image,
+    LogFile,
+    Record,
+    Snapshot,
+    Torn,
+    Unrecognised,
+)
 from zabcheck.traces.membership.config_events import parse_config_text, parse_reconfig_transaction
 
 if TYPE_CHECKING:
@@ -31,9 +43,30 @@ if TYPE_CHECKING:
 IGNORED_FILES = (f"{ACCEPTED_EPOCH}.tmp", f"{CURRENT_EPOCH}.tmp", "initialize")
 
 
+class FileDamage(NamedTuple):
+    """The parts of a `Damaged` event's description."""
+
+    # The file name without its folder, and the position if there is one.
+    file: str
+    problem: str
+
+    @property
+    def summary(self) -> str:
+        return f"{self.file}: {self.problem}"
+
+
+def parse_damage(event: Damaged) -> FileDamage:
+    """Split a `Damaged` event's text, which has the form ``PATH: PROBLEM`` or ``PATH: PROBLEM; CONSEQUENCE``.
+
+    The event schema stores only the text, so this is the one place that depends on its form.
+    """
+    path, _, description = event.what.partition(": ")
+    return FileDamage(path.rpartition("/")[2], description.partition("; ")[0])
+
+
 def read_data_dir(
     files: Iterable[Source], track: Track, name: str = "", *, detail: bool = False
-) -> Iterator[e.Event]:
+) -> Iterator[Event]:
     """Yield the events of one disk image called ``name``. See `read_transaction_log` for ``detail``.
 
     If the track has no server yet, it is taken from a ``myid`` among the files.
@@ -49,18 +82,18 @@ def read_data_dir(
         by_name[source.basename] = source
     if MYID in by_name and track.server is None:
         track.server = epoch_files.read_long(by_name[MYID])
-    yield track.create_event(e.Image, "", name=name)
+    yield track.create_event(Image, "", name=name)
     accepted, current = by_name.get(ACCEPTED_EPOCH), by_name.get(CURRENT_EPOCH)
     try:
         epochs = [epoch_files.read_long(file) if file else None for file in (accepted, current)]
     except UnreadableError as error:
-        yield track.create_event(e.Damaged, "", what=str(error))
+        yield track.create_event(Damaged, "", what=str(error))
     else:
         if accepted or current:
             location = " and ".join(file.name for file in (accepted, current) if file)
             updating = UPDATING_EPOCH in by_name
             yield track.create_event(
-                e.Epochs, location, accepted=epochs[0], current=epochs[1], updating=updating
+                Epochs, location, accepted=epochs[0], current=epochs[1], updating=updating
             )
     snapshots = _sort_by_zxid(by_name, "snapshot")
     logs = _sort_by_zxid(by_name, "log")
@@ -74,22 +107,23 @@ def read_data_dir(
     }
     for base, source in sorted(by_name.items()):
         if base not in known:
-            yield track.create_event(e.Unrecognised, source.name, what="a file that does not belong there")
+            yield track.create_event(Unrecognised, source.name, what="a file that does not belong there")
     for source in snapshots:
         yield from read_snapshot(source, track)
     last = None
     for source in logs:
+        records = TxnLogReader(source)
         try:
-            for event in read_transaction_log(source, track, detail=detail):
+            for event in _convert_log_records(records, track, detail=detail):
                 yield event
-                if type(event) is e.Record:
+                if type(event) is Record:
                     last = event.zxid
         except UnreadableError as error:
-            yield track.create_event(e.Damaged, "", what=str(error), last=last)
+            yield track.create_event(Damaged, "", what=str(error), last=last)
         else:
-            if type(event) is e.Torn and event.at.endswith("at byte 0"):
+            if records.torn_offset == 0:
                 message = f"{source.name}: the file is empty; not every release starts with it"
-                yield track.create_event(e.Damaged, "", what=message, last=last)
+                yield track.create_event(Damaged, "", what=message, last=last)
 
 
 def _sort_by_zxid(files: dict[str, Source], prefix: str) -> list[Source]:
@@ -100,16 +134,23 @@ def _sort_by_zxid(files: dict[str, Source], prefix: str) -> list[Source]:
 
 def read_transaction_log(
     source: Source, track: Track, *, detail: bool = False
-) -> Iterator[e.LogFile | e.Record | e.Torn | e.Unrecognised | e.Configured]:
+) -> Iterator[LogFile | Record | Torn | Unrecognised | Configured]:
     """Yield the events of a ``log.<zxid>`` file.
 
     With ``detail``, decode each record for its path, data checksum and digest, which is slower.
     """
+    return _convert_log_records(TxnLogReader(source), track, detail=detail)
+
+
+def _convert_log_records(
+    records: TxnLogReader, track: Track, *, detail: bool
+) -> Iterator[LogFile | Record | Torn | Unrecognised | Configured]:
+    """Yield a `LogFile` event, an event per record, and an event for a torn record or trailing garbage."""
+    source = records.source
     if (zxid := parse_zxid_from_name(source.basename, "log")) is None:
         raise UnreadableError(source.name, None, "a transaction log is called log.<zxid>")
-    yield track.create_event(e.LogFile, source.name, zxid=e.Hex(zxid))
+    yield track.create_event(LogFile, source.name, zxid=Hex(zxid))
     location = f"{source.name} at byte "
-    records = TxnLogReader(source)
     name, server, unpack = track.name, track.server, TXN_HEADER.unpack_from
     for offset, checksum, payload in records:
         if len(payload) < TXN_HEADER.size:
@@ -118,16 +159,16 @@ def read_transaction_log(
         # Inlined `Track.create_event`: this loop runs once per transaction.
         seq = track.length
         track.length = seq + 1
-        record = e.Record(
+        record = Record(
             track=name,
             seq=seq,
             server=server,
             wall=time / 1000,
             at=f"{location}{offset}",
-            zxid=e.Hex(zxid),
-            body=e.Hex(checksum << 32 | len(payload)) if kind != MULTI else e.Hex(fingerprint_txn(payload)),
+            zxid=Hex(zxid),
+            body=Hex(checksum << 32 | len(payload)) if kind != MULTI else Hex(fingerprint_txn(payload)),
             type=kind,
-            session=e.Hex(session),
+            session=Hex(session),
             cxid=cxid,
         )
         if detail:
@@ -135,24 +176,24 @@ def read_transaction_log(
             record.path, record.digest = transaction.path, transaction.digest
             record.made, record.gone = transaction.created_paths, transaction.deleted_paths
             if (value := transaction.data_fingerprint) is not None:
-                record.value = e.Hex(value)
+                record.value = Hex(value)
         yield record
         if kind == RECONFIG:
             yield from (
-                track.create_event(e.Configured, record.at, **fields)
+                track.create_event(Configured, record.at, **fields)
                 for fields in parse_reconfig_transaction(payload)
             )
     if records.torn_offset is not None:
-        yield track.create_event(e.Torn, f"{location}{records.torn_offset}")
+        yield track.create_event(Torn, f"{location}{records.torn_offset}")
     if records.garbage_offset is not None:
         yield track.create_event(
-            e.Unrecognised,
+            Unrecognised,
             f"{location}{records.garbage_offset}",
             what="bytes behind the end of the log, which a server does not look at",
         )
 
 
-def read_snapshot(source: Source, track: Track) -> Iterator[e.Snapshot | e.Unrecognised | e.Configured]:
+def read_snapshot(source: Source, track: Track) -> Iterator[Snapshot | Unrecognised | Configured]:
     """Yield the events of a ``snapshot.<zxid>`` file: the snapshot, its configuration, and any damage."""
     if (zxid := parse_zxid_from_name(source.basename, "snapshot")) is None:
         raise UnreadableError(source.name, None, "a snapshot is called snapshot.<zxid>")
@@ -165,23 +206,23 @@ def read_snapshot(source: Source, track: Track) -> Iterator[e.Snapshot | e.Unrec
     except UnreadableError as error:
         damage = str(error)
     yield track.create_event(
-        e.Snapshot,
+        Snapshot,
         source.name,
-        zxid=e.Hex(zxid),
+        zxid=Hex(zxid),
         valid=damage is None,
         digest=nodes.trailer.digest,
-        digest_zxid=None if nodes.trailer.digest_zxid is None else e.Hex(nodes.trailer.digest_zxid),
+        digest_zxid=None if nodes.trailer.digest_zxid is None else Hex(nodes.trailer.digest_zxid),
     )
     yield from (
-        track.create_event(e.Configured, source.name, **fields)
+        track.create_event(Configured, source.name, **fields)
         for text in texts
         for fields in parse_config_text(text)
     )
     if damage is not None:
-        yield track.create_event(e.Unrecognised, source.name, what=damage)
+        yield track.create_event(Unrecognised, source.name, what=damage)
     if nodes.trailer.unknown_data_offset is not None:
         yield track.create_event(
-            e.Unrecognised,
+            Unrecognised,
             f"{source.name} at byte {nodes.trailer.unknown_data_offset}",
             what="bytes behind the snapshot",
         )

@@ -18,10 +18,10 @@ from zabcheck.traces.results.incident import (
     Incident,
     ReplacedDisk,
     ReportedError,
-    build_incident,
     format_log_time,
 )
 from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.incident_builder import build_incident
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.finding import Finding

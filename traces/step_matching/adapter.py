@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.traces.event import Step
+from zabcheck.traces.event import Step, get_kind_name
 from zabcheck.traces.results.finding import Finding
 from zabcheck.traces.results.outcome import ModelCoverage, Outcome, PropertyOutcome, RelevantEvent
 from zabcheck.traces.rules.base import TraceProperty, declare_property
@@ -50,7 +50,7 @@ def validate_step_recording(model: Model[Any], events: list[Base], limits: Limit
         findings=tuple(findings),
         anomalies=(),
         events=len(events),
-        kinds={"Step": len(steps)},
+        kinds={get_kind_name(Step): len(steps)},
         tracks=result.tracks,
         coverage=ModelCoverage(
             seen=tuple(name for name in model.transitions if name in seen),

@@ -12,7 +12,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.suggestions import suggest_name
-from zabcheck.traces.event import Missing, Recording, Step
+from zabcheck.traces.event import Missing, Recording, Step, get_kind_name
 from zabcheck.traces.step_matching.recorder import ENVIRONMENT_TRACK, get_step_track
 
 if TYPE_CHECKING:
@@ -99,7 +99,7 @@ class StepTracks:
                 yield self._build_step(event, track_instances)
             else:
                 raise UsageError(
-                    f"{_format_location(event)}: a {type(event).__name__} is no step of the model"
+                    f"{_format_location(event)}: a {get_kind_name(type(event))} is no step of the model"
                 )
 
     def _build_step(self, event: Step, track_instances: tuple[Instance, ...]) -> RecordedStep:
@@ -108,7 +108,8 @@ class StepTracks:
         for label, value in event.seen.items():
             if label not in self.field_indexes:
                 raise UsageError(
-                    f"{_format_location(event)}: the state has no field {label}{suggest_name(label, self.field_indexes)}"
+                    f"{_format_location(event)}: the state has no field {label}"
+                    f"{suggest_name(label, self.field_indexes)}"
                 )
             seen.append((self.field_indexes[label], value))
         mask = 0

@@ -16,9 +16,36 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
 
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.traces import event as e
+from zabcheck.traces.event import (
+    Alarm,
+    Applied,
+    Base,
+    Connected,
+    Counted,
+    Event,
+    LearnerCame,
+    LearnerLost,
+    Left,
+    Looking,
+    Missing,
+    ModeName,
+    PhaseEntered,
+    PhaseName,
+    Refused,
+    RoleTaken,
+    Started,
+    SyncInputs,
+    SyncSent,
+    Unreached,
+)
 from zabcheck.traces.readers.logs.lines import CAUSED_BY, LogLine, ParseStats
-from zabcheck.traces.readers.logs.patterns import MAX_TEXT_CHARS, OWN_ID_PATTERN, match_message, parse_address
+from zabcheck.traces.readers.logs.patterns import (
+    MAX_TEXT_CHARS,
+    OWN_ID_PATTERN,
+    MessageKind,
+    match_message,
+    parse_address,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -35,7 +62,7 @@ MAX_LEARNER_THREADS = 10_000
 
 def parse_server_log(
     lines: Iterable[LogLine | UnreadableError], track: Track, stats: ParseStats | None = None
-) -> Iterator[e.Event]:
+) -> Iterator[Event]:
     """Yield the events of one server's log. ``lines`` may span several rotated files.
 
     An error in ``lines`` marks an unreadable part and becomes a `Missing` event, which also precedes a log that
@@ -49,15 +76,10 @@ def parse_server_log(
     - At INFO, the leader does not log most TRUNCs.
     - `Counted` reports every acknowledgement received, even for a transaction that is already committed.
     """
-    reader = reader_of(track, stats)
+    parser = ServerLogParser(track, stats)
     for line in lines:
-        yield from reader.report_gap(line) if isinstance(line, UnreadableError) else reader.parse_line(line)
-    yield from reader.flush()
-
-
-def reader_of(track: Track, stats: ParseStats | None = None) -> ServerLogParser:
-    """The reader that `read` asks line by line, for a log that is still written."""
-    return ServerLogParser(track, ParseStats() if stats is None else stats)
+        yield from parser.report_gap(line) if isinstance(line, UnreadableError) else parser.parse_line(line)
+    yield from parser.flush()
 
 
 def extract_server_id(line: LogLine) -> int | None:
@@ -87,7 +109,7 @@ class _Incarnation:
     """The parser's state for one run of the server process."""
 
     # The kinds of startup message seen so far.
-    startup_messages: set[str] = field(default_factory=set)
+    startup_messages: set[MessageKind] = field(default_factory=set)
     role: RoleName | None = None
     # False while the role is unknown because the log begins mid-run.
     role_known: bool = False
@@ -123,12 +145,12 @@ class ServerLogParser:
     `MessageKind`.
     """
 
-    def __init__(self, track: Track, stats: ParseStats) -> None:
+    def __init__(self, track: Track, stats: ParseStats | None = None) -> None:
         self.track = track
-        self.stats = stats
+        self.stats = ParseStats() if stats is None else stats
         self.incarnation = _Incarnation()
         self.has_parsed_line = False
-        self.output: list[e.Event] = []
+        self.output: list[Event] = []
         # The line and release of a `Started` event. The release is logged later.
         self.pending_start: tuple[LogLine, str | None] | None = None
         # The line and role of a `RoleTaken` event. The leader is logged later, if at all.
@@ -136,7 +158,7 @@ class ServerLogParser:
         # The line and zxid of an `Applied` event. The digest is logged later, if at all.
         self.pending_apply: tuple[LogLine, Hex] | None = None
 
-    def parse_line(self, line: LogLine) -> list[e.Event]:
+    def parse_line(self, line: LogLine) -> list[Event]:
         """Process one line and return the events that it completes."""
         if self.track.server is None:
             self.track.server = extract_server_id(line)
@@ -144,20 +166,20 @@ class ServerLogParser:
         if match := match_message(line.outer_class, line.text):
             self.stats.recognised += 1
             pattern, fields = match
-            if pattern.kind in STARTUP_MESSAGES:
+            if isinstance(pattern.kind, MessageKind) and pattern.kind in STARTUP_MESSAGES:
                 self.on_startup_message(line, pattern.kind, fields.get("release"))
             else:
                 self.dispatch(line, pattern.kind, fields)
         return self.output
 
-    def report_gap(self, error: UnreadableError) -> list[e.Event]:
+    def report_gap(self, error: UnreadableError) -> list[Event]:
         """Return the pending events and a `Missing` event for an unreadable part, and reset the parser's state."""
-        missing = self.track.create_event(e.Missing, "", what=str(error))
+        missing = self.track.create_event(Missing, "", what=str(error))
         events = [*self.flush(), missing]
         self.incarnation, self.has_parsed_line = _Incarnation(), False
         return events
 
-    def flush(self) -> list[e.Event]:
+    def flush(self) -> list[Event]:
         """Return the pending events, without waiting for the lines that would complete them."""
         self.output = []
         self.emit_pending()
@@ -169,20 +191,20 @@ class ServerLogParser:
         self.emit_pending_role()
         self.emit_pending_apply()
 
-    def dispatch(self, line: LogLine, kind: type[e.Base] | str, fields: dict[str, Any]) -> None:
+    def dispatch(self, line: LogLine, kind: type[Base] | MessageKind, fields: dict[str, Any]) -> None:
         """Handle a message other than a startup message: emit its event directly, or call its handler."""
         if not self.has_parsed_line:
             self.has_parsed_line = True
-            self.emit(e.Missing, line, what="the log begins in the middle of a life")
-        if isinstance(kind, str):
+            self.emit(Missing, line, what="the log begins in the middle of a life")
+        if isinstance(kind, MessageKind):
             MESSAGE_HANDLERS[kind](self, line, **fields)
-        elif kind is e.Alarm:
+        elif kind is Alarm:
             cause = _extract_exception(line) if fields["what"] == "log thread died" else None
             self.emit(kind, line, text=cause or line.text[:MAX_TEXT_CHARS], **fields)
         else:
             self.emit(kind, line, **fields)
 
-    def emit(self, kind: type[e.Base], line: LogLine, **fields: Any) -> None:
+    def emit(self, kind: type[Base], line: LogLine, **fields: Any) -> None:
         """Append an event to the output, after the pending events that must precede it."""
         self.emit_pending_start()
         self.emit_pending_role()
@@ -192,13 +214,13 @@ class ServerLogParser:
 
     # Startup
 
-    def on_startup_message(self, line: LogLine, kind: str, release: str | None) -> None:
+    def on_startup_message(self, line: LogLine, kind: MessageKind, release: str | None) -> None:
         """Handle a message that a process logs once at startup, and detect whether a new process has started.
 
         A new process has started if the message is a repeat, or if no start is pending. Only the release may be
         logged after the start has been emitted.
         """
-        is_late_release = self.pending_start is None and kind == "release"
+        is_late_release = self.pending_start is None and kind is MessageKind.RELEASE
         if (
             not self.has_parsed_line
             or kind in self.incarnation.startup_messages
@@ -216,47 +238,47 @@ class ServerLogParser:
         """Emit the pending `Started` event, if any."""
         if self.pending_start:
             (line, release), self.pending_start = self.pending_start, None
-            self.emit(e.Started, line, release=release)
+            self.emit(Started, line, release=release)
 
-    def refused(self, line: LogLine) -> None:
+    def on_start_refused(self, line: LogLine) -> None:
         """Emit `Refused` for the first fatal startup error of this process."""
         if not self.incarnation.start_refused:
             self.incarnation.start_refused = True
-            self.emit(e.Refused, line, reason=_extract_exception(line) or line.text[:MAX_TEXT_CHARS])
+            self.emit(Refused, line, reason=_extract_exception(line) or line.text[:MAX_TEXT_CHARS])
 
     # Roles
 
-    def unreached(self, line: LogLine, address: str, to: int | None = None) -> None:
+    def on_connect_failed(self, line: LogLine, address: str, to: int | None = None) -> None:
         """Emit `Unreached` for a failed connection.
 
         If the message names no server, the target is the elected leader.
         """
         self.emit(
-            e.Unreached,
+            Unreached,
             line,
             to=self.incarnation.elected_leader if to is None else to,
             address=address,
             reason=_extract_exception(line),
         )
 
-    def deaf(self, line: LogLine, address: str | None = None) -> None:
+    def on_listen_failed(self, line: LogLine, address: str | None = None) -> None:
         """Report a failure to listen on the election port as `Unreached` with the server itself as target."""
-        self.emit(e.Unreached, line, to=self.track.server, address=address, reason=_extract_exception(line))
+        self.emit(Unreached, line, to=self.track.server, address=address, reason=_extract_exception(line))
 
-    def looking(self, line: LogLine) -> None:
+    def on_looking(self, line: LogLine) -> None:
         """Emit `Looking`, preceded by `Left` if the end of the previous role was not logged."""
         if self.incarnation.role is not None:
-            self.leave(line)
+            self.on_role_ended(line)
         self.incarnation.role_known = True
         self.incarnation.elected_leader = None
-        self.emit(e.Looking, line)
+        self.emit(Looking, line)
 
-    def elected(self, _line: LogLine, leader: int) -> None:
+    def on_leader_elected(self, _line: LogLine, leader: int) -> None:
         """Record the elected leader, which completes a pending `RoleTaken` event."""
         self.incarnation.elected_leader = leader
         self.emit_pending_role()
 
-    def role(self, line: LogLine, role: RoleName) -> None:
+    def on_role(self, line: LogLine, role: RoleName) -> None:
         """Begin a pending `RoleTaken` event unless the role is unchanged. A role is logged up to three times."""
         if self.incarnation.role != role:
             self.emit_pending_start()
@@ -268,14 +290,14 @@ class ServerLogParser:
         """Emit the pending `RoleTaken` event, if any."""
         if self.pending_role:
             (line, role), self.pending_role = self.pending_role, None
-            self.emit(e.RoleTaken, line, role=role, leader=self.incarnation.elected_leader)
+            self.emit(RoleTaken, line, role=role, leader=self.incarnation.elected_leader)
 
-    def phase(
+    def on_peer_state(
         self,
         line: LogLine,
         role: RoleName,
-        phase: e.PhaseName | None = None,
-        mode: e.ModeName | None = None,
+        phase: PhaseName | None = None,
+        mode: ModeName | None = None,
     ) -> None:
         """Handle "Peer state changed", which reports a new role, phase or synchronization mode.
 
@@ -284,13 +306,13 @@ class ServerLogParser:
         """
         if role == "looking":
             self.incarnation.synchronizing = False
-            self.emit(e.PhaseEntered, line, phase="election", role=role)
+            self.emit(PhaseEntered, line, phase="election", role=role)
         elif phase is None:
-            self.role(line, role)
+            self.on_role(line, role)
         elif self.incarnation.role == role or not self.incarnation.role_known:
             self.incarnation.role, self.incarnation.role_known = role, True
             self.emit(
-                e.PhaseEntered,
+                PhaseEntered,
                 line,
                 phase=phase,
                 role=role,
@@ -298,61 +320,61 @@ class ServerLogParser:
             )
             self.incarnation.synchronizing = phase == "synchronization"
 
-    def cause(self, line: LogLine) -> None:
+    def on_exit_reason(self, line: LogLine) -> None:
         """Record why the server is about to leave its role."""
         self.incarnation.exit_reason = line.text[:MAX_TEXT_CHARS]
 
-    def leave(self, line: LogLine, role: RoleName | None = None, reason: str | None = None) -> None:
+    def on_role_ended(self, line: LogLine, role: RoleName | None = None, reason: str | None = None) -> None:
         """Emit `Left` for the first of the lines that report the end of a role."""
         if self.incarnation.role is not None or not self.incarnation.role_known:
             reason = self.incarnation.exit_reason or _extract_exception(line) or reason
             self.emit_pending_apply()
-            self.emit(e.Left, line, role=self.incarnation.role or role, reason=reason)
+            self.emit(Left, line, role=self.incarnation.role or role, reason=reason)
         if _is_commit_without_proposal(line):
-            self.emit(e.Alarm, line, what="null proposal", text=line.continuation[0][:MAX_TEXT_CHARS])
+            self.emit(Alarm, line, what="null proposal", text=line.continuation[0][:MAX_TEXT_CHARS])
         self.incarnation.set_role(None)
 
-    def leave_by_exception(self, line: LogLine) -> None:
+    def on_unexpected_exception(self, line: LogLine) -> None:
         """Treat an unexpected exception as the end of the current role, if there is one. Elections log it too."""
         if self.incarnation.role is not None:
-            self.leave(line)
+            self.on_role_ended(line)
 
     # The leader's view of its learners
 
-    def learner(self, line: LogLine, learner: int, info: str = "") -> None:
+    def on_learner_info(self, line: LogLine, learner: int, info: str = "") -> None:
         """Emit `LearnerCame` for FOLLOWERINFO or OBSERVERINFO, and associate the learner with the thread."""
         self.incarnation.learners.pop(line.thread or str(learner), None)
         self.incarnation.find_learner(line, learner).sid = learner
         remote = line.thread.removeprefix("LearnerHandler-")
         self.emit(
-            e.LearnerCame,
+            LearnerCame,
             line,
             learner=learner,
             observer=":observer" in info,
             address=parse_address(remote) if remote != line.thread else None,
         )
 
-    def inputs(self, line: LogLine, learner: int, **zxids: Hex) -> None:
+    def on_sync_inputs(self, line: LogLine, learner: int, **zxids: Hex) -> None:
         """Record and emit the zxids from which the leader chooses DIFF, TRUNC or SNAP."""
         state = self.incarnation.find_learner(line, learner)
         state.sid, state.awaits_sync = learner, True
         state.peer_last = zxids["peer_last"]
         state.is_up_to_date = zxids["peer_last"] == zxids["last_processed"]
         state.source, state.crosses_epoch = None, False
-        self.emit(e.SyncInputs, line, learner=learner, **zxids)
+        self.emit(SyncInputs, line, learner=learner, **zxids)
 
-    def source(self, line: LogLine, learner: int, source: Literal["memory", "disk"]) -> None:
+    def on_diff_source(self, line: LogLine, learner: int, source: Literal["memory", "disk"]) -> None:
         """Record whether this learner's missing proposals come from memory or from disk."""
         self.incarnation.find_learner(line, learner).source = source
 
-    def diff(self, line: LogLine, learner: int, zxid: Hex) -> None:
+    def on_diff(self, line: LogLine, learner: int, zxid: Hex) -> None:
         """Emit `SyncSent` for a DIFF."""
         state = self.incarnation.find_learner(line, learner)
         state.awaits_sync = False
         source = state.source or ("nothing" if state.is_up_to_date else None)
-        self.emit(e.SyncSent, line, learner=learner, mode="diff", zxid=zxid, source=source)
+        self.emit(SyncSent, line, learner=learner, mode="diff", zxid=zxid, source=source)
 
-    def trunc(self, line: LogLine, learner: int, zxid: Hex) -> None:
+    def on_trunc(self, line: LogLine, learner: int, zxid: Hex) -> None:
         """Emit `SyncSent` for a TRUNC, unless the line really reports an empty DIFF that is never sent.
 
         Releases 3.6 to 3.8 log the same text for both (``LearnerHandler.queueCommittedProposals``). A learner whose
@@ -361,87 +383,82 @@ class ServerLogParser:
         """
         peer_last = self.incarnation.find_learner(line, learner).peer_last
         if peer_last is not None and peer_last & 0xFFFFFFFF:
-            self.emit(e.SyncSent, line, learner=learner, mode="trunc", zxid=zxid)
+            self.emit(SyncSent, line, learner=learner, mode="trunc", zxid=zxid)
 
-    def crosses_epoch(self, line: LogLine, learner: int) -> None:
+    def on_trunc_crosses_epoch(self, line: LogLine, learner: int) -> None:
         """Record that a TRUNC would cross an epoch boundary, so a SNAP will follow."""
         state = self.incarnation.find_learner(line, learner)
         state.sid, state.crosses_epoch = learner, True
 
-    def snap(self, line: LogLine, zxid: Hex) -> None:
+    def on_snap(self, line: LogLine, zxid: Hex) -> None:
         """Emit `SyncSent` for a SNAP if the learner can be identified. The message does not name it."""
         state = self.incarnation.find_learner(line)
         if state.sid is not None:
             crosses_epoch, state.crosses_epoch, state.awaits_sync = state.crosses_epoch, False, False
-            self.emit(
-                e.SyncSent, line, learner=state.sid, mode="snap", zxid=zxid, crosses_epoch=crosses_epoch
-            )
+            self.emit(SyncSent, line, learner=state.sid, mode="snap", zxid=zxid, crosses_epoch=crosses_epoch)
 
-    def learner_lost(self, line: LogLine, address: str) -> None:
+    def on_learner_lost(self, line: LogLine, address: str) -> None:
         """Emit `LearnerLost` when a LearnerHandler thread exits."""
         learner = self.incarnation.learners.pop(line.thread, _LearnerState())
-        self.emit(e.LearnerLost, line, learner=learner.sid, address=address)
+        self.emit(LearnerLost, line, learner=learner.sid, address=address)
 
-    def acknowledged(self, line: LogLine, zxid: Hex) -> None:
+    def on_ack(self, line: LogLine, zxid: Hex) -> None:
         """Emit `Counted` for an ACK. The ACK of UPTODATE has counter 0, is not a transaction's, and is skipped."""
         if zxid & 0xFFFFFFFF and line.thread:
             own = SYNC_THREAD_PATTERN.match(line.thread)
             sender = int(own[1]) if own else self.incarnation.learners.get(line.thread, _LearnerState()).sid
-            self.emit(e.Counted, line, zxid=zxid, sender=sender)
+            self.emit(Counted, line, zxid=zxid, sender=sender)
 
     # Other messages
 
-    def connected(self, line: LogLine, address: str) -> None:
+    def on_connected(self, line: LogLine, address: str) -> None:
         """Emit `Connected` when a learner reaches its leader."""
-        self.emit(e.Connected, line, address=address, leader=self.incarnation.elected_leader)
+        self.emit(Connected, line, address=address, leader=self.incarnation.elected_leader)
 
-    def applying(self, line: LogLine, zxid: Hex) -> None:
+    def on_applying(self, line: LogLine, zxid: Hex) -> None:
         """Begin a pending `Applied` event when a transaction reaches FinalRequestProcessor."""
         self.emit_pending_apply()
         self.emit_pending_start()
         self.pending_apply = (line, zxid)
 
-    def applied(self, line: LogLine, zxid: Hex, digest: int) -> None:
+    def on_digest_matched(self, line: LogLine, zxid: Hex, digest: int) -> None:
         """Emit `Applied` with the data tree's digest, replacing the pending event for the same zxid."""
         if self.pending_apply and self.pending_apply[1] == zxid:
             self.pending_apply = None
-        self.emit(e.Applied, line, zxid=zxid, digest=digest)
+        self.emit(Applied, line, zxid=zxid, digest=digest)
 
     def emit_pending_apply(self) -> None:
         """Emit the pending `Applied` event, if any, without a digest."""
         if self.pending_apply:
             (line, zxid), self.pending_apply = self.pending_apply, None
-            self.emit(e.Applied, line, zxid=zxid)
+            self.emit(Applied, line, zxid=zxid)
 
 
-STARTUP_MESSAGES = ("configured", "started", "release")
+STARTUP_MESSAGES = (MessageKind.READING_CONFIG, MessageKind.STARTING_PEER, MessageKind.RELEASE)
 
-MESSAGE_HANDLERS: dict[str, Callable[..., None]] = {
-    method.__name__: method
-    for method in (
-        ServerLogParser.refused,
-        ServerLogParser.unreached,
-        ServerLogParser.deaf,
-        ServerLogParser.looking,
-        ServerLogParser.elected,
-        ServerLogParser.role,
-        ServerLogParser.phase,
-        ServerLogParser.cause,
-        ServerLogParser.leave,
-        ServerLogParser.leave_by_exception,
-        ServerLogParser.learner,
-        ServerLogParser.inputs,
-        ServerLogParser.source,
-        ServerLogParser.diff,
-        ServerLogParser.trunc,
-        ServerLogParser.crosses_epoch,
-        ServerLogParser.snap,
-        ServerLogParser.learner_lost,
-        ServerLogParser.acknowledged,
-        ServerLogParser.connected,
-        ServerLogParser.applying,
-        ServerLogParser.applied,
-    )
+MESSAGE_HANDLERS: dict[MessageKind, Callable[..., None]] = {
+    MessageKind.START_REFUSED: ServerLogParser.on_start_refused,
+    MessageKind.CONNECT_FAILED: ServerLogParser.on_connect_failed,
+    MessageKind.LISTEN_FAILED: ServerLogParser.on_listen_failed,
+    MessageKind.LOOKING: ServerLogParser.on_looking,
+    MessageKind.LEADER_ELECTED: ServerLogParser.on_leader_elected,
+    MessageKind.ROLE: ServerLogParser.on_role,
+    MessageKind.PEER_STATE: ServerLogParser.on_peer_state,
+    MessageKind.EXIT_REASON: ServerLogParser.on_exit_reason,
+    MessageKind.ROLE_ENDED: ServerLogParser.on_role_ended,
+    MessageKind.UNEXPECTED_EXCEPTION: ServerLogParser.on_unexpected_exception,
+    MessageKind.LEARNER_INFO: ServerLogParser.on_learner_info,
+    MessageKind.SYNC_INPUTS: ServerLogParser.on_sync_inputs,
+    MessageKind.DIFF_SOURCE: ServerLogParser.on_diff_source,
+    MessageKind.DIFF: ServerLogParser.on_diff,
+    MessageKind.TRUNC: ServerLogParser.on_trunc,
+    MessageKind.TRUNC_CROSSES_EPOCH: ServerLogParser.on_trunc_crosses_epoch,
+    MessageKind.SNAP: ServerLogParser.on_snap,
+    MessageKind.LEARNER_LOST: ServerLogParser.on_learner_lost,
+    MessageKind.ACK: ServerLogParser.on_ack,
+    MessageKind.CONNECTED: ServerLogParser.on_connected,
+    MessageKind.APPLYING: ServerLogParser.on_applying,
+    MessageKind.DIGEST_MATCHED: ServerLogParser.on_digest_matched,
 }
 
 

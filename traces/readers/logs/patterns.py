@@ -10,10 +10,34 @@ the interpretation depends on earlier lines, and `parser` has a handler for it.
 from __future__ import annotations
 
 import re
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from zabcheck.traces import event as e
-from zabcheck.traces.event import Hex
+from zabcheck.traces.event import (
+    Activated,
+    Alarm,
+    Base,
+    Committed,
+    ElectionBegan,
+    ElectionRestarted,
+    EpochSet,
+    FirstProposal,
+    Hex,
+    Loaded,
+    LogFileOpened,
+    LoggedAgain,
+    NewleaderAcked,
+    NewleaderReceived,
+    NotificationSent,
+    Notified,
+    Proposed,
+    SnapshotTaken,
+    Steered,
+    SyncReceived,
+    SyncSent,
+    UptodateReceived,
+    VoteTimeout,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -27,6 +51,36 @@ MAX_TEXT_CHARS = 400
 MIN_DISTINCTIVE_PREFIX = 8
 
 
+class MessageKind(Enum):
+    """A log message whose interpretation depends on earlier lines, so that the parser must handle it."""
+
+    READING_CONFIG = auto()
+    STARTING_PEER = auto()
+    RELEASE = auto()
+    START_REFUSED = auto()
+    CONNECT_FAILED = auto()
+    LISTEN_FAILED = auto()
+    LOOKING = auto()
+    LEADER_ELECTED = auto()
+    ROLE = auto()
+    PEER_STATE = auto()
+    EXIT_REASON = auto()
+    ROLE_ENDED = auto()
+    UNEXPECTED_EXCEPTION = auto()
+    LEARNER_INFO = auto()
+    SYNC_INPUTS = auto()
+    DIFF_SOURCE = auto()
+    DIFF = auto()
+    TRUNC = auto()
+    TRUNC_CROSSES_EPOCH = auto()
+    SNAP = auto()
+    LEARNER_LOST = auto()
+    ACK = auto()
+    CONNECTED = auto()
+    APPLYING = auto()
+    DIGEST_MATCHED = auto()
+
+
 class MessagePattern(NamedTuple):
     """One recognized log message and the way to extract its fields."""
 
@@ -34,7 +88,7 @@ class MessagePattern(NamedTuple):
     classes: tuple[str, ...]
     # The literal start of the message.
     prefix: str
-    kind: type[e.Base] | str
+    kind: type[Base] | MessageKind
     # Matched directly after the prefix.
     pattern: re.Pattern[str]
     # The conversion function for each named group.
@@ -118,7 +172,7 @@ def capture_decimal(group: str) -> str:
 def define_message(
     classes: str,
     prefix: str,
-    kind: type[e.Base] | str,
+    kind: type[Base] | MessageKind,
     pattern: str = "",
     constants: Mapping[str, Any] | None = None,
     /,
@@ -143,174 +197,205 @@ STARTING_PEER_MESSAGE = "Starting quorum peer"
 DEBUGGER_ROUND_MESSAGE = "zabcheck's debugger sets the round of the next election to "
 
 STARTUP_PATTERNS = (
-    define_message("QuorumPeerConfig", READING_CONFIG_MESSAGE, "configured"),
-    define_message("QuorumPeerMain", STARTING_PEER_MESSAGE, "started", rf"(?:, myid={capture_decimal('sid')})?$", sid=parse_long),
-    define_message(
-        "Environment", "Server environment:zookeeper.version=", "release",
-        r"(?P<release>[\d.]{1,40}(?:-(?:SNAPSHOT|alpha|beta))?)", release=str,
-    ),
+    define_message("QuorumPeerConfig", READING_CONFIG_MESSAGE, MessageKind.READING_CONFIG),
+    define_message("QuorumPeerMain", STARTING_PEER_MESSAGE, MessageKind.STARTING_PEER,
+        rf"(?:, myid={capture_decimal('sid')})?$", sid=parse_long),
+    define_message("Environment", "Server environment:zookeeper.version=", MessageKind.RELEASE,
+        r"(?P<release>[\d.]{1,40}(?:-(?:SNAPSHOT|alpha|beta))?)", release=str),
     *(
-        define_message("QuorumPeerMain ZooKeeperServerMain", f"{error}, exiting abnormally", "refused")
+        define_message("QuorumPeerMain ZooKeeperServerMain", f"{error}, exiting abnormally", MessageKind.START_REFUSED)
         for error in ("Invalid arguments", "Invalid config", "Unable to access datadir", "Unable to start AdminServer",
                      "Unexpected exception")
     ),
-    define_message("QuorumPeer", "Unable to load database on disk", "refused"),
-    define_message("ZKDatabase", "Snapshot loaded in ", e.Loaded,
-        rf"\d+ ms, highest zxid is {capture_hex('zxid')}, digest is {capture_decimal('digest')}$", zxid=parse_hex, digest=parse_long),
-    define_message("QuorumPeer", "currentEpoch not found! Creating with a reasonable default of ", e.EpochSet, capture_decimal("epoch"),
-        epoch=parse_long_as_hex),
-    define_message("QuorumPeer", "", e.EpochSet, rf"\S{{1,4000}} found\. Setting current epoch to {capture_decimal('epoch')}\.$",
-        epoch=parse_long_as_hex),
+    define_message("QuorumPeer", "Unable to load database on disk", MessageKind.START_REFUSED),
+    define_message("ZKDatabase", "Snapshot loaded in ", Loaded,
+        rf"\d+ ms, highest zxid is {capture_hex('zxid')}, digest is {capture_decimal('digest')}$", zxid=parse_hex,
+        digest=parse_long),
+    define_message("QuorumPeer", "currentEpoch not found! Creating with a reasonable default of ", EpochSet,
+        capture_decimal("epoch"), epoch=parse_long_as_hex),
+    define_message("QuorumPeer", "", EpochSet,
+        rf"\S{{1,4000}} found\. Setting current epoch to {capture_decimal('epoch')}\.$", epoch=parse_long_as_hex),
 )  # fmt: skip
 
 ELECTION_PATTERNS = (
-    define_message("FastLeaderElection", DEBUGGER_ROUND_MESSAGE, e.Steered),
-    define_message("FastLeaderElection", "New election. My id = ", e.ElectionBegan, rf" ?-?\d+, proposed zxid={capture_hex('zxid')}$",
-        zxid=parse_hex),
-    define_message("FastLeaderElection", "Notification: my state:", e.Notified,
-        rf"(?P<my_state>{STATES}); n\.sid:{capture_decimal('sender')}, n\.state:(?P<state>{STATES}), n\.leader:{capture_decimal('leader')}, "
-        rf"n\.round:{capture_hex('round')}, n\.peerEpoch:{capture_hex('epoch')}, n\.zxid:{capture_hex('zxid')}(?:,|$)"
-        rf"(?: message format version:0x\d, n\.config version:(?!0x0){capture_hex('version')})?",
-        my_state=str.lower, sender=parse_long, state=str.lower, leader=parse_long, round=parse_hex, epoch=parse_hex, zxid=parse_hex,
+    define_message("FastLeaderElection", DEBUGGER_ROUND_MESSAGE, Steered),
+    define_message("FastLeaderElection", "New election. My id = ", ElectionBegan,
+        rf" ?-?\d+, proposed zxid={capture_hex('zxid')}$", zxid=parse_hex),
+    define_message("FastLeaderElection", "Notification: my state:", Notified,
+        rf"(?P<my_state>{STATES}); n\.sid:{capture_decimal('sender')}, n\.state:(?P<state>{STATES}), "
+        rf"n\.leader:{capture_decimal('leader')}, "
+        rf"n\.round:{capture_hex('round')}, n\.peerEpoch:{capture_hex('epoch')}, "
+        rf"n\.zxid:{capture_hex('zxid')}(?:,|$)"
+        rf"(?: message format version:0x\d, n\.config version:(?!0x0){capture_hex('version')})?", my_state=str.lower,
+        sender=parse_long, state=str.lower, leader=parse_long, round=parse_hex, epoch=parse_hex, zxid=parse_hex,
         version=parse_hex),
-    define_message("FastLeaderElection", "restarting leader election", e.ElectionRestarted),
-    define_message("QuorumPeer", "Restarting Leader Election", e.ElectionRestarted),
-    # Up to 3.5. The comma after "peerEPoch" is optional.
-    define_message("FastLeaderElection", "Notification: ", e.Notified,
-        rf"(?:[0-9a-fx]{{1,18}} \(message format version\), )?{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), "
-        rf"{capture_hex('round')} \(n\.round\), (?P<state>{STATES}) \(n\.state\), {capture_decimal('sender')} \(n\.sid\), "
-        rf"{capture_hex('epoch')} \(n\.peerEPoch\),? (?P<my_state>{STATES}) \(my state\)".replace("EPoch", "E[pP]och"),
-        my_state=str.lower, sender=parse_long, state=str.lower, leader=parse_long, round=parse_hex, epoch=parse_hex, zxid=parse_hex),
-    define_message("FastLeaderElection", "Notification time out: ", e.VoteTimeout, rf"{capture_decimal('milliseconds')}(?: ms)?$",
-        milliseconds=parse_long),
-    define_message("FastLeaderElection", "Sending Notification: ", e.NotificationSent,
-        rf"{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), {capture_hex('round')} \(n\.round\), {capture_decimal('to')} \(recipient\), "
-        rf"-?\d+ \(myid\), {capture_hex('epoch')} \(n\.peerEpoch\)",
-        leader=parse_long, zxid=parse_hex, round=parse_hex, to=parse_long, epoch=parse_hex),
+    define_message("FastLeaderElection", "restarting leader election", ElectionRestarted),
+    define_message("QuorumPeer", "Restarting Leader Election", ElectionRestarted),
+    # Up to 3.5. The spelling of "peerEpoch" and the comma after it vary.
+    define_message("FastLeaderElection", "Notification: ", Notified,
+        rf"(?:[0-9a-fx]{{1,18}} \(message format version\), )?{capture_decimal('leader')} \(n\.leader\), "
+        rf"{capture_hex('zxid')} \(n\.zxid\), "
+        rf"{capture_hex('round')} \(n\.round\), (?P<state>{STATES}) \(n\.state\), "
+        rf"{capture_decimal('sender')} \(n\.sid\), "
+        rf"{capture_hex('epoch')} \(n\.peerE[pP]och\),? (?P<my_state>{STATES}) \(my state\)", my_state=str.lower,
+        sender=parse_long, state=str.lower, leader=parse_long, round=parse_hex, epoch=parse_hex, zxid=parse_hex),
+    define_message("FastLeaderElection", "Notification time out: ", VoteTimeout,
+        rf"{capture_decimal('milliseconds')}(?: ms)?$", milliseconds=parse_long),
+    define_message("FastLeaderElection", "Sending Notification: ", NotificationSent,
+        rf"{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), "
+        rf"{capture_hex('round')} \(n\.round\), {capture_decimal('to')} \(recipient\), "
+        rf"-?\d+ \(myid\), {capture_hex('epoch')} \(n\.peerEpoch\)", leader=parse_long, zxid=parse_hex,
+        round=parse_hex, to=parse_long, epoch=parse_hex),
     # Later 3.8 releases and 3.9.
-    define_message("FastLeaderElection", "Sending Notification: ", e.NotificationSent,
-        rf"{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), {capture_hex('epoch')} \(n\.peerEpoch\), {capture_hex('round')} "
-        rf"\(n\.round\), {capture_decimal('to')} \(recipient\)",
-        leader=parse_long, zxid=parse_hex, round=parse_hex, to=parse_long, epoch=parse_hex),
-    define_message("FastLeaderElection", "About to leave FLE instance: leader=", "elected", capture_decimal("leader"), leader=parse_long),
+    define_message("FastLeaderElection", "Sending Notification: ", NotificationSent,
+        rf"{capture_decimal('leader')} \(n\.leader\), {capture_hex('zxid')} \(n\.zxid\), "
+        rf"{capture_hex('epoch')} \(n\.peerEpoch\), {capture_hex('round')} "
+        rf"\(n\.round\), {capture_decimal('to')} \(recipient\)", leader=parse_long, zxid=parse_hex, round=parse_hex,
+        to=parse_long, epoch=parse_hex),
+    define_message("FastLeaderElection", "About to leave FLE instance: leader=", MessageKind.LEADER_ELECTED,
+        capture_decimal("leader"), leader=parse_long),
     *(
-        define_message("QuorumCnxManager", f"Cannot open {kind} to ", "unreached",
-            rf"{capture_decimal('to')} at election address (?P<address>\S{{1,300}})", to=parse_long, address=parse_address)
+        define_message("QuorumCnxManager", f"Cannot open {kind} to ", MessageKind.CONNECT_FAILED,
+            rf"{capture_decimal('to')} at election address (?P<address>\S{{1,300}})", to=parse_long,
+            address=parse_address)
         for kind in ("channel", "secure channel")
     ),
-    define_message("QuorumCnxManager", "Exception while listening", "deaf", r"(?: to address (?P<address>\S{1,300}))?$",
-        address=parse_address),
-    define_message("QuorumCnxManager", "We got a connection request from a server with our own ID", e.Alarm, "",
+    define_message("QuorumCnxManager", "Exception while listening", MessageKind.LISTEN_FAILED,
+        r"(?: to address (?P<address>\S{1,300}))?$", address=parse_address),
+    define_message("QuorumCnxManager", "We got a connection request from a server with our own ID", Alarm, "",
         {"what": "same id"}),
-    define_message("QuorumPeer", "Failed to resolve address: ", "unreached", r"(?P<address>\S{1,300})", address=str),
+    define_message("QuorumPeer", "Failed to resolve address: ", MessageKind.CONNECT_FAILED, r"(?P<address>\S{1,300})",
+        address=str),
 )  # fmt: skip
 
 ROLE_PATTERNS = (
-    define_message("QuorumPeer", "LOOKING", "looking", "$"),
-    define_message("QuorumPeer", "", "role", r"(?P<role>FOLLOWING|LEADING|OBSERVING)$", role=str.lower),
-    define_message("Leader Follower", "", "role", r"(?P<role>FOLLOWING|LEADING) - LEADER ELECTION TOOK - ", role=str.lower),
-    define_message("QuorumPeer", "Peer state changed: ", "phase",
-        r"(?P<role>looking|following|leading|observing)(?: - (?P<phase>election|discovery|synchronization|broadcast))?"
-        r"(?: - (?P<mode>diff|snap|trunc))?$",
-        role=str, phase=str, mode=str),
-    define_message("Leader", "Quit leading due to voter changed mind", "cause"),
-    define_message("Leader", "Shutdown called", "leave", r"(?:\. For the reason (?P<reason>.*))?", {"role": "leading"},
-        reason=truncate_text),
-    define_message("Follower", "Exception when following the leader", "leave", "", {"role": "following"}),
-    define_message("Observer", "Exception when observing the leader", "leave", "", {"role": "observing"}),
-    define_message("Follower", "Disconnected from leader", "leave", "", {"role": "following", "reason": "disconnected"}),
-    define_message("Observer", "Disconnected from leader", "leave", "", {"role": "observing", "reason": "disconnected"}),
-    define_message("Follower", "shutdown ", "leave", "(?:called|Follower)", {"role": "following"}),
-    define_message("Observer", "shutdown ", "leave", "(?:called|Observer)", {"role": "observing"}),
-    define_message("QuorumPeer", "Unexpected exception", "leave_by_exception", "$"),
-    define_message("QuorumPeer", "PeerState set to LOOKING", "leave"),
+    define_message("QuorumPeer", "LOOKING", MessageKind.LOOKING, "$"),
+    define_message("QuorumPeer", "", MessageKind.ROLE, r"(?P<role>FOLLOWING|LEADING|OBSERVING)$", role=str.lower),
+    define_message("Leader Follower", "", MessageKind.ROLE, r"(?P<role>FOLLOWING|LEADING) - LEADER ELECTION TOOK - ",
+        role=str.lower),
+    define_message("QuorumPeer", "Peer state changed: ", MessageKind.PEER_STATE,
+        r"(?P<role>looking|following|leading|observing)"
+        r"(?: - (?P<phase>election|discovery|synchronization|broadcast))?"
+        r"(?: - (?P<mode>diff|snap|trunc))?$", role=str, phase=str, mode=str),
+    define_message("Leader", "Quit leading due to voter changed mind", MessageKind.EXIT_REASON),
+    define_message("Leader", "Shutdown called", MessageKind.ROLE_ENDED, r"(?:\. For the reason (?P<reason>.*))?",
+        {"role": "leading"}, reason=truncate_text),
+    define_message("Follower", "Exception when following the leader", MessageKind.ROLE_ENDED, "",
+        {"role": "following"}),
+    define_message("Observer", "Exception when observing the leader", MessageKind.ROLE_ENDED, "",
+        {"role": "observing"}),
+    define_message("Follower", "Disconnected from leader", MessageKind.ROLE_ENDED, "",
+        {"role": "following", "reason": "disconnected"}),
+    define_message("Observer", "Disconnected from leader", MessageKind.ROLE_ENDED, "",
+        {"role": "observing", "reason": "disconnected"}),
+    define_message("Follower", "shutdown ", MessageKind.ROLE_ENDED, "(?:called|Follower)", {"role": "following"}),
+    define_message("Observer", "shutdown ", MessageKind.ROLE_ENDED, "(?:called|Observer)", {"role": "observing"}),
+    define_message("QuorumPeer", "Unexpected exception", MessageKind.UNEXPECTED_EXCEPTION, "$"),
+    define_message("QuorumPeer", "PeerState set to LOOKING", MessageKind.ROLE_ENDED),
 )  # fmt: skip
 
 LEADER_PATTERNS = (
-    define_message("LearnerHandler", "Follower sid: ", "learner",
-        rf"{capture_decimal('learner')}(?: : info : (?P<info>.*)| not in the current config)", learner=parse_long, info=str),
-    define_message("LearnerHandler", "Synchronizing with ", "inputs",
+    define_message("LearnerHandler", "Follower sid: ", MessageKind.LEARNER_INFO,
+        rf"{capture_decimal('learner')}(?: : info : (?P<info>.*)| not in the current config)", learner=parse_long,
+        info=str),
+    define_message("LearnerHandler", "Synchronizing with ", MessageKind.SYNC_INPUTS,
         rf"(?:Learner|Follower) sid: {capture_decimal('learner')} maxCommittedLog={capture_hex('max_committed')} "
-        rf"minCommittedLog={capture_hex('min_committed')} lastProcessedZxid={capture_hex('last_processed')} peerLastZxid={capture_hex('peer_last')}",
-        learner=parse_long, max_committed=parse_hex, min_committed=parse_hex, last_processed=parse_hex, peer_last=parse_hex),
-    define_message("LearnerHandler", "Using committedLog for peer sid: ", "source", capture_decimal("learner"), {"source": "memory"},
+        rf"minCommittedLog={capture_hex('min_committed')} lastProcessedZxid={capture_hex('last_processed')} "
+        rf"peerLastZxid={capture_hex('peer_last')}", learner=parse_long, max_committed=parse_hex,
+        min_committed=parse_hex, last_processed=parse_hex, peer_last=parse_hex),
+    define_message("LearnerHandler", "Using committedLog for peer sid: ", MessageKind.DIFF_SOURCE,
+        capture_decimal("learner"), {"source": "memory"}, learner=parse_long),
+    define_message("LearnerHandler", "Use txnlog and committedLog for peer sid: ", MessageKind.DIFF_SOURCE,
+        capture_decimal("learner"), {"source": "disk"}, learner=parse_long),
+    define_message("LearnerHandler", "Sending DIFF zxid=", MessageKind.DIFF,
+        rf"{capture_hex('zxid')} {{1,2}}for peer sid: {capture_decimal('learner')}$", zxid=parse_hex,
         learner=parse_long),
-    define_message("LearnerHandler", "Use txnlog and committedLog for peer sid: ", "source", capture_decimal("learner"), {"source": "disk"},
+    define_message("LearnerHandler", "Sending TRUNC zxid=", MessageKind.TRUNC,
+        rf"{capture_hex('zxid')} {{1,2}}for peer sid: {capture_decimal('learner')}$", zxid=parse_hex,
         learner=parse_long),
-    define_message("LearnerHandler", "Sending DIFF zxid=", "diff", rf"{capture_hex('zxid')} {{1,2}}for peer sid: {capture_decimal('learner')}$",
-        zxid=parse_hex, learner=parse_long),
-    define_message("LearnerHandler", "Sending TRUNC zxid=", "trunc", rf"{capture_hex('zxid')} {{1,2}}for peer sid: {capture_decimal('learner')}$",
-        zxid=parse_hex, learner=parse_long),
     # Logged at DEBUG.
-    define_message("LearnerHandler", "Sending TRUNC to follower zxidToSend=", e.SyncSent,
-        rf"{capture_hex('zxid')} for peer sid: ?{capture_decimal('learner')}$", {"mode": "trunc"}, zxid=parse_hex, learner=parse_long),
-    define_message("LearnerHandler", "Cannot send TRUNC to peer sid: ", "crosses_epoch", capture_decimal("learner"), learner=parse_long),
-    define_message("LearnerHandler", "Sending snapshot last zxid of peer is ", "snap",
+    define_message("LearnerHandler", "Sending TRUNC to follower zxidToSend=", SyncSent,
+        rf"{capture_hex('zxid')} for peer sid: ?{capture_decimal('learner')}$", {"mode": "trunc"}, zxid=parse_hex,
+        learner=parse_long),
+    define_message("LearnerHandler", "Cannot send TRUNC to peer sid: ", MessageKind.TRUNC_CROSSES_EPOCH,
+        capture_decimal("learner"), learner=parse_long),
+    define_message("LearnerHandler", "Sending snapshot last zxid of peer is ", MessageKind.SNAP,
         rf"0x[0-9a-f]+,? zxid of leader is 0x[0-9a-f]+,? sen[dt] zxid of db as {capture_hex('zxid')}", zxid=parse_hex),
-    define_message("LearnerHandler", "******* GOODBYE ", "learner_lost", r"(?P<address>.*?) \*{8}$", address=parse_address),
-    define_message("Leader", "Have quorum of supporters, sids: [", e.Activated,
-        r"(?P<supporters>[][\d, ]{0,9999})\][^;]{0,9999}; starting up and setting last processed zxid: " + capture_hex("epoch"),
-        supporters=parse_sids, epoch=parse_zxid_epoch),
-    define_message("Leader", "NEWLEADER ACK from sid: ", e.Alarm, ".* is from a different epoch ",
+    define_message("LearnerHandler", "******* GOODBYE ", MessageKind.LEARNER_LOST, r"(?P<address>.*?) \*{8}$",
+        address=parse_address),
+    define_message("Leader", "Have quorum of supporters, sids: [", Activated,
+        r"(?P<supporters>[][\d, ]{0,9999})\][^;]{0,9999}; starting up and setting last processed zxid: "
+        + capture_hex("epoch"), supporters=parse_sids, epoch=parse_zxid_epoch),
+    define_message("Leader", "NEWLEADER ACK from sid: ", Alarm, ".* is from a different epoch ",
         {"what": "foreign acknowledgement"}),
-    define_message("Leader", "Going to commit null", e.Alarm, "", {"what": "null proposal"}),
+    define_message("Leader", "Going to commit null", Alarm, "", {"what": "null proposal"}),
     # Logged at DEBUG or TRACE.
-    define_message("Leader", "Proposing:: ", e.Proposed, REQUEST, zxid=parse_hex),
-    define_message("Leader", "Ack zxid: ", "acknowledged", capture_hex("zxid") + "$", zxid=parse_hex),
+    define_message("Leader", "Proposing:: ", Proposed, REQUEST, zxid=parse_hex),
+    define_message("Leader", "Ack zxid: ", MessageKind.ACK, capture_hex("zxid") + "$", zxid=parse_hex),
 )  # fmt: skip
 
 LEARNER_PATTERNS = (
-    define_message("Observer", "Observing new leader sid=", "elected", capture_decimal("leader"), leader=parse_long),
-    define_message("Learner", "Successfully connected to leader, using address: ", "connected", r"(?P<address>\S{1,300})$",
-        address=parse_address),
-    define_message("Learner", "Unexpected exception, ", "unreached",
+    define_message("Observer", "Observing new leader sid=", MessageKind.LEADER_ELECTED, capture_decimal("leader"),
+        leader=parse_long),
+    define_message("Learner", "Successfully connected to leader, using address: ", MessageKind.CONNECTED,
+        r"(?P<address>\S{1,300})$", address=parse_address),
+    define_message("Learner", "Unexpected exception, ", MessageKind.CONNECT_FAILED,
         r"(?:connectToLeader exceeded|retries exceeded|tries=)[^/]{0,200}connecting to (?P<address>\S{1,300})$",
         address=parse_address),
-    define_message("Learner", "Getting a diff from the leader ", e.SyncReceived, capture_hex("zxid"), {"mode": "diff"}, zxid=parse_hex),
-    define_message("Learner", "Getting a snapshot from leader ", e.SyncReceived, capture_hex("zxid"), {"mode": "snap"}, zxid=parse_hex),
-    define_message("Learner", "Truncating log to get in sync with the leader ", e.SyncReceived, capture_hex("zxid"), {"mode": "trunc"},
+    define_message("Learner", "Getting a diff from the leader ", SyncReceived, capture_hex("zxid"), {"mode": "diff"},
         zxid=parse_hex),
-    define_message("Learner", "Learner received NEWLEADER message", e.NewleaderReceived),
+    define_message("Learner", "Getting a snapshot from leader ", SyncReceived, capture_hex("zxid"), {"mode": "snap"},
+        zxid=parse_hex),
+    define_message("Learner", "Truncating log to get in sync with the leader ", SyncReceived, capture_hex("zxid"),
+        {"mode": "trunc"}, zxid=parse_hex),
+    define_message("Learner", "Learner received NEWLEADER message", NewleaderReceived),
     # Since 3.8.5 and 3.9.2.
-    define_message("Learner", "Set the current epoch to ", e.EpochSet, capture_decimal("epoch") + "$", epoch=parse_long_as_hex),
-    define_message("Learner", "Sent NEWLEADER ack to leader with zxid ", e.NewleaderAcked, r"(?P<epoch>[0-9a-f]{1,16})$",
+    define_message("Learner", "Set the current epoch to ", EpochSet, capture_decimal("epoch") + "$",
+        epoch=parse_long_as_hex),
+    define_message("Learner", "Sent NEWLEADER ack to leader with zxid ", NewleaderAcked, r"(?P<epoch>[0-9a-f]{1,16})$",
         epoch=parse_zxid_epoch),
-    define_message("Learner", "Learner received UPTODATE message", e.UptodateReceived),
+    define_message("Learner", "Learner received UPTODATE message", UptodateReceived),
     # After joining, a learner's last queued zxid is 0, so it warns about its first proposal.
-    define_message("Learner Follower", "Got zxid ", e.FirstProposal, rf"{capture_hex('zxid')} expected 0x1$", zxid=parse_hex),
+    define_message("Learner Follower", "Got zxid ", FirstProposal, rf"{capture_hex('zxid')} expected 0x1$",
+        zxid=parse_hex),
     # Since 3.9.4.
-    define_message("Learner", "DIFF sync got first proposal ", e.FirstProposal, capture_hex("zxid") + "$", zxid=parse_hex),
-    define_message("Learner", "Committing ", e.Alarm, r"\S+ but got no proposal", {"what": "null proposal"}),
-    define_message("FollowerZooKeeperServer", "Committing ", e.Alarm, r"\S+ without seeing txn", {"what": "null proposal"}),
+    define_message("Learner", "DIFF sync got first proposal ", FirstProposal, capture_hex("zxid") + "$",
+        zxid=parse_hex),
+    define_message("Learner", "Committing ", Alarm, r"\S+ but got no proposal", {"what": "null proposal"}),
+    define_message("FollowerZooKeeperServer", "Committing ", Alarm, r"\S+ without seeing txn",
+        {"what": "null proposal"}),
 )  # fmt: skip
 
 STORAGE_PATTERNS = (
-    define_message("FileTxnSnapLog", "Snapshotting: ", e.SnapshotTaken, rf"{capture_hex('zxid')} to (?P<file>.{{1,4000}})$",
-        zxid=parse_hex, file=strip_directory),
-    define_message("FileTxnLog", "Creating new log file: log.", e.LogFileOpened, "(?P<zxid>[0-9a-f]{1,16})$", zxid=parse_hex),
-    define_message("FileTxnLog", "Current zxid ", e.LoggedAgain, rf"{capture_decimal('zxid')} is <= {capture_decimal('last')} for ",
-        zxid=parse_long_as_hex, last=parse_long_as_hex),
-    define_message("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : SyncThread:", e.Alarm, "",
+    define_message("FileTxnSnapLog", "Snapshotting: ", SnapshotTaken,
+        rf"{capture_hex('zxid')} to (?P<file>.{{1,4000}})$", zxid=parse_hex, file=strip_directory),
+    define_message("FileTxnLog", "Creating new log file: log.", LogFileOpened, "(?P<zxid>[0-9a-f]{1,16})$",
+        zxid=parse_hex),
+    define_message("FileTxnLog", "Current zxid ", LoggedAgain,
+        rf"{capture_decimal('zxid')} is <= {capture_decimal('last')} for ", zxid=parse_long_as_hex,
+        last=parse_long_as_hex),
+    define_message("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : SyncThread:", Alarm, "",
         {"what": "log thread died"}),
-    define_message("", "java.lang.OutOfMemoryError", e.Alarm, "", {"what": "out of memory"}),
+    define_message("", "java.lang.OutOfMemoryError", Alarm, "", {"what": "out of memory"}),
     *(
-        define_message(printer, text, e.Alarm, "", {"what": "invalid snapshot"})
+        define_message(printer, text, Alarm, "", {"what": "invalid snapshot"})
         for printer, text in (
             ("SnapStream", "Invalid snapshot "),
             ("FileSnap", "invalid snapshot "),
             ("FileSnap", "problem reading snap file "),
         )
     ),
-    define_message("FileTxnSnapLog", "Highest txn zxid ", e.Alarm, r"\S+ is not covering the snapshot digest zxid ",
+    define_message("FileTxnSnapLog", "Highest txn zxid ", Alarm, r"\S+ is not covering the snapshot digest zxid ",
         {"what": "replay failed"}),
-    define_message("DataTree", "First digest mismatch on txn: ", e.Alarm, "", {"what": "digest mismatch"}),
-    define_message("RateLogger", "Message:Digests are not matching. Value is Zxid.", e.Alarm, "",
+    define_message("DataTree", "First digest mismatch on txn: ", Alarm, "", {"what": "digest mismatch"}),
+    define_message("RateLogger", "Message:Digests are not matching. Value is Zxid.", Alarm, "",
         {"what": "digest mismatch"}),
     # Logged at DEBUG.
-    define_message("CommitProcessor", "Committing request:: ", e.Committed, REQUEST, zxid=parse_hex),
-    define_message("FinalRequestProcessor", "Processing request:: ", "applying", REQUEST, zxid=parse_hex),
-    define_message("DataTree", "Digests are matching for Zxid: ", "applied",
-        rf"(?P<zxid>[0-9a-f]{{1,16}}), Digest in log and actual tree: {capture_decimal('digest')}$", zxid=parse_hex, digest=parse_long),
+    define_message("CommitProcessor", "Committing request:: ", Committed, REQUEST, zxid=parse_hex),
+    define_message("FinalRequestProcessor", "Processing request:: ", MessageKind.APPLYING, REQUEST, zxid=parse_hex),
+    define_message("DataTree", "Digests are matching for Zxid: ", MessageKind.DIGEST_MATCHED,
+        rf"(?P<zxid>[0-9a-f]{{1,16}}), Digest in log and actual tree: {capture_decimal('digest')}$", zxid=parse_hex,
+        digest=parse_long),
 )  # fmt: skip
 
 MESSAGE_PATTERNS = (

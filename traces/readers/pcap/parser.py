@@ -21,8 +21,7 @@ from zabcheck.formats.wire.election_messages import (
     VoteMessage,
 )
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder
-from zabcheck.traces import event as e
-from zabcheck.traces.event import Hex
+from zabcheck.traces.event import Ballot, Closed, Configured, Handshake, Hex, Missing, Sent, Unrecognised
 from zabcheck.traces.membership.config_events import parse_config_text, parse_reconfig_transaction
 from zabcheck.traces.readers.pcap.addresses import SidResolver
 from zabcheck.traces.readers.pcap.reassembly import StreamData, StreamEnd, TcpReassembler
@@ -57,6 +56,14 @@ def read_capture(
     Track names start with ``prefix``, which must differ between the captures of one recording.
     """
     return _CaptureParser(name, SidResolver(addresses or {}), ports or {}, prefix).read(stream)
+
+
+def is_opaque_connection(event: Unrecognised) -> bool:
+    """Return whether the event reports a TLS or SASL connection, which may hide traffic between servers.
+
+    The event schema stores only the text, so this must match the reasons in `_CaptureParser._detect_protocol`.
+    """
+    return "TLS" in event.what or "SASL" in event.what
 
 
 @dataclass(eq=False)
@@ -106,7 +113,7 @@ class _CaptureParser:
         for segment in read_tcp_segments(stream, self.name):
             self.location = f"{self.name}, frame {segment.frame_number}"
             if isinstance(segment, CaptureGap):
-                yield self.capture_track.create_event(e.Missing, self.location, what=segment.reason)
+                yield self.capture_track.create_event(Missing, self.location, what=segment.reason)
                 continue
             self.time = segment.time
             for item in reassembler.feed(segment):
@@ -120,7 +127,7 @@ class _CaptureParser:
             state = item.flow.connection.parser_state
             if isinstance(state, _ConnectionState):
                 side = state.client if state.client.flow is item.flow else state.server
-                yield self._create_event(side, e.Closed, connection=state.name)
+                yield self._create_event(side, Closed, connection=state.name)
         elif isinstance(item, StreamData):
             yield from self._on_data(item.flow, item.data)
         else:
@@ -138,7 +145,7 @@ class _CaptureParser:
         foreign = (
             self.ports and state.protocol is None and not any(port in self.ports for _, port in endpoints)
         )
-        yield self._create_event(side, e.Unrecognised if foreign else e.Missing, what=message)
+        yield self._create_event(side, Unrecognised if foreign else Missing, what=message)
 
     def _on_data(self, flow: TcpFlow, data: bytes) -> Iterator[Base]:
         """Decode the next bytes of a flow, buffering them until the connection's protocol is known."""
@@ -155,7 +162,7 @@ class _CaptureParser:
             endpoints = (
                 f"{_format_endpoint(state.client.flow.source)} - {_format_endpoint(state.server.flow.source)}"
             )
-            yield self._create_event(side, e.Unrecognised, what=f"connection {endpoints}: {reason}")
+            yield self._create_event(side, Unrecognised, what=f"connection {endpoints}: {reason}")
         elif state.protocol is not None:
             for direction in (state.client, state.server):
                 buffered, direction.buffered = bytes(direction.buffered), bytearray()
@@ -227,7 +234,7 @@ class _CaptureParser:
             messages = decoder.take_decoded()
         for message in messages:
             if isinstance(message, IgnoredMessage):
-                yield self._create_event(side, e.Unrecognised, what=message.reason)
+                yield self._create_event(side, Unrecognised, what=message.reason)
             elif isinstance(message, InitialMessage):
                 yield self._on_handshake(side, message)
             elif isinstance(message, VoteMessage):
@@ -243,20 +250,20 @@ class _CaptureParser:
         if damage:
             side.decoder = None
             endpoints = f"{_format_endpoint(side.flow.source)} - {_format_endpoint(side.flow.target)}"
-            yield self._create_event(side, e.Unrecognised, what=f"connection {endpoints}: {damage}")
+            yield self._create_event(side, Unrecognised, what=f"connection {endpoints}: {damage}")
 
     def _emit_new_configs(self, configs: Iterable[dict[str, Any]]) -> Iterator[Base]:
         """Yield a `Configured` event for each configuration that is new or newly known to be committed."""
         for fields in configs:
             if (key := (fields["version"], fields["committed"])) not in self.seen_configs:
                 self.seen_configs.add(key)
-                yield self.capture_track.create_event(e.Configured, self.location, wall=self.time, **fields)
+                yield self.capture_track.create_event(Configured, self.location, wall=self.time, **fields)
 
     def _on_handshake(self, side: _FlowState, hello: InitialMessage) -> Base:
         """Return a `Handshake` event, and record the sender's id for its flow and host."""
         side.sid = hello.sid
         self.resolver.add_sender(side.flow.source[0], hello.sid)
-        return self._create_event(side, e.Handshake, sender=hello.sid, address=hello.address or None)
+        return self._create_event(side, Handshake, sender=hello.sid, address=hello.address or None)
 
     def _on_vote(self, side: _FlowState, other: _FlowState, vote: VoteMessage) -> Base:
         """Return a `Ballot` event, and record the addresses in the notification's configuration."""
@@ -265,7 +272,7 @@ class _CaptureParser:
         self._resolve_sids(side, other)
         return self._create_event(
             side,
-            e.Ballot,
+            Ballot,
             state=vote.state,
             leader=vote.leader,
             zxid=Hex(vote.zxid),
@@ -285,7 +292,7 @@ class _CaptureParser:
         self._resolve_sids(side, other)
         return self._create_event(
             side,
-            e.Sent,
+            Sent,
             connection=state.name,
             type=packet.type,
             to=other.sid,

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from zabcheck.traces.readers.logs.patterns import MessageKind
 from zabcheck.traces import event as e
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.logs import parser
@@ -15,42 +16,42 @@ VOTE = {"sender": 3, "state": "leading", "leader": 3, "zxid": Hex(0x100000002), 
         "my_state": "looking"}  # fmt: skip
 REQUEST = "sessionid:0x3000012aab60000 type:delete cxid:0x3 zxid:0x10000000a txntype:2 reqpath:n/a"
 
-LINES: list[tuple[str, str, type[e.Base] | str, dict[str, Any]]] = [
-    ("QuorumPeerConfig", "Reading configuration from: zoo.cfg", "configured", {}),
-    ("QuorumPeerMain", "Starting quorum peer, myid=12", "started", {"sid": 12}),
-    ("QuorumPeerMain", "Starting quorum peer", "started", {}),
+LINES: list[tuple[str, str, type[e.Base] | MessageKind, dict[str, Any]]] = [
+    ("QuorumPeerConfig", "Reading configuration from: zoo.cfg", MessageKind.READING_CONFIG, {}),
+    ("QuorumPeerMain", "Starting quorum peer, myid=12", MessageKind.STARTING_PEER, {"sid": 12}),
+    ("QuorumPeerMain", "Starting quorum peer", MessageKind.STARTING_PEER, {}),
     ("Environment", "Server environment:zookeeper.version=3.8.0-${mvngit.commit.id}, built on 2024-12-29 17:54 UTC",
-     "release", {"release": "3.8.0"}),
+     MessageKind.RELEASE, {"release": "3.8.0"}),
     ("Environment", "Server environment:zookeeper.version=3.5.4-beta-7f51e5b68cf2f80176ff944a9ebd2abbc65e7327, built",
-     "release", {"release": "3.5.4-beta"}),
-    ("QuorumPeerMain", "Unable to access datadir, exiting abnormally", "refused", {}),
-    ("QuorumPeerMain", "Invalid arguments, exiting abnormally", "refused", {}),
-    ("QuorumPeerMain", "Invalid config, exiting abnormally", "refused", {}),
-    ("ZooKeeperServerMain", "Unable to start AdminServer, exiting abnormally", "refused", {}),
-    ("QuorumPeerMain", "Unexpected exception, exiting abnormally", "refused", {}),
-    ("QuorumCnxManager", "Cannot open channel to 2 at election address /127.0.0.1:23022", "unreached",
+     MessageKind.RELEASE, {"release": "3.5.4-beta"}),
+    ("QuorumPeerMain", "Unable to access datadir, exiting abnormally", MessageKind.START_REFUSED, {}),
+    ("QuorumPeerMain", "Invalid arguments, exiting abnormally", MessageKind.START_REFUSED, {}),
+    ("QuorumPeerMain", "Invalid config, exiting abnormally", MessageKind.START_REFUSED, {}),
+    ("ZooKeeperServerMain", "Unable to start AdminServer, exiting abnormally", MessageKind.START_REFUSED, {}),
+    ("QuorumPeerMain", "Unexpected exception, exiting abnormally", MessageKind.START_REFUSED, {}),
+    ("QuorumCnxManager", "Cannot open channel to 2 at election address /127.0.0.1:23022", MessageKind.CONNECT_FAILED,
      {"to": 2, "address": "127.0.0.1:23022"}),
-    ("QuorumCnxManager", "Cannot open channel to 3 at election address zk-2.zk:3888", "unreached",
+    ("QuorumCnxManager", "Cannot open channel to 3 at election address zk-2.zk:3888", MessageKind.CONNECT_FAILED,
      {"to": 3, "address": "zk-2.zk:3888"}),
-    ("QuorumCnxManager", "Cannot open secure channel to 2 at election address zk-1/10.0.0.2:3888", "unreached",
+    ("QuorumCnxManager", "Cannot open secure channel to 2 at election address zk-1/10.0.0.2:3888", MessageKind.CONNECT_FAILED,
      {"to": 2, "address": "10.0.0.2:3888"}),
-    ("QuorumCnxManager$Listener", "Exception while listening", "deaf", {}),
+    ("QuorumCnxManager$Listener", "Exception while listening", MessageKind.LISTEN_FAILED, {}),
     ("QuorumCnxManager$Listener$ListenerHandler", "Exception while listening to address zk-0.zk/<unresolved>:3888",
-     "deaf", {"address": "zk-0.zk:3888"}),
+     MessageKind.LISTEN_FAILED, {"address": "zk-0.zk:3888"}),
     ("QuorumCnxManager", ("We got a connection request from a server with our own ID. This should be either a "
      "configuration error, or a bug."), e.Alarm, {"what": "same id"}),
     ("", "java.lang.OutOfMemoryError: Java heap space", e.Alarm, {"what": "out of memory"}),
     ("FileSnap", "invalid snapshot /data/version-2/snapshot.100000001", e.Alarm, {"what": "invalid snapshot"}),
     ("FileSnap", "problem reading snap file /data/version-2/snapshot.1", e.Alarm, {"what": "invalid snapshot"}),
     ("SnapStream", "Invalid snapshot snapshot.1. too short, len = 0 bytes", e.Alarm, {"what": "invalid snapshot"}),
-    ("QuorumPeer$QuorumServer", "Failed to resolve address: zk-1.zk", "unreached", {"address": "zk-1.zk"}),
-    ("Learner", "Unexpected exception, tries=0, connecting to /127.0.0.1:23013", "unreached",
+    ("QuorumPeer$QuorumServer", "Failed to resolve address: zk-1.zk", MessageKind.CONNECT_FAILED, {"address": "zk-1.zk"}),
+    ("Learner", "Unexpected exception, tries=0, connecting to /127.0.0.1:23013", MessageKind.CONNECT_FAILED,
      {"address": "127.0.0.1:23013"}),
     ("Learner", "Unexpected exception, tries=1, remaining init limit=3999, connecting to /127.0.0.1:23013",
-     "unreached", {"address": "127.0.0.1:23013"}),
+     MessageKind.CONNECT_FAILED, {"address": "127.0.0.1:23013"}),
     ("Learner$LeaderConnector", ("Unexpected exception, retries exceeded. tries=3, remaining init limit=1, connecting "
-     "to zk-1/10.0.0.2:2888"), "unreached", {"address": "10.0.0.2:2888"}),
-    ("QuorumPeer", "Unable to load database on disk", "refused", {}),
+     "to zk-1/10.0.0.2:2888"), MessageKind.CONNECT_FAILED, {"address": "10.0.0.2:2888"}),
+    ("QuorumPeer", "Unable to load database on disk", MessageKind.START_REFUSED, {}),
     ("ZKDatabase", "Snapshot loaded in 292 ms, highest zxid is 0x1000000d1, digest is 1371985504", e.Loaded,
      {"zxid": Hex(0x1000000D1), "digest": 1371985504}),
     ("QuorumPeer", ("currentEpoch not found! Creating with a reasonable default of 0. This should only happen when you "
@@ -81,54 +82,54 @@ LINES: list[tuple[str, str, type[e.Base] | str, dict[str, Any]]] = [
     ("FastLeaderElection", ("Sending Notification: 1 (n.leader), 0x2 (n.zxid), 0x6 (n.peerEpoch), 0x3 (n.round), 4 "
      "(recipient), 5 (myid) "), e.NotificationSent,
      {"leader": 1, "zxid": Hex(2), "round": Hex(3), "to": 4, "epoch": Hex(6)}),
-    ("FastLeaderElection", "About to leave FLE instance: leader=3, zxid=0x0, my id=1, my state=FOLLOWING", "elected",
+    ("FastLeaderElection", "About to leave FLE instance: leader=3, zxid=0x0, my id=1, my state=FOLLOWING", MessageKind.LEADER_ELECTED,
      {"leader": 3}),
-    ("QuorumPeer", "LOOKING", "looking", {}),
-    ("QuorumPeer", "OBSERVING", "role", {"role": "observing"}),
-    ("Follower", "FOLLOWING - LEADER ELECTION TOOK - 375 MS", "role", {"role": "following"}),
-    ("QuorumPeer", "Peer state changed: following - synchronization - trunc", "phase",
+    ("QuorumPeer", "LOOKING", MessageKind.LOOKING, {}),
+    ("QuorumPeer", "OBSERVING", MessageKind.ROLE, {"role": "observing"}),
+    ("Follower", "FOLLOWING - LEADER ELECTION TOOK - 375 MS", MessageKind.ROLE, {"role": "following"}),
+    ("QuorumPeer", "Peer state changed: following - synchronization - trunc", MessageKind.PEER_STATE,
      {"role": "following", "phase": "synchronization", "mode": "trunc"}),
-    ("QuorumPeer", "Peer state changed: looking - diff", "phase", {"role": "looking", "mode": "diff"}),
-    ("Leader", "Quit leading due to voter changed mind.", "cause", {}),
+    ("QuorumPeer", "Peer state changed: looking - diff", MessageKind.PEER_STATE, {"role": "looking", "mode": "diff"}),
+    ("Leader", "Quit leading due to voter changed mind.", MessageKind.EXIT_REASON, {}),
     ("Leader", "Shutdown called. For the reason Not sufficient followers synced, only synced with sids: [ [3] ]",
-     "leave", {"role": "leading", "reason": "Not sufficient followers synced, only synced with sids: [ [3] ]"}),
-    ("Leader", "Shutdown called", "leave", {"role": "leading"}),
-    ("Follower", "Exception when following the leader", "leave", {"role": "following"}),
-    ("Observer", "Exception when observing the leader", "leave", {"role": "observing"}),
+     MessageKind.ROLE_ENDED, {"role": "leading", "reason": "Not sufficient followers synced, only synced with sids: [ [3] ]"}),
+    ("Leader", "Shutdown called", MessageKind.ROLE_ENDED, {"role": "leading"}),
+    ("Follower", "Exception when following the leader", MessageKind.ROLE_ENDED, {"role": "following"}),
+    ("Observer", "Exception when observing the leader", MessageKind.ROLE_ENDED, {"role": "observing"}),
     ("Follower", "Disconnected from leader (with address: /127.0.0.15:2888). Was connected for 42ms. Sync state: true",
-     "leave", {"role": "following", "reason": "disconnected"}),
+     MessageKind.ROLE_ENDED, {"role": "following", "reason": "disconnected"}),
     ("Observer", "Disconnected from leader (with address: /127.0.0.15:2888). Was connected for 4ms. Sync state: false",
-     "leave", {"role": "observing", "reason": "disconnected"}),
-    ("Follower", "shutdown Follower", "leave", {"role": "following"}),
-    ("Observer", "shutdown called", "leave", {"role": "observing"}),
-    ("QuorumPeer", "Unexpected exception", "leave_by_exception", {}),
-    ("QuorumPeer", "PeerState set to LOOKING", "leave", {}),
-    ("LearnerHandler", "Follower sid: 1 : info : 127.0.0.11:2888:3888:participant;0.0.0.0:2181", "learner",
+     MessageKind.ROLE_ENDED, {"role": "observing", "reason": "disconnected"}),
+    ("Follower", "shutdown Follower", MessageKind.ROLE_ENDED, {"role": "following"}),
+    ("Observer", "shutdown called", MessageKind.ROLE_ENDED, {"role": "observing"}),
+    ("QuorumPeer", "Unexpected exception", MessageKind.UNEXPECTED_EXCEPTION, {}),
+    ("QuorumPeer", "PeerState set to LOOKING", MessageKind.ROLE_ENDED, {}),
+    ("LearnerHandler", "Follower sid: 1 : info : 127.0.0.11:2888:3888:participant;0.0.0.0:2181", MessageKind.LEARNER_INFO,
      {"learner": 1, "info": "127.0.0.11:2888:3888:participant;0.0.0.0:2181"}),
-    ("LearnerHandler", "Follower sid: 7 not in the current config 100000000", "learner", {"learner": 7}),
+    ("LearnerHandler", "Follower sid: 7 not in the current config 100000000", MessageKind.LEARNER_INFO, {"learner": 7}),
     ("LearnerHandler", ("Synchronizing with Learner sid: 2 maxCommittedLog=0x1 minCommittedLog=0x2 lastProcessedZxid="
-     "0x3 peerLastZxid=0x4"), "inputs",
+     "0x3 peerLastZxid=0x4"), MessageKind.SYNC_INPUTS,
      {"learner": 2, "max_committed": Hex(1), "min_committed": Hex(2), "last_processed": Hex(3), "peer_last": Hex(4)}),
     ("LearnerHandler", ("Synchronizing with Follower sid: 2 maxCommittedLog=0x1 minCommittedLog=0x2 "
-     "lastProcessedZxid=0x3 peerLastZxid=0x4"), "inputs",
+     "lastProcessedZxid=0x3 peerLastZxid=0x4"), MessageKind.SYNC_INPUTS,
      {"learner": 2, "max_committed": Hex(1), "min_committed": Hex(2), "last_processed": Hex(3), "peer_last": Hex(4)}),
-    ("LearnerHandler", "Using committedLog for peer sid: 5", "source", {"source": "memory", "learner": 5}),
-    ("LearnerHandler", "Use txnlog and committedLog for peer sid: 5", "source", {"source": "disk", "learner": 5}),
-    ("LearnerHandler", "Sending DIFF zxid=0x200000059  for peer sid: 5", "diff",
+    ("LearnerHandler", "Using committedLog for peer sid: 5", MessageKind.DIFF_SOURCE, {"source": "memory", "learner": 5}),
+    ("LearnerHandler", "Use txnlog and committedLog for peer sid: 5", MessageKind.DIFF_SOURCE, {"source": "disk", "learner": 5}),
+    ("LearnerHandler", "Sending DIFF zxid=0x200000059  for peer sid: 5", MessageKind.DIFF,
      {"zxid": Hex(0x200000059), "learner": 5}),
-    ("LearnerHandler", "Sending DIFF zxid=0x0 for peer sid: 2", "diff", {"zxid": Hex(0), "learner": 2}),
-    ("LearnerHandler", "Sending TRUNC zxid=0x10000001a  for peer sid: 3", "trunc",
+    ("LearnerHandler", "Sending DIFF zxid=0x0 for peer sid: 2", MessageKind.DIFF, {"zxid": Hex(0), "learner": 2}),
+    ("LearnerHandler", "Sending TRUNC zxid=0x10000001a  for peer sid: 3", MessageKind.TRUNC,
      {"zxid": Hex(0x10000001A), "learner": 3}),
     ("LearnerHandler", "Sending TRUNC to follower zxidToSend=0x100000010 for peer sid:3", e.SyncSent,
      {"learner": 3, "mode": "trunc", "zxid": Hex(0x100000010)}),
-    ("LearnerHandler", "Cannot send TRUNC to peer sid: 3 peer zxid is from different epoch", "crosses_epoch",
+    ("LearnerHandler", "Cannot send TRUNC to peer sid: 3 peer zxid is from different epoch", MessageKind.TRUNC_CROSSES_EPOCH,
      {"learner": 3}),
     ("LearnerHandler", ("Sending snapshot last zxid of peer is 0x1000000ab, zxid of leader is 0x2000000d1, send zxid "
-     "of db as 0x2000000d2, 1 concurrent snapshot sync, snapshot sync was exempt from throttle"), "snap",
+     "of db as 0x2000000d2, 1 concurrent snapshot sync, snapshot sync was exempt from throttle"), MessageKind.SNAP,
      {"zxid": Hex(0x2000000D2)}),
     ("LearnerHandler", ("Sending snapshot last zxid of peer is 0x0, zxid of leader is 0x100000000, send zxid of db as "
-     "0x100000000, 1 concurrent snapshots, snapshot was exempt from throttle"), "snap", {"zxid": Hex(0x100000000)}),
-    ("LearnerHandler", "******* GOODBYE /127.0.0.11:52089 ********", "learner_lost", {"address": "127.0.0.11:52089"}),
+     "0x100000000, 1 concurrent snapshots, snapshot was exempt from throttle"), MessageKind.SNAP, {"zxid": Hex(0x100000000)}),
+    ("LearnerHandler", "******* GOODBYE /127.0.0.11:52089 ********", MessageKind.LEARNER_LOST, {"address": "127.0.0.11:52089"}),
     ("Leader", "Have quorum of supporters, sids: [[1, 3]]; starting up and setting last processed zxid: 0x1300000000",
      e.Activated, {"supporters": (1, 3), "epoch": Hex(0x13)}),
     ("Leader", ("Have quorum of supporters, sids: [[2, 1],[1, 2, 3]]; starting up and setting last processed zxid: "
@@ -142,12 +143,12 @@ LINES: list[tuple[str, str, type[e.Base] | str, dict[str, Any]]] = [
     ("QuorumPeer", "Restarting Leader Election", e.ElectionRestarted, {}),
     ("Leader", "Going to commit null: 0x100000007", e.Alarm, {"what": "null proposal"}),
     ("Leader", f"Proposing:: {REQUEST}", e.Proposed, {"zxid": Hex(0x10000000A)}),
-    ("Leader", "Ack zxid: 0x200000000", "acknowledged", {"zxid": Hex(0x200000000)}),
-    ("Observer", "Observing new leader sid=3 addr=/127.0.0.13:2888", "elected", {"leader": 3}),
-    ("Learner$LeaderConnector", "Successfully connected to leader, using address: node3/127.0.0.13:2888", "connected",
+    ("Leader", "Ack zxid: 0x200000000", MessageKind.ACK, {"zxid": Hex(0x200000000)}),
+    ("Observer", "Observing new leader sid=3 addr=/127.0.0.13:2888", MessageKind.LEADER_ELECTED, {"leader": 3}),
+    ("Learner$LeaderConnector", "Successfully connected to leader, using address: node3/127.0.0.13:2888", MessageKind.CONNECTED,
      {"address": "127.0.0.13:2888"}),
     ("Learner$LeaderConnector", "Successfully connected to leader, using address: node3/<unresolved>:2888",
-     "connected", {"address": "node3:2888"}),
+     MessageKind.CONNECTED, {"address": "node3:2888"}),
     ("Learner", "Getting a diff from the leader 0x200000059", e.SyncReceived,
      {"mode": "diff", "zxid": Hex(0x200000059)}),
     ("Learner", "Getting a snapshot from leader 0x3000000cf", e.SyncReceived,
@@ -176,14 +177,14 @@ LINES: list[tuple[str, str, type[e.Base] | str, dict[str, Any]]] = [
     ("RateLogger", "Message:Digests are not matching. Value is Zxid. Value:4294967482", e.Alarm,
      {"what": "digest mismatch"}),
     ("CommitProcessor", f"Committing request:: {REQUEST}", e.Committed, {"zxid": Hex(0x10000000A)}),
-    ("FinalRequestProcessor", f"Processing request:: {REQUEST}", "applying", {"zxid": Hex(0x10000000A)}),
-    ("DataTree", "Digests are matching for Zxid: 10000000a, Digest in log and actual tree: 15546659409", "applied",
+    ("FinalRequestProcessor", f"Processing request:: {REQUEST}", MessageKind.APPLYING, {"zxid": Hex(0x10000000A)}),
+    ("DataTree", "Digests are matching for Zxid: 10000000a, Digest in log and actual tree: 15546659409", MessageKind.DIGEST_MATCHED,
      {"zxid": Hex(0x10000000A), "digest": 15546659409}),
 ]  # fmt: skip
 
 
 @pytest.mark.parametrize(("printed_by", "text", "meaning", "fields"), LINES)
-def test_recognised(printed_by: str, text: str, meaning: type[e.Base] | str, fields: dict[str, Any]) -> None:
+def test_recognised(printed_by: str, text: str, meaning: type[e.Base] | MessageKind, fields: dict[str, Any]) -> None:
     found = match_message(printed_by.partition("$")[0], text)
     assert found is not None
     assert (found[0].kind, found[1]) == (meaning, fields)
@@ -196,10 +197,10 @@ def test_every_row_has_a_line() -> None:
 
 
 def test_every_meaning_is_known() -> None:
-    words = {row.kind for row in MESSAGE_PATTERNS if isinstance(row.kind, str)}
+    words = {row.kind for row in MESSAGE_PATTERNS if isinstance(row.kind, MessageKind)}
     assert words == {*parser.MESSAGE_HANDLERS, *parser.STARTUP_MESSAGES}
     for row in MESSAGE_PATTERNS:
-        if not isinstance(row.kind, str):
+        if not isinstance(row.kind, MessageKind):
             assert {*row.converters, *row.constants} <= set(row.kind.__struct_fields__)
 
 
