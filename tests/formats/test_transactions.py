@@ -1,4 +1,4 @@
-"""Bodies of transactions of every type."""
+"""Encoding and decoding of every transaction type."""
 
 from __future__ import annotations
 
@@ -60,79 +60,80 @@ BODIES: list[tuple[int, bytes, TxnBody]] = [
 
 
 @pytest.mark.parametrize("digest", [DIGEST, b""])
-@pytest.mark.parametrize(("kind", "body", "meant"), BODIES)
-def test_every_type(kind: int, body: bytes, meant: TxnBody, digest: bytes) -> None:
-    found = decode_txn(payload(9, kind, body, digest), "f")
-    assert found.body == meant
-    assert found.digest == (-77 if digest else None)
-    assert (found.zxid, found.type, found.trailing_bytes) == (9, kind, 0)
+@pytest.mark.parametrize(("kind", "body", "expected"), BODIES)
+def test_decodes_every_type(kind: int, body: bytes, expected: TxnBody, digest: bytes) -> None:
+    txn = decode_txn(payload(9, kind, body, digest), "f")
+    assert txn.body == expected
+    assert txn.digest == (-77 if digest else None)
+    assert (txn.zxid, txn.type, txn.trailing_bytes) == (9, kind, 0)
 
 
-@pytest.mark.parametrize(("kind", "body", "meant"), BODIES)
-def test_every_type_is_written_as_it_is_read(kind: int, body: bytes, meant: TxnBody) -> None:
-    assert decode_body(kind, encode_body(kind, meant)) == meant
-    if body != jute.NULL:  # an empty vector is not written as null
-        assert encode_body(kind, meant) == body
+@pytest.mark.parametrize(("kind", "body", "expected"), BODIES)
+def test_every_type_round_trips(kind: int, body: bytes, expected: TxnBody) -> None:
+    assert decode_body(kind, encode_body(kind, expected)) == expected
+    if body != jute.NULL:  # an empty vector is not encoded as null
+        assert encode_body(kind, expected) == body
 
 
-def test_a_create_of_old_servers_has_no_version_of_the_parent() -> None:
+def test_decodes_legacy_create_without_parent_cversion() -> None:
     assert decode_txn(payload(9, 1, CREATED + b"\1", b""), "f").body == CreateTxn(
         "/a", b"x", WORLD, ephemeral=True
     )
 
 
-def test_path_and_value() -> None:
-    found = decode_txn(payload(9, 1, CREATED + b"\0" + pack(">i", 4)), "f")
-    assert (found.path, found.data_fingerprint) == ("/a", fingerprint_bytes(b"x"))
-    found = decode_txn(payload(9, -10, pack(">i", 4)), "f")
-    assert (found.path, found.data_fingerprint) == (None, None)
+def test_exposes_path_and_data_fingerprint() -> None:
+    txn = decode_txn(payload(9, 1, CREATED + b"\0" + pack(">i", 4)), "f")
+    assert (txn.path, txn.data_fingerprint) == ("/a", fingerprint_bytes(b"x"))
+    txn = decode_txn(payload(9, -10, pack(">i", 4)), "f")
+    assert (txn.path, txn.data_fingerprint) == (None, None)
 
 
-def test_what_stands_for_a_transaction() -> None:
-    """Its bytes; but those of a refused multi differ from log to log, so only its header."""
+def test_fingerprint_of_failed_multi_covers_only_header() -> None:
+    """The body of a failed multi can differ between logs."""
 
     def multi(*parts: bytes) -> bytes:
         return payload(9, 14, vector(*parts))
 
-    done, refused, marked = (
+    succeeded, failed, marked = (
         pack(">i", kind) + text(body) for kind, body in ((2, text("/a")), (-1, b"abcd"), (-1, b"efgh"))
     )
     assert fingerprint_txn(payload(9)) == fingerprint_bytes(payload(9))
-    assert fingerprint_txn(multi(done)) == fingerprint_bytes(multi(done))
+    assert fingerprint_txn(multi(succeeded)) == fingerprint_bytes(multi(succeeded))
     assert (
-        fingerprint_txn(multi(done, refused))
-        == fingerprint_txn(multi(marked, refused))
-        != fingerprint_txn(multi(done))
+        fingerprint_txn(multi(succeeded, failed))
+        == fingerprint_txn(multi(marked, failed))
+        != fingerprint_txn(multi(succeeded))
     )
     assert fingerprint_txn(payload(9, 14, b"damaged")) == fingerprint_bytes(payload(9, 14, b"damaged"))
 
 
-def test_a_type_of_the_future_is_no_damage() -> None:
-    found = decode_txn(payload(9, 99, b"whatever", b""), "f")
-    assert (found.body, found.digest, found.trailing_bytes) == (None, None, 8)
+def test_unknown_type_decodes_without_body() -> None:
+    txn = decode_txn(payload(9, 99, b"whatever", b""), "f")
+    assert (txn.body, txn.digest, txn.trailing_bytes) == (None, None, 8)
     assert (get_type_name(99), get_type_name(-11), get_type_name(15)) == ("99", "closeSession", "create2")
 
 
-@pytest.mark.parametrize(
-    ("kind", "body", "why"),
-    [
-        (2, pack(">i", -5), "byte 132: a length of -5"),
-        (2, pack(">i", 2**31 - 1), "byte 132: a length of 2147483647"),
-        (2, pack(">i", 1000), "byte 136: 1000 bytes expected, but it ends after 0"),
-        (-11, pack(">ii", -7, 0), "byte 132: a vector of -7 items"),
-        (-11, pack(">ii", 2**31 - 1, 0), "byte 140: 4 bytes expected"),
-        (14, vector(pack(">i", 14) + text(vector())), "a multi inside of a multi"),
-        (14, vector(pack(">i", 99) + text(b"")), "byte 136: there is no transaction of type 99"),
-        (14, vector(pack(">i", 2) + text(pack(">i", 9))), "byte 148: 9 bytes expected"),
-    ],
-)
-def test_damage_says_where(kind: int, body: bytes, why: str) -> None:
-    with pytest.raises(UnreadableError, match=f"^f at .*{why}" if why.startswith("a ") else f"^f at {why}"):
+MALFORMED_BODIES = {
+    "negative-length": (2, pack(">i", -5)),
+    "huge-length": (2, pack(">i", 2**31 - 1)),
+    "truncated-string": (2, pack(">i", 1000)),
+    "negative-count": (-11, pack(">ii", -7, 0)),
+    "truncated-vector": (-11, pack(">ii", 2**31 - 1, 0)),
+    "nested-multi": (14, vector(pack(">i", 14) + text(vector()))),
+    "unknown-type-in-multi": (14, vector(pack(">i", 99) + text(b""))),
+    "truncated-operation": (14, vector(pack(">i", 2) + text(pack(">i", 9)))),
+}
+
+
+@pytest.mark.parametrize(("kind", "body"), MALFORMED_BODIES.values(), ids=list(MALFORMED_BODIES))
+def test_malformed_body_error_gives_offset(kind: int, body: bytes, golden) -> None:
+    with pytest.raises(UnreadableError) as error:
         decode_txn(payload(9, kind, body, b""), "f", 100)
+    golden(error.value)
 
 
 @given(st.sampled_from([kind for kind, _, _ in BODIES]), st.binary(max_size=100))
-def test_any_body_is_decoded_or_refused(kind: int, body: bytes) -> None:
+def test_arbitrary_body_is_decoded_or_rejected_in_bounded_memory(kind: int, body: bytes) -> None:
     def run() -> None:
         with suppress(UnreadableError):
             assert decode_txn(payload(9, kind, body, b""), "f").trailing_bytes >= 0

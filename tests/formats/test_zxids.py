@@ -1,4 +1,4 @@
-"""Zxids as 64 bits, and in names of files."""
+"""Packing of zxids, and parsing of zxids in file names."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from zabcheck.model.transaction import Zxid
 
 
 @given(st.integers(0, 2**64 - 1))
-def test_a_zxid_is_an_epoch_and_a_counter(bits: int) -> None:
+def test_zxid_round_trips(bits: int) -> None:
     assert pack_zxid(unpack_zxid(bits)) == bits
     assert unpack_zxid(0x300000007) == Zxid(3, 7)
 
 
 @pytest.mark.parametrize(
-    ("name", "at"),
+    ("name", "expected"),
     [
         ("log.0", 0),
         ("log.1aF", 0x1AF),
         ("log.1.gz", 1),
         ("log.7fffffffffffffff", 2**63 - 1),
         ("log.8000000000000000", None),
-        ("log.00000000000000001", 1),  # as ``Long.parseLong`` has it
+        ("log.00000000000000001", 1),  # Long.parseLong allows leading zeros
         ("log.+1", 1),
         ("log", None),
         ("log.", None),
@@ -36,5 +36,5 @@ def test_a_zxid_is_an_epoch_and_a_counter(bits: int) -> None:
         ("snapshot.1", None),
     ],
 )
-def test_zxids_in_names(name: str, at: int | None) -> None:
-    assert parse_zxid_from_name(name, "log") == at
+def test_parses_zxid_in_file_name(name: str, expected: int | None) -> None:
+    assert parse_zxid_from_name(name, "log") == expected

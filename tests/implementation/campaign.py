@@ -1,16 +1,16 @@
-"""Rounds of faults on an ensemble that clients use all the time: what they were told must survive.
+"""A fault-injection campaign on an ensemble under client load, which checks that acknowledged writes survive.
 
     python -m tests.implementation.campaign --rounds 200 --servers 3 --seed 1
     python -m tests.implementation.campaign --software ours installed FOLDER
 
-With several kinds of software, each server that was killed starts again with any of them, on the same data directory:
-ours, Apache ZooKeeper as installed, or as the jars in a folder. With the same seed the faults are the same.
+With several kinds of software, a killed server restarts on the same data directory with one of them, chosen at
+random: the reference server, the installed Apache ZooKeeper, or the jars in a directory. The seed fixes the faults.
 
-Each round kills servers with SIGKILL, one, several or all, while links are cut, connections reset and servers paused,
-and starts them again, now and then while the links are still cut. Then the ensemble must serve again, and every server
-must have every node that a client was told of, and the same as the others. The rounds are run in chunks, each an
-ensemble of its own in a folder that `zabcheck validate` must accept: the recordings of the servers, their disks, and
-the histories of the clients. A folder that shows something wrong is kept.
+Each round kills one, several or all servers with SIGKILL, mixed with partitions, connection resets and pauses, and
+then restarts them, sometimes before the partition heals. The ensemble must then serve again, and every server must
+have every acknowledged znode and the same tree as the others. Rounds run in chunks, each with its own ensemble and
+directory. `zabcheck validate` must accept that directory, which holds the servers' traces and data and the clients'
+histories. The directory of a failed chunk is kept.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ from typing import TYPE_CHECKING
 
 from kazoo.client import KazooClient
 
-from tests.implementation.local.test_ensemble import nodes_at
+from tests.implementation.local.test_ensemble import list_children
 from tests.implementation.workload import REGISTERS, Client
-from tests.real.mixed import MixedEnsemble, is_their_loss
+from tests.real.mixed import MixedEnsemble, is_zookeeper_4409_loss
 from zabcheck.implementation.local.layout import HOST, EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
@@ -42,55 +42,56 @@ if TYPE_CHECKING:
     from kazoo.protocol.states import ZnodeStat
 
 CLIENTS = 4
-CHUNK = 20
-"""Rounds with one ensemble."""
-SHOWN = 20
-"""Lines of what is wrong that are printed."""
-PATIENCE = 60.0
-"""Seconds after which an ensemble without a fault must serve."""
-RECOVERS = 0.7
-"""The share of rounds after which the ensemble must serve before the next one begins."""
-WAITS = 1.0
-"""Seconds between two faults, at most."""
+ROUNDS_PER_CHUNK = 20
+MAX_ERRORS_SHOWN = 20
+# Seconds within which a fault-free ensemble must serve.
+TIMEOUT = 60.0
+# The fraction of rounds after which the ensemble must recover before the next round starts.
+RECOVERY_PROBABILITY = 0.7
+# In seconds.
+MAX_FAULT_INTERVAL = 1.0
 
 
 @dataclass
 class Report:
-    """The result of some rounds."""
+    """The result of one chunk of rounds."""
 
     faults: Counter[str] = field(default_factory=Counter)
     acknowledged: int = 0
+    # Writes whose outcome the client does not know.
     unknown: int = 0
-    """writes of which the client does not know what became"""
     read: int = 0
-    stuck: list[float] = field(default_factory=list)
-    """seconds from the end of the faults of a round until every client was told of a write"""
-    wrong: list[str] = field(default_factory=list)
+    # Per round, the seconds from the end of the faults until every client has had a write acknowledged.
+    recovery_times: list[float] = field(default_factory=list)
+    errors: list[str] = field(default_factory=list)
+    # The validator's verdict.
     verdict: str = ""
-    """of the validator"""
+    # The violated properties.
     properties: tuple[str, ...] = ()
-    """those that the recording violates"""
-    is_theirs: bool = False
-    """servers of Apache ZooKeeper lost something by ZOOKEEPER-4409, and nothing else violates a property"""
+    # True if the only violations are data lost by Apache ZooKeeper servers through ZOOKEEPER-4409.
+    is_zookeeper_4409: bool = False
 
     @property
     def is_good(self) -> bool:
-        """True if nothing is wrong."""
-        return not self.wrong and self.verdict == "conforms"
+        """Whether the clients saw no error and the recording conforms."""
+        return not self.errors and self.verdict == "conforms"
 
     def __str__(self) -> str:
         faults = ", ".join(f"{count} {name}" for name, count in sorted(self.faults.items()))
         text = f"{self.verdict}, {self.acknowledged} acknowledged, {self.unknown} unknown, {self.read} read; {faults}"
-        if self.stuck:
-            text += f"; all write again after {median(self.stuck):.1f} s (median), {max(self.stuck):.1f} s at most"
-        more = [f"and {len(self.wrong) - SHOWN} more"] if len(self.wrong) > SHOWN else []
-        if self.is_theirs:
+        if self.recovery_times:
+            typical, worst = median(self.recovery_times), max(self.recovery_times)
+            text += f"; all write again after {typical:.1f} s (median), {worst:.1f} s at most"
+        more = (
+            [f"and {len(self.errors) - MAX_ERRORS_SHOWN} more"] if len(self.errors) > MAX_ERRORS_SHOWN else []
+        )
+        if self.is_zookeeper_4409:
             more.append("by ZOOKEEPER-4409 of Apache's servers, whose log thread died with their leader")
-        return "\n  ".join([text, *self.properties, *self.wrong[:SHOWN], *more])
+        return "\n  ".join([text, *self.properties, *self.errors[:MAX_ERRORS_SHOWN], *more])
 
 
 class Campaign:
-    """One chunk of rounds."""
+    """One chunk of fault-injection rounds on a single ensemble."""
 
     settings: tuple[str, ...] = ("preAllocSize=64",)
 
@@ -107,15 +108,15 @@ class Campaign:
             folder,
             servers,
             client_port=free_ports(servers)[0],
-            tick=200 if set(software) == {"ours"} else 500,  # a JVM may stand still for a second
+            tick=200 if set(software) == {"ours"} else 500,  # a JVM can pause for a second
             sync_limit=5,
             release=release,
             bugs=bugs,
             settings=self.settings,
         )
         self._software = software
-        self._chooser = Random(seed)
-        """of the software, apart from the faults"""
+        # A separate generator, so that the choice of software does not change the faults.
+        self._software_random = Random(seed)
         self.ensemble = MixedEnsemble(layout, {sid: software[sid % len(software)] for sid in layout.sids})
         self.report = Report()
         self._random = Random(seed)
@@ -124,26 +125,26 @@ class Campaign:
         self._lost: set[str] = set()
 
     def run(self, rounds: int) -> Report:
-        """Run so many rounds, and judge."""
+        """Run ``rounds`` rounds, then compare the servers and validate their recording."""
         ensemble, report = self.ensemble, self.report
         ensemble.start()
         clients: list[Client] = []
         try:
-            ensemble.settle(PATIENCE)
+            ensemble.settle(TIMEOUT)
             self._prepare()
             clients += [
                 Client(name, ensemble.hosts, self._folder, self._seed * CLIENTS + number)
                 for number, name in enumerate("abcdef"[:CLIENTS])
             ]
             for client in clients:
-                client.connect(PATIENCE)
+                client.connect(TIMEOUT)
                 client.start()
             for _ in range(rounds):
-                healed = self._round()
-                if self._random.random() < RECOVERS:
-                    self._await(clients, healed)
+                healed = self._run_round()
+                if self._random.random() < RECOVERY_PROBABILITY:
+                    self._wait_for_recovery(clients, healed)
                     self._check(clients)
-            self._await(clients, healed)
+            self._wait_for_recovery(clients, healed)
             for client in clients:
                 client.end()
             self._check(clients)
@@ -156,42 +157,42 @@ class Campaign:
             report.acknowledged += len(client.acknowledged)
             report.unknown += client.unknown
             report.read += client.read
-            report.wrong += client.wrong
+            report.errors += client.errors
         self._validate()
         return report
 
     def _prepare(self) -> None:
         client = KazooClient(self.ensemble.hosts)
-        client.start(PATIENCE)
+        client.start(TIMEOUT)
         for path in ("/c", *(f"/r{number}" for number in range(REGISTERS))):
             client.ensure_path(path)
         client.stop()
         client.close()
 
-    def _round(self) -> float:
-        """Some faults in some order, a kill among them; then everything is fixed. The monotonic time of that."""
+    def _run_round(self) -> float:
+        """Inject a kill and other faults in random order, then repair everything; return the time of the repair."""
         ensemble, random = self.ensemble, self._random
         sids = list(ensemble.layout.sids)
         steps = [self._kill, *random.choices([self._cut, self._isolate, self._pause, self._reset], k=2)]
         random.shuffle(steps)
         for step in steps[random.randrange(2) if steps[0] != self._kill else 0 :]:
             step(sids)
-            time.sleep(random.random() * WAITS)
-        mending = [ensemble.heal, ensemble.start, self._resume]
-        random.shuffle(mending)
-        for mend in mending:
-            time.sleep(random.random() * WAITS / 2)
-            mend()
+            time.sleep(random.random() * MAX_FAULT_INTERVAL)
+        repairs = [ensemble.heal, ensemble.start, self._resume]
+        random.shuffle(repairs)
+        for repair in repairs:
+            time.sleep(random.random() * MAX_FAULT_INTERVAL / 2)
+            repair()
         return time.monotonic()
 
-    def _await(self, clients: Sequence[Client], healed: float) -> None:
-        """Wait until each client was told of a write that is later than the last fault."""
-        while waiting := [client.name for client in clients if client.answered < healed]:
-            if time.monotonic() > healed + PATIENCE:
-                self.report.wrong.append(f"clients that cannot write any more: {', '.join(waiting)}")
+    def _wait_for_recovery(self, clients: Sequence[Client], healed: float) -> None:
+        """Wait until every client has had a write acknowledged after the time ``healed``."""
+        while waiting := [client.name for client in clients if client.last_ack_time < healed]:
+            if time.monotonic() > healed + TIMEOUT:
+                self.report.errors.append(f"clients that cannot write any more: {', '.join(waiting)}")
                 break
             time.sleep(0.02)
-        self.report.stuck.append(time.monotonic() - healed)
+        self.report.recovery_times.append(time.monotonic() - healed)
 
     def _kill(self, sids: list[int]) -> None:
         count = self._random.choice([1, 1, 1, 2, len(sids) // 2 + 1, len(sids)])
@@ -200,7 +201,7 @@ class Campaign:
             self.report.faults["kill -9"] += 1
             before, self.ensemble.software[sid] = (
                 self.ensemble.software[sid],
-                self._chooser.choice(self._software),
+                self._software_random.choice(self._software),
             )
             self.report.faults["change of software"] += before != self.ensemble.software[sid]
 
@@ -226,78 +227,82 @@ class Campaign:
         self.report.faults["reset"] += 1
 
     def _check(self, clients: Sequence[Client]) -> None:
-        """Every server serves again, and has what any client was told of before it was asked."""
-        self.ensemble.settle(PATIENCE)
-        told = {path.removeprefix("/c/") for client in clients for path in list(client.acknowledged)}
-        found = {sid: nodes_at(self.ensemble.layout.port(sid), "/c") for sid in self.ensemble.layout.sids}
-        for sid, nodes in found.items():
-            for name in sorted(told - nodes - self._lost):
-                self.report.wrong.append(f"server {sid} has lost {name}")
-        for nodes in found.values():
-            self._lost |= told - nodes
+        """Check that every server serves again and has every znode acknowledged so far."""
+        self.ensemble.settle(TIMEOUT)
+        acknowledged = {path.removeprefix("/c/") for client in clients for path in list(client.acknowledged)}
+        nodes_by_sid = {
+            sid: list_children(self.ensemble.layout.port(sid), "/c") for sid in self.ensemble.layout.sids
+        }
+        for sid, nodes in nodes_by_sid.items():
+            for name in sorted(acknowledged - nodes - self._lost):
+                self.report.errors.append(f"server {sid} has lost {name}")
+        for nodes in nodes_by_sid.values():
+            self._lost |= acknowledged - nodes
 
     def _compare(self) -> None:
-        """All servers have the same tree, to the last byte, version and time."""
+        """Check that all servers have identical data and stats."""
         sids = self.ensemble.layout.sids
-        first, *others = (tree_at(self.ensemble.layout.port(sid)) for sid in sids)
+        first, *others = (read_tree(self.ensemble.layout.port(sid)) for sid in sids)
         for sid, other in zip(sids[1:], others, strict=True):
             for path in sorted(first.keys() | other.keys()):
                 if first.get(path) != other.get(path):
-                    self.report.wrong.append(
+                    self.report.errors.append(
                         f"servers 1 and {sid} differ in {path}: {first.get(path)}, {other.get(path)}"
                     )
 
     def _validate(self) -> None:
-        """Hold everything that was left behind against the model, as a user does."""
-        said = subprocess.run(
+        """Run ``zabcheck validate`` on the campaign's directory and record the outcome."""
+        process = subprocess.run(
             [sys.executable, "-m", "zabcheck", "validate", str(self._folder), "--quiet", "--json", "-"],
             capture_output=True,
             text=True,
             check=False,
         )
-        if not said.stdout:
-            self.report.verdict = said.stderr.strip()
+        if not process.stdout:
+            self.report.verdict = process.stderr.strip()
             return
-        document = json.loads(said.stdout)
+        document = json.loads(process.stdout)
         self.report.verdict = document["verdict"]
         self.report.properties = tuple(
-            name for name, judged in document["properties"].items() if judged == "violated"
+            name for name, verdict in document["properties"].items() if verdict == "violated"
         )
-        found = [(finding["server"], finding["known_bug"]) for finding in document["findings"]]
-        self.report.is_theirs = is_their_loss(self._folder, found)
+        findings = [(finding["server"], finding["known_bug"]) for finding in document["findings"]]
+        self.report.is_zookeeper_4409 = is_zookeeper_4409_loss(self._folder, findings)
 
 
-def tree_at(port: int) -> dict[str, tuple[bytes, ZnodeStat]]:
-    """All nodes of the clients as one server has them, by path."""
+def read_tree(port: int) -> dict[str, tuple[bytes, ZnodeStat]]:
+    """Return the data and stat of the workload's znodes on one server, by path."""
     client = KazooClient(f"{HOST}:{port}")
-    client.start(PATIENCE)
+    client.start(TIMEOUT)
     try:
         client.sync("/")
         paths = ["/c", *(f"/r{number}" for number in range(REGISTERS))]
         paths += [f"/c/{name}" for name in client.get_children("/c")]
-        asked = {path: client.get_async(path) for path in paths}
-        return {path: answer.get(timeout=PATIENCE) for path, answer in asked.items()}
+        pending = {path: client.get_async(path) for path in paths}
+        return {path: result.get(timeout=TIMEOUT) for path, result in pending.items()}
     finally:
         client.stop()
         client.close()
 
 
-def reports(given: argparse.Namespace, kind: type[Campaign]) -> Iterator[tuple[Path, int, Report]]:
-    """The reports of all chunks; the folder of one that is good is removed."""
-    for chunk, begin in enumerate(range(0, given.rounds, CHUNK)):
-        seed = given.seed + chunk
-        home = given.folder / f"{given.servers}-servers-seed-{seed}"
+def run_chunks(
+    args: argparse.Namespace, campaign_class: type[Campaign]
+) -> Iterator[tuple[Path, int, Report]]:
+    """Run each chunk and yield (directory, rounds, report), deleting the directories of those that pass."""
+    for chunk, first_round in enumerate(range(0, args.rounds, ROUNDS_PER_CHUNK)):
+        seed = args.seed + chunk
+        home = args.folder / f"{args.servers}-servers-seed-{seed}"
         shutil.rmtree(home, ignore_errors=True)
-        count = min(CHUNK, given.rounds - begin)
-        campaign = kind(home, given.servers, seed, given.release, tuple(given.bug), given.software)
+        count = min(ROUNDS_PER_CHUNK, args.rounds - first_round)
+        campaign = campaign_class(home, args.servers, seed, args.release, tuple(args.bug), args.software)
         report = campaign.run(count)
         yield home, count, report
         if report.is_good:
             shutil.rmtree(home)
 
 
-def main(kind: type[Campaign] = Campaign) -> int:
-    """Run the rounds that are asked for; 1 if anything is wrong."""
+def main(campaign_class: type[Campaign] = Campaign) -> int:
+    """Run the campaign described by the command line; return 1 if any chunk fails."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -310,10 +315,10 @@ def main(kind: type[Campaign] = Campaign) -> int:
         "--software", nargs="+", default=["ours"], help="ours, installed, or folders with jars"
     )
     parser.add_argument("--folder", type=Path, default=Path("campaign"), help="where what is wrong is kept")
-    given = parser.parse_args()
-    logging.getLogger("kazoo").setLevel(logging.CRITICAL)  # connections that break are meant to
+    args = parser.parse_args()
+    logging.getLogger("kazoo").setLevel(logging.CRITICAL)  # broken connections are expected
     bad = total = acknowledged = 0
-    for home, count, report in reports(given, kind):
+    for home, count, report in run_chunks(args, campaign_class):
         total, acknowledged = total + count, acknowledged + report.acknowledged
         bad += not report.is_good
         print(f"{home.name}: {count} rounds: {report}", flush=True)  # noqa: T201 - a script

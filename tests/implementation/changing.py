@@ -1,9 +1,9 @@
-"""Rounds of ``reconfig`` and kills on an ensemble that clients use all the time; the rest is as in `campaign`.
+"""A variant of `campaign` whose rounds combine ``reconfig`` with a kill.
 
     python -m tests.implementation.changing --rounds 40 --servers 5 --software ours FOLDER
 
-Each round asks for one change, by joiners and leavers or as a whole list, and kills a server in the middle of it. Every
-server keeps its software. One that is no member goes on following, and is started with a joiner's list.
+Each round requests one incremental or bulk membership change and kills a server while it is in progress. Servers keep
+their software. A removed server continues to follow, and restarts with a joiner's configuration.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
-from tests.implementation.campaign import PATIENCE, Campaign, main
+from tests.implementation.campaign import TIMEOUT, Campaign, main
 from zabcheck.formats.config import dynamic_files
 from zabcheck.formats.config.config_string import CONFIG_NODE, decode_configuration, encode_configuration
 from zabcheck.model.configuration import Change, Configuration
@@ -29,53 +29,52 @@ SETTINGS = (
     "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
 )
 SUPER = [("digest", "super:test")]
-FEWEST = 3
-"""Voters that always remain."""
+MIN_VOTERS = 3
 
 
-class Changing(Campaign):
-    """One chunk of such rounds."""
+class ReconfigCampaign(Campaign):
+    """One chunk of reconfiguration rounds."""
 
     settings = (*Campaign.settings, *SETTINGS)
 
     @cached_property
-    def _everybody(self) -> Configuration:
+    def _full_configuration(self) -> Configuration:
         return dynamic_files.read_configurations(self.ensemble.layout.home(1) / "zoo.cfg")[0]
 
-    def _round(self) -> float:
+    def _run_round(self) -> float:
         ensemble, random = self.ensemble, self._random
-        ensemble.settle(PATIENCE)
+        ensemble.settle(TIMEOUT)
         client = KazooClient(ensemble.hosts, auth_data=SUPER)
-        client.start(PATIENCE)
+        client.start(TIMEOUT)
         victim = random.choice(ensemble.layout.sids)
         with suppress(KazooException, KazooTimeoutError):
             old = decode_configuration(client.get(CONFIG_NODE)[0].decode())
-            kind, new = self._change(old)
+            kind, new = self._pick_change(old)
             joining = ",".join(line for *_, line in set(new.lines) - set(old.lines))
-            ways = (
+            request_forms = (
                 (joining, ",".join(map(str, old.sids - new.sids)), None),
                 (None, None, ",".join(encode_configuration(new).splitlines()[:-1])),
             )
-            answer = client.reconfig_async(*random.choice(ways), from_config=-1)
+            result = client.reconfig_async(*random.choice(request_forms), from_config=-1)
             time.sleep(random.choice((0.002, 0.02, 0.5)) * random.random())
             ensemble.kill(victim)
             self.report.faults["kill -9"] += 1
-            answer.get(timeout=PATIENCE)
+            result.get(timeout=TIMEOUT)
             self.report.faults[kind] += 1
         self._start(victim)
         client.stop()
         client.close()
         return time.monotonic()
 
-    def _change(self, old: Configuration) -> tuple[str, Configuration]:
-        """Any change that makes sense, with its kind."""
+    def _pick_change(self, old: Configuration) -> tuple[str, Configuration]:
+        """Return a random valid membership change as its kind and the resulting configuration."""
         while True:
             kind = self._random.choice(("add", "remove", "replace", "role"))
             new = Change(kind, *self._random.sample(self.ensemble.layout.sids, 2)).apply_to(old)
-            if new and len(new.voters) >= FEWEST:
+            if new and len(new.voters) >= MIN_VOTERS:
                 lines = (
-                    (sid, at, line.replace("participant", "observer") if sid in new.observers else line)
-                    for sid, at, line in self._everybody.lines
+                    (sid, address, line.replace("participant", "observer") if sid in new.observers else line)
+                    for sid, address, line in self._full_configuration.lines
                     if sid in new.sids
                 )
                 return kind, replace(new, lines=tuple(lines))
@@ -84,11 +83,11 @@ class Changing(Campaign):
         static = self.ensemble.layout.home(sid) / "zoo.cfg"
         if sid not in self.ensemble.pids and sid not in dynamic_files.read_configurations(static)[0].sids:
             for path, text in dynamic_files.render_committed_files(
-                static, replace(self._everybody, version=ZERO_ZXID)
+                static, replace(self._full_configuration, version=ZERO_ZXID)
             ).items():
                 path.write_text(text, encoding="latin-1")
         self.ensemble.start(sid)
 
 
 if __name__ == "__main__":
-    sys.exit(main(Changing))
+    sys.exit(main(ReconfigCampaign))

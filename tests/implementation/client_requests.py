@@ -1,4 +1,4 @@
-"""Requests as clients write them."""
+"""Builders for the bodies of client requests."""
 
 from __future__ import annotations
 
@@ -25,6 +25,7 @@ def create(
 
 
 def versioned(path: str, version: int = -1) -> bytes:
+    """Encode a path and expected version, the body of ``delete`` and ``check``."""
     return jute.encode_string(path) + jute.encode_int(version)
 
 
@@ -37,17 +38,19 @@ def set_acl(path: str, acl: tuple[Acl, ...], version: int = -1) -> bytes:
 
 
 def multi(*parts: tuple[int, bytes]) -> bytes:
-    found = b"".join(
-        jute.encode_int(kind) + jute.encode_bool(False) + jute.encode_int(-1) + body for kind, body in parts
+    body_bytes = b"".join(
+        jute.encode_int(opcode) + jute.encode_bool(False) + jute.encode_int(-1) + body
+        for opcode, body in parts
     )
-    return found + jute.encode_int(-1) + jute.encode_bool(True) + jute.encode_int(-1)
+    return body_bytes + jute.encode_int(-1) + jute.encode_bool(True) + jute.encode_int(-1)
 
 
 def request(
-    kind: int, body: bytes, session: int = SESSION, auth: tuple[tuple[str, str], ...] = ()
+    opcode: int, body: bytes, session: int = SESSION, auth: tuple[tuple[str, str], ...] = ()
 ) -> Request:
-    return Request(session, 1, kind, body, auth)
+    return Request(session, 1, opcode, body, auth)
 
 
 def opening(session: int = SESSION, timeout: int = 10_000) -> Request:
+    """Return a ``createSession`` request."""
     return Request(session, 0, OpCode.CREATE_SESSION, jute.encode_int(timeout))

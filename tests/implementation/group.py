@@ -1,4 +1,4 @@
-"""Peers of one ensemble in one process, over real sockets on loopback and real files."""
+"""An ensemble of quorum peers in one process, using loopback sockets and real files."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from tests.implementation.tiny import Tiny, write
+from tests.implementation.tiny import TinyStateMachine, write
 from zabcheck.formats.config.ensemble import PeerAddress
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.implementation.peer_configuration import PeerConfiguration
@@ -23,18 +23,18 @@ if TYPE_CHECKING:
 TICK = 0.1
 
 
-def ensemble(voters: int, observers: int = 0, **changed: object) -> RecordedEnsemble:
-    """The members, numbered from 1."""
-    made = build_recorded_ensemble(
+def ensemble(voters: int, observers: int = 0, **overrides: object) -> RecordedEnsemble:
+    """Return the membership with ids from 1, voters first. ``overrides`` replace its fields."""
+    members = build_recorded_ensemble(
         frozenset(range(1, voters + 1)),
         frozenset(range(voters + 1, voters + observers + 1)),
         release="fixed",
     )
-    return replace(made, **changed)  # type: ignore[arg-type]
+    return replace(members, **overrides)  # type: ignore[arg-type]
 
 
-class Group:
-    """All servers, and what a test does to them."""
+class PeerGroup:
+    """The peers of one ensemble, with methods to start and stop them, submit writes and wait for conditions."""
 
     def __init__(self, folder: Path, scope: RecordedEnsemble, tick: float = TICK) -> None:
         self.folder = folder
@@ -60,24 +60,24 @@ class Group:
             folder = self.configurations[sid].snap_dir.parent
             folder.mkdir(exist_ok=True)
             (folder / "myid").write_text(f"{sid}\n")
-            self.peers[sid] = QuorumPeer(self.configurations[sid], Tiny())
+            self.peers[sid] = QuorumPeer(self.configurations[sid], TinyStateMachine())
             self.tasks[sid] = asyncio.create_task(self.peers[sid].run())
 
     async def stop(self, *sids: int) -> None:
-        """End servers without a word; as after a crash, what was not sent is not sent."""
+        """Stop the given peers, or all, as in a crash: queued messages are not sent."""
         for sid in sids or tuple(self.tasks):
             task = self.tasks.pop(sid)
             task.cancel()
             with suppress(asyncio.CancelledError):
                 await task
 
-    def machine(self, sid: int) -> Tiny:
+    def machine(self, sid: int) -> TinyStateMachine:
         machine = self.peers[sid].machine
-        assert isinstance(machine, Tiny)
+        assert isinstance(machine, TinyStateMachine)
         return machine
 
-    async def until(self, condition: Callable[[], bool], seconds: float = 20) -> None:
-        """Wait until something is so."""
+    async def wait_until(self, condition: Callable[[], bool], seconds: float = 20) -> None:
+        """Wait until ``condition`` holds; re-raise the error of any peer that fails meanwhile."""
         async with asyncio.timeout(seconds):
             while not condition():
                 for task in self.tasks.values():
@@ -87,27 +87,27 @@ class Group:
 
     @property
     def leader(self) -> int | None:
-        """The server that leads and serves."""
+        """The id of the serving leader, if there is one."""
         return next(
             (s for s in self.tasks if self.peers[s].role == "leader" and self.peers[s].is_serving()), None
         )
 
-    async def settle(self, seconds: float = 20) -> int:
-        """Wait until all that run serve with one leader."""
-        await self.until(
+    async def wait_for_leader(self, seconds: float = 20) -> int:
+        """Wait until there is a leader and all running peers serve; return the leader's id."""
+        await self.wait_until(
             lambda: self.leader is not None and all(self.peers[s].is_serving() for s in self.tasks), seconds
         )
         assert self.leader is not None
         return self.leader
 
-    def write(self, at: int, count: int = 1) -> None:
+    def write(self, sid: int, count: int = 1) -> None:
         for _ in range(count):
             self.cxid += 1
-            self.peers[at].submit(write(self.cxid, f"/n{self.cxid}", b"%d" % self.cxid))
+            self.peers[sid].submit(write(self.cxid, f"/n{self.cxid}", b"%d" % self.cxid))
 
-    async def agree(self) -> None:
-        """Wait until all that run have the same nodes, and all that was written."""
-        await self.until(
+    async def wait_until_converged(self) -> None:
+        """Wait until all running peers have the same nodes."""
+        await self.wait_until(
             lambda: all(
                 self.machine(s).nodes == self.machine(next(iter(self.tasks))).nodes for s in self.tasks
             )

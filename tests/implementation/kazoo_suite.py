@@ -1,9 +1,9 @@
-"""kazoo's own tests, against three of our servers in place of the ZooKeeper that they start.
+"""Runs kazoo's own test suite against three reference servers instead of Apache ZooKeeper.
 
     .venv-dev/bin/pip install "kazoo[test]==2.11.0" "pyOpenSSL<24.3"
     .venv-dev/bin/python -m tests.implementation.kazoo_suite
 
-docs/server.md lists those that fail, and why. Arguments go to pytest.
+docs/server.md lists the tests that fail, and why. Arguments are passed to pytest.
 """
 
 from __future__ import annotations
@@ -19,23 +19,23 @@ from typing import Any
 import pytest
 from kazoo.testing import common
 
-LIKE = "3.8.0"
-"""The release that kazoo takes the servers for."""
+# The version that kazoo assumes the servers have.
+ZOOKEEPER_VERSION = "3.8.0"
 
 
-def start(args: list[str], **options: Any) -> subprocess.Popen[bytes]:
-    """Start our server with the configuration that was written for ZooKeeper's, and the password of its superuser."""
+def start_server(args: list[str], **options: Any) -> subprocess.Popen[bytes]:
+    """Start a reference server in place of kazoo's Java command, moving the superuser digest into its zoo.cfg."""
     with Path(args[-1]).open("a", encoding="utf-8") as file:
         file.writelines(f"\n{word.removeprefix('-Dzookeeper.')}\n" for word in args if "superDigest" in word)
     return subprocess.Popen([sys.executable, "-m", "zabcheck", "server", args[-1]], **options)
 
 
 def main() -> int:
-    """Run them; the exit status is pytest's."""
-    os.environ.update(ZOOKEEPER_VERSION=LIKE, ZOOKEEPER_PATH="unused")
-    common.subprocess = SimpleNamespace(Popen=start)
+    """Run kazoo's tests and return pytest's exit status."""
+    os.environ.update(ZOOKEEPER_VERSION=ZOOKEEPER_VERSION, ZOOKEEPER_PATH="unused")
+    common.subprocess = SimpleNamespace(Popen=start_server)
     with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)  # away from our own settings of pytest
+        os.chdir(folder)  # escape this project's pytest settings
         return pytest.main(["-q", "-p", "no:cacheprovider", *sys.argv[1:], "--pyargs", "kazoo.tests"])
 
 

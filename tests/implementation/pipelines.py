@@ -1,7 +1,7 @@
-"""Random pipelines: requests that clients send without waiting, and the answers that they get.
+"""Random pipelines (requests sent without waiting for responses), and comparison of the responses.
 
-Each session works below a node of its own. So its answers depend neither on other sessions nor on time: they are the
-same at every server that answers a session in the order of its requests.
+Each session works under its own znode, so its responses depend neither on other sessions nor on timing. They are
+the same on every server that processes a session's requests in order.
 """
 
 from __future__ import annotations
@@ -22,68 +22,72 @@ from zabcheck.implementation.clients.opcodes import CREATE_WITH_STAT_OPCODES, Cr
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
 
-PATIENCE = 20.0
-"""Seconds without an answer after which a client is taken for forgotten."""
-SESSIONS = 3
-"""Sessions at each server at once."""
-LENGTH = 60
-"""Requests of a session."""
-ONE_BY_ONE, AT_ONCE = "/one-", "/all-"
-"""Beginnings of paths, of one length: the same requests may come to one tree twice."""
+# Seconds after which a response counts as missing.
+TIMEOUT = 20.0
+SESSIONS_PER_SERVER = 3
+REQUESTS_PER_SESSION = 60
+# Path prefixes that let both runs share one tree. They have equal lengths, so one can replace the other in encoded
+# data.
+SEQUENTIAL_PREFIX, PIPELINED_PREFIX = "/one-", "/all-"
 SECRET = b"user:secret"
-OWN = (Acl(Permission.ALL, "auth", ""),)
-HIDDEN = tuple(Acl(Permission.ALL, *identity) for identity in authenticate("digest", SECRET))
+AUTH_ACL = (Acl(Permission.ALL, "auth", ""),)
+DIGEST_ACL = tuple(Acl(Permission.ALL, *identity) for identity in authenticate("digest", SECRET))
+# Reserved xids (ClientCnxn).
 EVENT, PING, AUTH, SET_WATCHES = -1, -2, -4, -8
-"""Numbers in place of a request's (``ClientCnxn``)."""
 
 
 @dataclass(frozen=True)
-class Asked:
-    """A request; the path in its body is below ``{base}``."""
+class PipelineRequest:
+    """One encoded request of a pipeline."""
 
     xid: int
     kind: OpCode
     body: bytes
 
 
-class Answer(NamedTuple):
-    """An answer without what differs from run to run: zxids and times."""
+class Response(NamedTuple):
+    """A response without the fields that vary between runs: zxids and times."""
 
     xid: int
     code: int
     record: object
 
 
-async def differences(one_by_one: int, ports: Sequence[int], seed: int) -> list[str]:
-    """Pipelines to several ports at once, where answered otherwise than the same requests one by one at another."""
+async def find_differences(reference_port: int, ports: Sequence[int], seed: int) -> list[str]:
+    """Run random pipelines concurrently on ``ports`` and sequentially on ``reference_port``; list the differences."""
     random = Random(seed)
-    pipelines = [pipeline(random, f"{ONE_BY_ONE}{seed}-{n}", LENGTH) for n in range(SESSIONS * len(ports))]
-    expected = await asyncio.gather(*(converse(one_by_one, each, random, 1) for each in pipelines))
-    found = await asyncio.gather(
+    pipelines = [
+        make_pipeline(random, f"{SEQUENTIAL_PREFIX}{seed}-{n}", REQUESTS_PER_SESSION)
+        for n in range(SESSIONS_PER_SERVER * len(ports))
+    ]
+    expected = await asyncio.gather(
+        *(exchange(reference_port, requests, random, 1) for requests in pipelines)
+    )
+    actual = await asyncio.gather(
         *(
-            converse(port, each, random, LENGTH)
-            for port, each in zip([*ports] * SESSIONS, pipelines, strict=True)
+            exchange(port, requests, random, REQUESTS_PER_SESSION)
+            for port, requests in zip([*ports] * SESSIONS_PER_SERVER, pipelines, strict=True)
         )
     )
     return [
-        f"seed {seed}, port {ports[number % len(ports)]}, answer {place}: {one}, not {other}"
-        for number, answers in enumerate(zip(found, expected, strict=True))
-        for place, (one, other) in list(enumerate(zip_longest(*answers)))
+        f"seed {seed}, port {ports[number % len(ports)]}, answer {index}: {one}, not {other}"
+        for number, responses in enumerate(zip(actual, expected, strict=True))
+        for index, (one, other) in list(enumerate(zip_longest(*responses)))
         if one != other
     ]
 
 
-def pipeline(random: Random, base: str, length: int) -> list[Asked]:
-    """The requests of a session: its own node first, the end of the session last."""
-    found = [Asked(1, OpCode.CREATE, create(base))]
+def make_pipeline(random: Random, base: str, length: int) -> list[PipelineRequest]:
+    """Return one session's random requests, which start by creating ``base`` and end by closing the session."""
+    requests = [PipelineRequest(1, OpCode.CREATE, create(base))]
     for xid in range(2, length):
-        kind, body = _request(random, base)
-        own = {OpCode.PING: PING, OpCode.AUTH: AUTH, OpCode.SET_WATCHES: SET_WATCHES}
-        found.append(Asked(own.get(kind, xid), kind, body))
-    return [*found, Asked(length, OpCode.CLOSE_SESSION, b"")]
+        kind, body = _make_random_request(random, base)
+        reserved_xids = {OpCode.PING: PING, OpCode.AUTH: AUTH, OpCode.SET_WATCHES: SET_WATCHES}
+        requests.append(PipelineRequest(reserved_xids.get(kind, xid), kind, body))
+    return [*requests, PipelineRequest(length, OpCode.CLOSE_SESSION, b"")]
 
 
-def _request(random: Random, base: str) -> tuple[OpCode, bytes]:
+def _make_random_request(random: Random, base: str) -> tuple[OpCode, bytes]:
     path = base + random.choice(("", "/a", "/a", "/b", "/a/x", "/none/x"))
     text, watch = jute.encode_string(path), jute.encode_bool(random.random() < 0.5)
     data, version = b"%d" % random.randrange(99), random.choice((-1, -1, 0, 1))
@@ -103,8 +107,8 @@ def _request(random: Random, base: str) -> tuple[OpCode, bytes]:
             multi(*random.choices([*writes, (OpCode.CHECK, versioned(path))], k=random.randrange(4))),
         ),
         (OpCode.SET_ACL, set_acl(path, OPEN_ACL_UNSAFE)),
-        (OpCode.CREATE, create(f"{base}/own", acl=OWN)),
-        (OpCode.CREATE, create(f"{base}/hidden", acl=HIDDEN)),
+        (OpCode.CREATE, create(f"{base}/own", acl=AUTH_ACL)),
+        (OpCode.CREATE, create(f"{base}/hidden", acl=DIGEST_ACL)),
         (OpCode.GET_DATA, jute.encode_string(f"{base}/hidden") + watch),
         (OpCode.AUTH, jute.encode_int(0) + jute.encode_string("digest") + jute.encode_buffer(SECRET)),
         (OpCode.EXISTS, text + watch),
@@ -126,130 +130,143 @@ def _request(random: Random, base: str) -> tuple[OpCode, bytes]:
     return random.choice(writes if random.random() < 0.5 else others)
 
 
-async def converse(port: int, asked: Sequence[Asked], random: Random, together: int) -> list[Answer]:
-    """The answers to all requests but AUTH, whose place is free; up to ``together`` requests wait at a time.
+async def exchange(
+    port: int, requests: Sequence[PipelineRequest], random: Random, max_in_flight: int
+) -> list[Response]:
+    """Send ``requests`` with up to ``max_in_flight`` outstanding; return the responses and watch events.
 
-    If one does not come, those before it.
+    AUTH responses are omitted, because they may arrive out of order. If a response is missing, the result ends
+    before it.
     """
-    found: list[Answer] = []
+    responses: list[Response] = []
     with suppress(OSError, EOFError, TimeoutError):
-        await _converse(port, asked, random, together, found)
-    return found
+        await _exchange(port, requests, random, max_in_flight, responses)
+    return responses
 
 
-async def _converse(
-    port: int, asked: Sequence[Asked], random: Random, together: int, found: list[Answer]
+async def _exchange(
+    port: int,
+    requests: Sequence[PipelineRequest],
+    random: Random,
+    max_in_flight: int,
+    responses: list[Response],
 ) -> None:
-    top = (ONE_BY_ONE if together == 1 else AT_ONCE).encode()
-    kinds = {each.xid: each.kind for each in asked}
-    events: list[Answer] = []
-    sent = answered = 0
-    async with connected(port, Session()) as (reader, writer):
-        while answered < len(asked):
-            if sent == answered:
-                burst = asked[sent : sent + random.randint(1, together)]
+    prefix = (SEQUENTIAL_PREFIX if max_in_flight == 1 else PIPELINED_PREFIX).encode()
+    kinds = {request.xid: request.kind for request in requests}
+    events: list[Response] = []
+    sent = responded = 0
+    async with open_session(port, Session()) as (reader, writer):
+        while responded < len(requests):
+            if sent == responded:
+                burst = requests[sent : sent + random.randint(1, max_in_flight)]
                 sent += len(burst)
-                for each in burst:
-                    body = each.body.replace(ONE_BY_ONE.encode(), top)
+                for request in burst:
+                    body = request.body.replace(SEQUENTIAL_PREFIX.encode(), prefix)
                     writer.write(
-                        jute.encode_buffer(jute.encode_int(each.xid) + jute.encode_int(each.kind) + body)
+                        jute.encode_buffer(
+                            jute.encode_int(request.xid) + jute.encode_int(request.kind) + body
+                        )
                     )
-                    if together > 1 and random.random() < 0.1:
+                    if max_in_flight > 1 and random.random() < 0.1:
                         await asyncio.sleep(random.random() / 200)
-            answer = _answer((await frame(reader)).replace(top, ONE_BY_ONE.encode()), kinds)
-            answered += answer.xid != EVENT
-            if answer.xid == EVENT:
-                events.append(answer)
-            elif answer.xid != AUTH:
-                found += [*sorted(events), answer]  # one transaction may have several, in any order
+            response = _decode_response(
+                (await read_frame(reader)).replace(prefix, SEQUENTIAL_PREFIX.encode()), kinds
+            )
+            responded += response.xid != EVENT
+            if response.xid == EVENT:
+                events.append(response)
+            elif response.xid != AUTH:
+                responses += [*sorted(events), response]  # a transaction's events may come in any order
                 events.clear()
 
 
 @dataclass
 class Session:
-    """A session, which the first connection begins."""
+    """A session's credentials, which its first connection fills in."""
 
     id: int = 0
     password: bytes = bytes(16)
 
 
 @asynccontextmanager
-async def connected(
+async def open_session(
     port: int, session: Session
 ) -> AsyncIterator[tuple[asyncio.StreamReader, asyncio.StreamWriter]]:
-    """A connection of a session."""
+    """Connect to ``port``, creating or reopening ``session``, and yield the streams."""
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     try:
-        wanted = (
+        connect_request = (
             jute.encode_int(0) + jute.encode_long(0) + jute.encode_int(30_000) + jute.encode_long(session.id)
         )
         writer.write(
-            jute.encode_buffer(wanted + jute.encode_buffer(session.password) + jute.encode_bool(False))
+            jute.encode_buffer(
+                connect_request + jute.encode_buffer(session.password) + jute.encode_bool(False)
+            )
         )
-        cursor = JuteReader("an answer", await frame(reader))
-        cursor.skip(8)
-        session.id, session.password = cursor.read_long(), cursor.read_buffer() or b""
+        response = JuteReader("a response", await read_frame(reader))
+        response.skip(8)
+        session.id, session.password = response.read_long(), response.read_buffer() or b""
         yield reader, writer
     finally:
         writer.close()
 
 
-async def frame(reader: asyncio.StreamReader) -> bytes:
-    """The next frame that a server sends."""
-    async with asyncio.timeout(PATIENCE):
+async def read_frame(reader: asyncio.StreamReader) -> bytes:
+    """Read the next frame from the server."""
+    async with asyncio.timeout(TIMEOUT):
         return await reader.readexactly(int.from_bytes(await reader.readexactly(4), "big"))
 
 
-def _answer(frame: bytes, kinds: dict[int, OpCode]) -> Answer:
-    cursor = JuteReader("an answer", frame)
-    xid, _, code = cursor.read_int(), cursor.read_long(), cursor.read_int()
+def _decode_response(frame: bytes, kinds: dict[int, OpCode]) -> Response:
+    reader = JuteReader("a response", frame)
+    xid, _, code = reader.read_int(), reader.read_long(), reader.read_int()
     if xid == EVENT:
-        return Answer(xid, code, (cursor.read_int(), cursor.read_int(), cursor.read_string()))
-    return Answer(xid, code, _record(kinds[xid], cursor) if cursor.fill(1) else None)
+        return Response(xid, code, (reader.read_int(), reader.read_int(), reader.read_string()))
+    return Response(xid, code, _decode_body(kinds[xid], reader) if reader.fill(1) else None)
 
 
-def _record(kind: int, cursor: JuteReader) -> object:
-    """The record of an answer; children in the order of their names, since a server may give any."""
+def _decode_body(kind: int, reader: JuteReader) -> object:
+    """Decode a response body. Children are sorted, because a server may list them in any order."""
     match kind:
         case OpCode.MULTI | OpCode.MULTI_READ:
-            return _parts(cursor)
+            return _read_multi_results(reader)
         case OpCode.CREATE | OpCode.SYNC:
-            return cursor.read_string()
+            return reader.read_string()
         case OpCode.GET_CHILDREN:
-            return _children(cursor)
+            return _read_children(reader)
         case OpCode.GET_CHILDREN_2:
-            return _children(cursor), _stat(cursor)
+            return _read_children(reader), _read_stat(reader)
         case OpCode.GET_DATA:
-            return cursor.read_buffer(), _stat(cursor)
+            return reader.read_buffer(), _read_stat(reader)
         case OpCode.GET_ACL:
-            return cursor.read_acl(), _stat(cursor)
+            return reader.read_acl(), _read_stat(reader)
         case OpCode.EXISTS | OpCode.SET_DATA | OpCode.SET_ACL:
-            return _stat(cursor)
+            return _read_stat(reader)
         case _ if kind in CREATE_WITH_STAT_OPCODES:
-            return cursor.read_string(), _stat(cursor)
+            return reader.read_string(), _read_stat(reader)
         case OpCode.ERROR:
-            return cursor.read_int()
+            return reader.read_int()
     return None
 
 
-def _parts(cursor: JuteReader) -> list[object]:
-    found: list[object] = []
+def _read_multi_results(reader: JuteReader) -> list[object]:
+    fields: list[object] = []
     while True:
-        kind, done, code = cursor.read_int(), cursor.read_bool(), cursor.read_int()
+        kind, done, code = reader.read_int(), reader.read_bool(), reader.read_int()
         if done:
-            return found
-        found.append((kind, code, _record(kind, cursor)))
+            return fields
+        fields.append((kind, code, _decode_body(kind, reader)))
 
 
-def _children(cursor: JuteReader) -> list[str]:
-    return sorted(cursor.read_string() for _ in range(cursor.read_vector_length()))
+def _read_children(reader: JuteReader) -> list[str]:
+    return sorted(reader.read_string() for _ in range(reader.read_vector_length()))
 
 
-def _stat(cursor: JuteReader) -> tuple[int, ...]:
-    """Three versions, true for an ephemeral node, the length of the data, and the number of children."""
+def _read_stat(reader: JuteReader) -> tuple[int, ...]:
+    """Read a ``Stat``; return its three versions, whether it is ephemeral, its data length and child count."""
     for _ in range(4):
-        cursor.read_long()
-    versions = tuple(cursor.read_int() for _ in range(3))
-    found = (*versions, cursor.read_long() != 0, cursor.read_int(), cursor.read_int())
-    cursor.read_long()
-    return found
+        reader.read_long()
+    versions = tuple(reader.read_int() for _ in range(3))
+    fields = (*versions, reader.read_long() != 0, reader.read_int(), reader.read_int())
+    reader.read_long()
+    return fields

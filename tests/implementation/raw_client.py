@@ -1,4 +1,4 @@
-"""A client that sends and receives frames as they are, for what an ordinary one would never do."""
+"""A client that sends and receives raw frames, for requests that a normal client would never make."""
 
 from __future__ import annotations
 
@@ -33,11 +33,12 @@ class RawClient:
     def send(self, body: bytes) -> None:
         self.socket.sendall(jute.encode_buffer(body))
 
-    def ask(self, xid: int, kind: int, body: bytes = b"") -> None:
-        self.send(jute.encode_int(xid) + jute.encode_int(kind) + body)
+    def ask(self, xid: int, opcode: int, body: bytes = b"") -> None:
+        """Send a request without waiting for the reply."""
+        self.send(jute.encode_int(xid) + jute.encode_int(opcode) + body)
 
     def receive(self) -> bytes | None:
-        """A frame; ``None`` at the end of the connection."""
+        """Return the next frame, or ``None`` if the connection is closed."""
         try:
             head = self._exactly(4)
             return None if head is None else self._exactly(struct.unpack(">i", head)[0])
@@ -47,12 +48,13 @@ class RawClient:
     def _exactly(self, count: int) -> bytes | None:
         data = b""
         while len(data) < count:
-            if not (more := self.socket.recv(count - len(data))):
+            if not (chunk := self.socket.recv(count - len(data))):
                 return None
-            data += more
+            data += chunk
         return data
 
     def reply(self) -> Reply:
+        """Read the next reply or watch event."""
         frame = self.receive()
         assert frame is not None
         xid, zxid, code = struct.unpack_from(">iqi", frame)
@@ -61,16 +63,16 @@ class RawClient:
     def connect(
         self, seen: int = 0, timeout: int = 1000, session: int = 0, password: bytes = bytes(16)
     ) -> bool:
-        """Ask for a session; whether there is an answer."""
-        wanted = (
+        """Create or reopen a session; return whether the server responded. ``seen`` is the last zxid seen."""
+        request = (
             jute.encode_int(0) + jute.encode_long(seen) + jute.encode_int(timeout) + jute.encode_long(session)
         )
-        self.send(wanted + jute.encode_buffer(password) + jute.encode_bool(False))
+        self.send(request + jute.encode_buffer(password) + jute.encode_bool(False))
         frame = self.receive()
         if frame is None:
             return False
-        cursor = JuteReader("an answer", frame)
-        cursor.read_int()
-        self.timeout, self.session = cursor.read_int(), cursor.read_long()
-        self.password = cursor.read_buffer() or b""
+        reader = JuteReader("an answer", frame)
+        reader.read_int()
+        self.timeout, self.session = reader.read_int(), reader.read_long()
+        self.password = reader.read_buffer() or b""
         return True

@@ -1,4 +1,4 @@
-"""A server in a process of its own, as a user runs it."""
+"""Runs a standalone server in a subprocess, through the command line."""
 
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ SOURCES = Path(__file__).parents[2] / "src"
 
 
 def command(*arguments: str) -> subprocess.Popen[str]:
+    """Start ``zabcheck`` with ``arguments``, capturing its stderr."""
     path = os.pathsep.join([str(SOURCES), os.environ.get("PYTHONPATH", "")])
     return subprocess.Popen(
         [sys.executable, "-m", "zabcheck", *arguments],
@@ -32,7 +33,7 @@ def command(*arguments: str) -> subprocess.Popen[str]:
 
 
 class ServerProcess:
-    """A server alone; it may be killed and started again, on the same port and folder."""
+    """A standalone server process, which can be killed and restarted with the same port and directory."""
 
     def __init__(self, folder: Path, **settings: object) -> None:
         self.folder = folder
@@ -41,9 +42,9 @@ class ServerProcess:
         self.lines: list[str] = []
         self._process: subprocess.Popen[str] | None = None
         self._reader: threading.Thread | None = None
-        given = {"dataDir": folder / "data", "clientPort": self.port, "tickTime": 200, "preAllocSize": 64}
-        given["4lw.commands.whitelist"] = "*"
-        text = "".join(f"{key}={value}\n" for key, value in (given | settings).items())
+        defaults = {"dataDir": folder / "data", "clientPort": self.port, "tickTime": 200, "preAllocSize": 64}
+        defaults["4lw.commands.whitelist"] = "*"
+        text = "".join(f"{key}={value}\n" for key, value in (defaults | settings).items())
         (folder / "zoo.cfg").write_text(text, encoding="utf-8")
 
     @property
@@ -51,7 +52,7 @@ class ServerProcess:
         return f"127.0.0.1:{self.port}"
 
     def start(self) -> ServerProcess:
-        """Start, and return when clients may come."""
+        """Start the server and wait until it serves clients."""
         self._process = process = command("server", str(self.folder / "zoo.cfg"))
         assert process.stderr is not None
         first = process.stderr.readline()
@@ -62,14 +63,14 @@ class ServerProcess:
         return self
 
     def end(self, number: signal.Signals = signal.SIGTERM) -> int:
-        """Send a signal; the exit status."""
+        """Send a signal and return the exit status."""
         if self._process is None:
             return 0
         self._process.send_signal(number)
         return self.wait()
 
     def wait(self) -> int:
-        """Wait for the end; the exit status."""
+        """Wait for the server to exit and return its status."""
         process, self._process = self._process, None
         assert process is not None
         status = process.wait(20)
@@ -84,7 +85,7 @@ class ServerProcess:
 
     @contextmanager
     def client(self, timeout: float = 4.0, **options: Any) -> Iterator[KazooClient]:
-        """A connected client."""
+        """Yield a connected kazoo client."""
         client = KazooClient(self.hosts, timeout=timeout, **options)
         client.start(timeout=10)
         try:

@@ -1,4 +1,4 @@
-"""``zabcheck server``: it starts and stops, or says in one line why not."""
+"""``zabcheck server``: startup, shutdown, configuration and one-line errors."""
 
 from __future__ import annotations
 
@@ -19,11 +19,10 @@ from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_a_signal_stops_it(tmp_path: Path, number: signal.Signals) -> None:
+def test_signal_stops_server(tmp_path: Path, number: signal.Signals, golden) -> None:
     server = ServerProcess(tmp_path).start()
-    assert "standalone, zxid 0x0" in server.lines[0]
     assert server.end(number) == 0
-    assert server.lines[1:] == ["zabcheck: stopped at zxid 0x0\n"]
+    golden("".join(server.lines).replace(str(server.port), "<port>"))
 
 
 @pytest.mark.parametrize(
@@ -43,7 +42,7 @@ def test_a_signal_stops_it(tmp_path: Path, number: signal.Signals) -> None:
         ("dataDir=/proc/nowhere\nclientPort=1", "cannot use"),
     ],
 )
-def test_what_cannot_start_says_why(
+def test_invalid_configuration_fails_with_one_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], lines: str, reason: str
 ) -> None:
     path = tmp_path / "zoo.cfg"
@@ -55,45 +54,47 @@ def test_what_cannot_start_says_why(
     assert output.err.count("\n") == 1
 
 
-def test_what_a_server_does_without_is_said(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_warns_about_unsupported_settings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "zoo.cfg"
     lines = ["sslQuorum=false", "localSessionsEnabled=true", "secureClientPort=7", "maxClientCnxns=0"]
-    own = [f"dataDir={tmp_path}", "clientPort=1", "clientPortAddress=203.0.113.77"]
-    path.write_text("\n".join([*own, *lines]), encoding="ascii")
+    required = [f"dataDir={tmp_path}", "clientPort=1", "clientPortAddress=203.0.113.77"]
+    path.write_text("\n".join([*required, *lines]), encoding="ascii")
     assert main(["server", str(path)]) == 2
-    said = capsys.readouterr().err.splitlines()
-    assert said[0] == f"zabcheck: {path}: this server does without localSessionsEnabled, secureClientPort"
-    assert "cannot listen" in said[1]
+    stderr_lines = capsys.readouterr().err.splitlines()
+    assert (
+        stderr_lines[0]
+        == f"zabcheck: {path}: this server does without localSessionsEnabled, secureClientPort"
+    )
+    assert "cannot listen" in stderr_lines[1]
 
 
-def test_the_settings_that_are_followed_are_those_that_are_read() -> None:
+def test_supported_keys_match_keys_read_by_source() -> None:
     root = Path(implementation.__file__).parent
     sources = {
         path: path.read_text()
         for path in (*root.glob("*.py"), Path(settings.__file__), Path(zoo_cfg.__file__))
     }
-    text = "".join(source for path, source in sources.items() if path.name != "unsupported.py")
+    text = "".join(source for path, source in sources.items() if path.name != "unsupported_settings.py")
     assert [key for key in SUPPORTED_KEYS if f'"{key}"' not in text] == []
     assert set(re.findall(r'settings\.\w+\(\s*"([^"]+)"', text)) <= SUPPORTED_KEYS
 
 
-def test_a_missing_file(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_missing_configuration_file_fails(tmp_path: Path, capsys: pytest.CaptureFixture[str], golden) -> None:
     assert main(["server", str(tmp_path / "none")]) == 2
-    assert "cannot read" in capsys.readouterr().err
+    golden(capsys.readouterr().err)
 
 
 @pytest.mark.slow
-def test_two_servers_do_not_share_a_folder(server: ServerProcess) -> None:
+def test_second_server_cannot_use_same_directory(server: ServerProcess, golden) -> None:
     second = command("server", str(server.folder / "zoo.cfg"))
     _, error = second.communicate(timeout=20)
     assert second.returncode == 2
-    assert "is used by another server" in error
-    assert error.count("\n") == 1
+    golden(error)
 
 
 @pytest.mark.servers
 @pytest.mark.parametrize("damage", ["lost", "damaged"])
-def test_an_inconsistent_folder_is_refused(tmp_path: Path, damage: str) -> None:
+def test_missing_or_corrupt_snapshot_prevents_startup(tmp_path: Path, damage: str) -> None:
     server = ServerProcess(tmp_path).start()
     with server.client() as client:
         client.create("/a")
@@ -108,8 +109,8 @@ def test_an_inconsistent_folder_is_refused(tmp_path: Path, damage: str) -> None:
 
 
 @pytest.mark.servers
-def test_a_disk_that_fails_ends_the_server_without_an_answer(tmp_path: Path) -> None:
-    """The log's next file cannot be made: what was asked is not acknowledged, and one line says why."""
+def test_log_write_failure_stops_server_without_acknowledging(tmp_path: Path) -> None:
+    """A directory in place of the next log file makes the first write fail."""
     server = ServerProcess(tmp_path).start()
     (server.data / "log.1").mkdir()
     with RawClient(server.port) as client:
@@ -119,49 +120,57 @@ def test_a_disk_that_fails_ends_the_server_without_an_answer(tmp_path: Path) -> 
     assert "log.1" in server.lines[-1]
 
 
-def test_servers_that_are_named_make_an_ensemble_unless_it_is_one(tmp_path: Path) -> None:
+def test_single_server_line_is_standalone_unless_disabled(tmp_path: Path) -> None:
     path = tmp_path / "zoo.cfg"
     base = f"dataDir={tmp_path}\nclientPort=2181\n"
     lines = "".join(f"server.{number}=127.0.0.1:{2888 + number}:{3888 + number}\n" for number in (1, 2, 3))
-    for text, alone in [
+    for text, is_standalone in [
         (base, True),
         (base + lines, False),
         (base + lines.splitlines()[0], True),
         (base + lines.splitlines()[0] + "\nstandaloneEnabled=false", False),
     ]:
         path.write_text(text, encoding="utf-8")
-        assert (read_configuration(path).ensemble is None) == alone
+        assert (read_configuration(path).ensemble is None) == is_standalone
 
 
-def test_defaults_and_settings(tmp_path: Path) -> None:
+def test_parses_defaults_and_explicit_settings(tmp_path: Path) -> None:
     path = tmp_path / "zoo.cfg"
     path.write_text(f"dataDir={tmp_path}\nclientPort=2181\n", encoding="utf-8")
-    found = read_configuration(path)
-    assert (found.tick_ms, found.snap_count, found.snap_retain_count) == (3000, 100_000, None)
-    assert found.log_dir == found.snap_dir == tmp_path / "version-2"
-    assert (found.clients.host, found.clients.min_session_timeout) == ("127.0.0.1", 6000)
-    assert (found.clients.max_session_timeout, found.clients.max_client_connections) == (60_000, 60)
+    configuration = read_configuration(path)
+    assert (configuration.tick_ms, configuration.snap_count, configuration.snap_retain_count) == (
+        3000,
+        100_000,
+        None,
+    )
+    assert configuration.log_dir == configuration.snap_dir == tmp_path / "version-2"
+    assert (configuration.clients.host, configuration.clients.min_session_timeout) == ("127.0.0.1", 6000)
+    assert (configuration.clients.max_session_timeout, configuration.clients.max_client_connections) == (
+        60_000,
+        60,
+    )
     path.write_text(
         f"dataDir={tmp_path}\ndataLogDir={tmp_path}/logs\nclientPort=2181\nclientPortAddress=0.0.0.0\n"
         "tickTime=10\nautopurge.purgeInterval=1\nautopurge.snapRetainCount=1\n4lw.commands.whitelist=ruok, stat\n",
         encoding="utf-8",
     )
-    found = read_configuration(path)
-    assert (found.log_dir, found.snap_retain_count) == (tmp_path / "logs" / "version-2", 3)
-    assert (found.clients.host, found.clients.command_whitelist) == ("0.0.0.0", frozenset({"ruok", "stat"}))  # noqa: S104
+    configuration = read_configuration(path)
+    assert (configuration.log_dir, configuration.snap_retain_count) == (tmp_path / "logs" / "version-2", 3)
+    assert configuration.clients.host == "0.0.0.0"  # noqa: S104
+    assert configuration.clients.command_whitelist == frozenset({"ruok", "stat"})
 
 
 @pytest.mark.parametrize(
     ("text", "factor"),
     [("0.5", 0.5), ("1", 1), ("0", 0), ("-1", -1), ("-inf", -math.inf), ("1.1", 0.33), ("3e2", 0.33)],
 )
-def test_the_log_beside_a_snapshot(tmp_path: Path, text: str, factor: float) -> None:
+def test_parses_snapshot_size_factor(tmp_path: Path, text: str, factor: float) -> None:
     path = tmp_path / "zoo.cfg"
     path.write_text(f"dataDir={tmp_path}\nclientPort=2181\nsnapshotSizeFactor= {text} \n", encoding="utf-8")
     assert read_configuration(path).snapshot_size_factor == factor
 
 
-def test_a_word_that_is_not_allowed_is_not_answered(tmp_path: Path) -> None:
+def test_command_outside_whitelist_is_refused(tmp_path: Path) -> None:
     server = ServerProcess(tmp_path, **{"4lw.commands.whitelist": "ruok"}).start()
     with server.client() as client:
         assert client.command(b"ruok") == "imok"

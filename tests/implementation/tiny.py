@@ -1,4 +1,4 @@
-"""A database of next to nothing: nodes without order or rights, in the very bytes of ZooKeeper's snapshots."""
+"""A minimal state machine, a flat map from path to data, that uses ZooKeeper's snapshot format."""
 
 from __future__ import annotations
 
@@ -16,23 +16,23 @@ SET_DATA = 5
 STAT = b"\xff" * 8 + bytes(60)
 
 
-def text(data: bytes) -> bytes:
-    """Bytes with their length in front."""
+def encode_buffer(data: bytes) -> bytes:
+    """Encode a length-prefixed buffer."""
     return struct.pack(">i", len(data)) + data
 
 
 def body(path: str, data: bytes) -> bytes:
-    """The body of a transaction that sets a node."""
-    return text(path.encode()) + text(data) + struct.pack(">i", 1)
+    """Encode the body of a ``setData`` transaction."""
+    return encode_buffer(path.encode()) + encode_buffer(data) + struct.pack(">i", 1)
 
 
 def write(cxid: int, path: str = "/n", data: bytes = b"x", session: int = 0x100) -> Request:
-    """A client's wish to set a node."""
+    """Return a ``setData`` request."""
     return Request(session, cxid, SET_DATA, body(path, data))
 
 
-class Tiny:
-    """The database: what was applied, in order, and the nodes."""
+class TinyStateMachine:
+    """A `StateMachine` without sessions or ACLs, which records the applied transactions and completed syncs."""
 
     def __init__(self) -> None:
         self.last_zxid = 0
@@ -43,19 +43,19 @@ class Tiny:
     def prepare(self, request: Request) -> TxnEntry:
         return TxnEntry(request.session, request.cxid, 1_700_000_000_000, request.type, request.body)
 
-    def lead(self, *, begin: int) -> None:
+    def start_leading(self, *, epoch_zxid: int) -> None:
         pass
 
-    def touch(self, session: int, timeout: int) -> bool:
+    def touch_session(self, session: int, timeout: int) -> bool:
         return False
 
-    def move(self, session: int, server: int) -> None:
+    def set_session_owner(self, session: int, server: int) -> None:
         pass
 
-    def due(self) -> list[Request]:
+    def collect_expiry_requests(self) -> list[Request]:
         return []
 
-    def forget_prepared(self) -> None:
+    def stop_leading(self) -> None:
         pass
 
     def apply(self, zxid: int, entry: TxnEntry) -> None:
@@ -73,28 +73,28 @@ class Tiny:
         return iter(
             [
                 struct.pack(">ii", 0, 0),
-                *(text(path) + text(data) + STAT for path, data in nodes.items()),
-                text(b"/"),
+                *(encode_buffer(path) + encode_buffer(data) + STAT for path, data in nodes.items()),
+                encode_buffer(b"/"),
             ]
         )
 
-    def deserialize(self, cursor: JuteReader, zxid: int) -> None:
+    def deserialize(self, reader: JuteReader, zxid: int) -> None:
         self.nodes.clear()
         self.applied.clear()
         self.last_zxid = zxid
-        for _ in range(cursor.read_vector_length()):
-            cursor.skip(12)
-        for _ in range(cursor.read_vector_length()):
-            cursor.skip(8)
-            for _ in range(cursor.read_vector_length()):
-                cursor.skip(4)
-                cursor.read_buffer()
-                cursor.read_buffer()
-        while (path := cursor.read_buffer()) != b"/":
-            data = cursor.read_buffer()
-            cursor.skip(len(STAT))
+        for _ in range(reader.read_vector_length()):
+            reader.skip(12)
+        for _ in range(reader.read_vector_length()):
+            reader.skip(8)
+            for _ in range(reader.read_vector_length()):
+                reader.skip(4)
+                reader.read_buffer()
+                reader.read_buffer()
+        while (path := reader.read_buffer()) != b"/":
+            data = reader.read_buffer()
+            reader.skip(len(STAT))
             if path:
                 self.nodes[path] = data or b""
 
-    def synced(self, session: int, cxid: int) -> None:
+    def complete_sync(self, session: int, cxid: int) -> None:
         self.syncs.append((session, cxid))

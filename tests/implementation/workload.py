@@ -1,4 +1,4 @@
-"""Clients that write and read all the time, and keep a history of it that `zabcheck validate` reads."""
+"""Clients that read and write continuously, and record a history for `zabcheck validate`."""
 
 from __future__ import annotations
 
@@ -15,45 +15,44 @@ from kazoo.handlers.threading import KazooTimeoutError
 if TYPE_CHECKING:
     from pathlib import Path
 
+# Number of znodes that all clients write.
 REGISTERS = 3
-"""nodes that all clients write"""
-ANSWERED = 2.0
-"""Seconds after which a client does not wait for an answer any more: it does not know what became of a write."""
-AGAIN = {"max_tries": -1, "delay": 0.05, "backoff": 1, "max_jitter": 0.5}
-"""The way in which a client looks for a server."""
-THINKS = 0.01
-"""Seconds between two requests, at most: recordings stay small."""
+# Seconds after which a client stops waiting, leaving the outcome of a write unknown.
+REQUEST_TIMEOUT = 2.0
+CONNECTION_RETRY = {"max_tries": -1, "delay": 0.05, "backoff": 1, "max_jitter": 0.5}
+# Maximum seconds between requests; the pause keeps the recordings small.
+MAX_THINK_TIME = 0.01
 
 
 class Client(threading.Thread):
-    """One client; each value that it writes is written once."""
+    """A client thread that writes unique values and checks its own reads."""
 
     def __init__(self, name: str, hosts: str, folder: Path, seed: int) -> None:
         super().__init__(name=name, daemon=True)
+        # Value by path of each acknowledged create.
         self.acknowledged: dict[str, str] = {}
-        """nodes that it made and was told of, with their values"""
+        # Number of writes with an unknown outcome.
         self.unknown = 0
-        """writes of which it was not told"""
         self.read = 0
-        self.answered = 0.0
-        """the monotonic time at which it was last told of a write"""
-        self.wrong: list[str] = []
-        """reads that contradict what it was told before"""
+        # Monotonic time of the last acknowledged write.
+        self.last_ack_time = 0.0
+        # Descriptions of responses that contradict earlier ones.
+        self.errors: list[str] = []
         self._random = Random(seed)
-        self._over = threading.Event()
-        self._writing = threading.Lock()
+        self._stopping = threading.Event()
+        self._history_lock = threading.Lock()
         self._history = (folder / f"client-{name}.jsonl").open("a", encoding="utf-8")
-        self._client = KazooClient(hosts, timeout=4.0, connection_retry=AGAIN)
-        self._client.add_listener(self._heard)
-        self._made = 0
+        self._client = KazooClient(hosts, timeout=4.0, connection_retry=CONNECTION_RETRY)
+        self._client.add_listener(self._on_state_change)
+        self._value_count = 0
 
-    def connect(self, patience: float) -> None:
-        """Find a server."""
-        self._client.start(patience)
+    def connect(self, timeout: float) -> None:
+        """Connect, waiting up to ``timeout`` seconds."""
+        self._client.start(timeout)
 
     def run(self) -> None:
-        """Write and read until `end`."""
-        while not self._over.is_set():
+        """Issue random requests until `end` is called."""
+        while not self._stopping.is_set():
             choice = self._random.random()
             if choice < 0.5:
                 self._create()
@@ -63,73 +62,73 @@ class Client(threading.Thread):
                 self._get(self._random.choice(list(self.acknowledged)))
             else:
                 self._get(f"/r{self._random.randrange(REGISTERS)}")
-            self._over.wait(self._random.random() * THINKS)
+            self._stopping.wait(self._random.random() * MAX_THINK_TIME)
 
     def end(self) -> None:
-        """Stop."""
-        self._over.set()
+        """Stop the thread, and close the session and the history."""
+        self._stopping.set()
         self.join()
         self._client.stop()
         self._client.close()
         self._history.close()
 
-    def _value(self) -> str:
-        self._made += 1
-        return f"{self.name}{self._made}"
+    def _next_value(self) -> str:
+        self._value_count += 1
+        return f"{self.name}{self._value_count}"
 
     def _create(self) -> None:
-        value = self._value()
+        value = self._next_value()
         path = f"/c/{value}"
-        answer = self._ask("create", path, value, self._client.create_async, include_data=True)
-        if answer is None:
+        result = self._send("create", path, value, self._client.create_async, include_data=True)
+        if result is None:
             self.unknown += 1
-        elif isinstance(answer, KazooException):
-            self.wrong.append(f"{self.name} makes {path}: {type(answer).__name__}")
+        elif isinstance(result, KazooException):
+            self.errors.append(f"{self.name} makes {path}: {type(result).__name__}")
         else:
             self.acknowledged[path] = value
 
     def _set(self) -> None:
         path = f"/r{self._random.randrange(REGISTERS)}"
-        self.unknown += self._ask("set", path, self._value(), self._client.set_async) is None
+        self.unknown += self._send("set", path, self._next_value(), self._client.set_async) is None
 
     def _get(self, path: str) -> None:
-        answer = self._ask("get", path, None, self._client.get_async)
-        if answer is None:
+        result = self._send("get", path, None, self._client.get_async)
+        if result is None:
             return
         self.read += 1
-        wanted = self.acknowledged.get(path)
-        if isinstance(answer, KazooException):
-            self.wrong.append(f"{self.name} reads {path}: {type(answer).__name__}")
-        elif wanted is not None and answer[0].decode() != wanted:
-            self.wrong.append(f"{self.name} reads {answer[0]!r} from {path}, and had written {wanted}")
+        expected = self.acknowledged.get(path)
+        if isinstance(result, KazooException):
+            self.errors.append(f"{self.name} reads {path}: {type(result).__name__}")
+        elif expected is not None and result[0].decode() != expected:
+            self.errors.append(f"{self.name} reads {result[0]!r} from {path}, and had written {expected}")
 
-    def _ask(self, op: str, path: str, value: str | None, ask: Any, **options: Any) -> Any:
-        """Ask, and note what was answered: a result, a refusal, or ``None`` for no answer."""
+    def _send(self, op: str, path: str, value: str | None, send: Any, **options: Any) -> Any:
+        """Send a request and record it in the history; return its result, its error, or ``None`` if unknown."""
         args = {"path": path} | ({} if value is None else {"value": value})
         line: dict[str, Any] = {"op": op, "args": args, "start": time.time(), "ok": None}
-        answer: Any = None
+        result: Any = None
         try:
-            given = (path,) if value is None else (path, value.encode())
-            answer = ask(*given, **options).get(timeout=ANSWERED)
+            arguments = (path,) if value is None else (path, value.encode())
+            result = send(*arguments, **options).get(timeout=REQUEST_TIMEOUT)
             line |= {"ok": True, "hdr_zxid": self._client.last_zxid}
             if op == "get":
-                line |= {"value": answer[0].decode(), "mzxid": answer[1].mzxid, "version": answer[1].version}
+                line |= {"value": result[0].decode(), "mzxid": result[1].mzxid, "version": result[1].version}
             else:
-                line["zxid"] = (answer[1] if op == "create" else answer).mzxid
-                self.answered = time.monotonic()
+                line["zxid"] = (result[1] if op == "create" else result).mzxid
+                self.last_ack_time = time.monotonic()
         except (NoNodeError, NodeExistsError) as error:
-            answer = error
+            result = error
             line |= {"ok": False, "hdr_zxid": self._client.last_zxid, "error": type(error).__name__}
         except (KazooException, KazooTimeoutError) as error:
             line["error"] = type(error).__name__
-        self._note(line)
-        return answer
+        self._record(line)
+        return result
 
-    def _heard(self, state: str) -> None:
-        self._note({"op": "state", "state": state})
+    def _on_state_change(self, state: str) -> None:
+        self._record({"op": "state", "state": state})
 
-    def _note(self, line: dict[str, Any]) -> None:
-        with self._writing:
+    def _record(self, line: dict[str, Any]) -> None:
+        with self._history_lock:
             if not self._history.closed:
                 self._history.write(json.dumps({"client": self.name, **line, "end": time.time()}) + "\n")
                 self._history.flush()

@@ -1,6 +1,6 @@
 import org.apache.zookeeper.server.quorum.QuorumPeerConfig;
 
-/** Prints what ZooKeeper makes of each configuration: its text, and the address for clients. */
+/** Prints the configuration string and client port that ZooKeeper parses from each file. */
 public class Verifier {
     public static void main(String[] files) throws Exception {
         for (String file : files) {

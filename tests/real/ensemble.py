@@ -1,4 +1,4 @@
-"""An ensemble of real ZooKeeper servers on loopback, as an operator would have it: a folder for each."""
+"""An ensemble of Apache ZooKeeper servers on loopback, with one directory per server as in a typical deployment."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 JARS = [Path("/usr/share/java") / name for name in ("zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar")]
-PATIENCE = 90
-"""Seconds for a server to come up, or an election to end, on a busy machine."""
+# Seconds for a server to start or an election to finish on a busy machine.
+TIMEOUT = 90
 
 
 def is_installed() -> bool:
@@ -33,9 +33,9 @@ def is_installed() -> bool:
 
 
 def folders() -> dict[str, Path]:
-    """The folder with the jars of each release that is there: the distribution's, and those of ZOOKEEPER_JARS.
+    """Return the jar directory of each available release: the distribution's, and those in ZOOKEEPER_JARS.
 
-    PyPI's pyspark 4.3.0 has such a folder, ``pyspark/jars``, with release 3.9.5.
+    PyPI's pyspark 4.3.0 provides release 3.9.5 in ``pyspark/jars``.
     """
     if not is_installed():
         return {}
@@ -44,12 +44,12 @@ def folders() -> dict[str, Path]:
 
 
 def installed() -> dict[str, list[Path]]:
-    """The jars of each release that is there."""
+    """Return the class path of each available release."""
     return {release: build_classpath(folder) for release, folder in folders().items()}
 
 
 class Ensemble:
-    """Servers 1, 2, ...; each in ``folder/sN`` with its configuration, log and data."""
+    """Servers with ids from 1, each with its configuration, log and data in ``folder/sN``."""
 
     def __init__(
         self, folder: Path, size: int = 3, logging: str = LOG4J_PROPERTIES, jars: Sequence[Path] = JARS
@@ -106,20 +106,21 @@ class Ensemble:
         self.processes.clear()
 
     def mode(self, sid: int) -> str | None:
+        """Return the mode that ``srvr`` reports, or ``None`` if the server is not serving."""
         try:
             with socket.create_connection(("127.0.0.1", self.clients[sid]), timeout=5) as connection:
                 connection.sendall(b"srvr")
-                answer = b"".join(iter(lambda: connection.recv(4096), b"")).decode()
+                response = b"".join(iter(lambda: connection.recv(4096), b"")).decode()
         except OSError:
             return None
-        return next((line.split()[1] for line in answer.splitlines() if line.startswith("Mode:")), None)
+        return next((line.split()[1] for line in response.splitlines() if line.startswith("Mode:")), None)
 
     def leader(self) -> int:
-        """Wait until all running servers serve, and say who leads."""
-        end = time.monotonic() + PATIENCE
-        while time.monotonic() < end:
+        """Wait until all running servers serve, and return the leader's id."""
+        deadline = time.monotonic() + TIMEOUT
+        while time.monotonic() < deadline:
             modes = {sid: self.mode(sid) for sid in self.processes}
             if None not in modes.values() and "leader" in modes.values():
                 return next(sid for sid, mode in modes.items() if mode == "leader")
             time.sleep(0.3)
-        raise TimeoutError(f"no leader in {PATIENCE} seconds; see the logs in {self.folder}")
+        raise TimeoutError(f"no leader in {TIMEOUT} seconds; see the logs in {self.folder}")

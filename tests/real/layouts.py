@@ -1,10 +1,10 @@
-"""Real servers under faults, logged in several layouts at once: each log must give the answer that is true.
+"""Checks that validation diagnoses Apache ZooKeeper servers correctly from logs in each of several layouts.
 
     python -m tests.real.layouts [JARS]
 
-JARS is a folder with the jars of another release than the installed one, such as that of PyPI's pyspark. Faults are a
-leader that is killed, a follower that is killed, a leader that is paused until the others have another one, and a
-rolling restart. Then all must be well in every layout. At last two servers are killed, which must be an outage.
+JARS is the jar directory of a release other than the installed one, such as that of PyPI's pyspark. The script kills
+the leader, kills a follower, pauses the leader until another is elected, and performs a rolling restart. Every layout
+must then show a healthy ensemble. Finally two servers are killed, and every layout must show an outage.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING
 
 from kazoo.client import KazooClient
 
-from tests.real.ensemble import JARS, PATIENCE, Ensemble
+from tests.real.ensemble import JARS, TIMEOUT, Ensemble
 from tests.traces.layouts import entries, relaid
 from zabcheck import validate
 from zabcheck.cli.exit_status import ExitStatus
@@ -30,6 +30,7 @@ from zabcheck.reports.text.incident import describe_incident
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+# log4j conversion patterns, by name.
 PATTERNS = {
     "upstream": "%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n",
     "Kafka": "[%d] %p %m (%c)%n",
@@ -38,15 +39,14 @@ PATTERNS = {
     "HBase": "%d{ISO8601} %-5p [%t] %c{2}: %m%n",
     "without a date": "%d{HH:mm:ss.SSS} [%t] %-5p %c - %m%n",
 }
-"""Layouts of log4j."""
+# Layouts derived from the upstream log, each with the log collector whose prefix is added.
 COLLECTED = {"ECS": "nothing", "NiFi": "docker compose", "Kafka": "stern", "upstream": "kubectl --prefix"}
-"""Layouts made of upstream's, each behind what a collector puts in front."""
-OUTAGE = 12
-"""Seconds that the last server looks for the others."""
+# Seconds for which the last server runs alone.
+OUTAGE_SECONDS = 12
 
 
-def log4j() -> str:
-    """A configuration of log4j that writes one file for each layout."""
+def build_log4j_config() -> str:
+    """Return a log4j configuration that writes one file per layout."""
     lines = [f"log4j.rootLogger=INFO, {', '.join(map(str, range(len(PATTERNS))))}"]
     for number, (name, pattern) in enumerate(PATTERNS.items()):
         appender = f"log4j.appender.{number}"
@@ -59,8 +59,8 @@ def log4j() -> str:
     return "\n".join(lines) + "\n"
 
 
-def faults(ensemble: Ensemble) -> Iterator[str]:
-    """Hurt an ensemble in one way after the other; it is whole again when the next name comes."""
+def inject_faults(ensemble: Ensemble) -> Iterator[str]:
+    """Inject one fault at a time, yielding its name after all servers are running again."""
     yield "start"
     leader = ensemble.leader()
     ensemble.kill(leader)
@@ -85,73 +85,75 @@ def faults(ensemble: Ensemble) -> Iterator[str]:
     for sid in ensemble.clients:
         process = ensemble.processes.pop(sid)
         process.terminate()
-        process.wait(PATIENCE)
+        process.wait(TIMEOUT)
         ensemble.start(sid)
         ensemble.leader()
     yield "rolling restart"
 
 
-def recordings(folder: Path, sids: Sequence[int]) -> Iterator[tuple[str, list[str]]]:
-    """Each layout with the paths that hold it."""
+def iter_recordings(folder: Path, sids: Sequence[int]) -> Iterator[tuple[str, list[str]]]:
+    """Yield each layout's name with the input paths for validation."""
     disks = [str(folder / f"s{sid}" / name) for sid in sids for name in ("data", "zoo.cfg")]
     for name in PATTERNS:
         yield name, [*disks, *(str(folder / f"s{sid}" / f"{name}.log") for sid in sids)]
     logs = {sid: list(entries((folder / f"s{sid}" / "upstream.log").read_text())) for sid in sids}
-    for layout, front in COLLECTED.items():
-        made = []
+    for layout, collector in COLLECTED.items():
+        log_paths = []
         for sid, log in logs.items():
-            path = folder / f"s{sid}" / f"{layout} behind {front}.log"
-            path.write_text("".join(f"{line}\n" for line in relaid(log, layout, front, sid)))
-            made.append(str(path))
-        yield f"{layout} behind {front}", [*disks, *made]
+            path = folder / f"s{sid}" / f"{layout} behind {collector}.log"
+            path.write_text("".join(f"{line}\n" for line in relaid(log, layout, collector, sid)))
+            log_paths.append(str(path))
+        yield f"{layout} behind {collector}", [*disks, *log_paths]
 
 
-def judged(folder: Path, sids: Sequence[int], leader: int | None) -> int:
-    """The number of layouts that do not tell that this server leads, or that nobody does."""
+def count_wrong_layouts(folder: Path, sids: Sequence[int], leader: int | None) -> int:
+    """Return the number of layouts that fail to show ``leader`` leading, or an outage if it is ``None``."""
     wrong = 0
     expected = ExitStatus.OUTAGE if leader is None else ExitStatus.HOLDS
-    for name, paths in recordings(folder, sids):
+    for name, paths in iter_recordings(folder, sids):
         outcome = validate(paths)
-        found = outcome.incident
-        told = found is not None and found.leader == leader and found.is_outage == (leader is None)
+        incident = outcome.incident
+        is_diagnosed = (
+            incident is not None and incident.leader == leader and incident.is_outage == (leader is None)
+        )
         followers = () if leader is None else tuple(sid for sid in sids if sid != leader)
-        good = told and compute_exit_status(outcome) == expected and not outcome.findings
-        good = good and found is not None and found.followers == followers
+        good = is_diagnosed and compute_exit_status(outcome) == expected and not outcome.findings
+        good = good and incident is not None and incident.followers == followers
         wrong += not good
         print(f"  {'right' if good else 'WRONG'}  {name}")  # noqa: T201 - a script
         if not good:
             findings = (f"{f.property}: {f.observed}" for f in outcome.findings)
-            said = (*describe_incident(outcome), *findings, outcome.reason, *outcome.remarks)
-            print(*(f"    {sentence}" for sentence in said), sep="\n")  # noqa: T201 - a script
+            details = (*describe_incident(outcome), *findings, outcome.reason, *outcome.remarks)
+            print(*(f"    {detail}" for detail in details), sep="\n")  # noqa: T201 - a script
     return wrong
 
 
 def main(jars: Sequence[Path]) -> int:
-    """Run the faults and judge what the servers wrote; the folder is kept if an answer is wrong."""
+    """Inject the faults and validate the logs. The directory is kept if any result is wrong."""
     getLogger("kazoo").setLevel(CRITICAL)
     folder = Path(tempfile.mkdtemp(prefix="zabcheck-layouts-"))
-    ensemble, sids = Ensemble(folder, logging=log4j(), jars=jars), (1, 2, 3)
+    ensemble, sids = Ensemble(folder, logging=build_log4j_config(), jars=jars), (1, 2, 3)
     try:
         for sid in sids:
             ensemble.start(sid)
         ensemble.leader()
         client = KazooClient(",".join(f"127.0.0.1:{port}" for port in ensemble.clients.values()), timeout=30)
-        client.start(timeout=PATIENCE)
-        for fault in faults(ensemble):
+        client.start(timeout=TIMEOUT)
+        for fault in inject_faults(ensemble):
             ensemble.leader()
             for number in range(20):
                 client.retry(client.ensure_path, f"/{fault}/{number}")
             print(f"{fault}: server {ensemble.leader()} leads", flush=True)  # noqa: T201 - a script
         client.stop()
         client.close()
-        wrong = judged(folder, sids, ensemble.leader())
+        wrong = count_wrong_layouts(folder, sids, ensemble.leader())
         survivor = next(sid for sid in sids if sid != ensemble.leader())
         for sid in sids:
             if sid != survivor:
                 ensemble.kill(sid)
-        time.sleep(OUTAGE)
+        time.sleep(OUTAGE_SECONDS)
         print(f"only server {survivor} is left")  # noqa: T201 - a script
-        wrong += judged(folder, sids, None)
+        wrong += count_wrong_layouts(folder, sids, None)
     finally:
         ensemble.stop()
     if wrong:

@@ -1,4 +1,4 @@
-"""An ensemble on loopback in which each server is ours or Apache ZooKeeper's, of any release, and may change."""
+"""An ensemble in which each server runs either the reference server or any Apache ZooKeeper release."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.quorum.test_peers import conforms, validated
+from tests.implementation.quorum.test_peers import assert_conforms, validated
 from tests.real.ensemble import JARS
 from zabcheck.implementation.local.apache import EXTRA_SETTINGS, prepare_server_command
 from zabcheck.implementation.local.ensemble import LocalEnsemble
@@ -20,48 +20,46 @@ if TYPE_CHECKING:
     from zabcheck.implementation.local.layout import EnsembleLayout
 
 OURS = "ours"
+# Logged by Apache ZooKeeper up to 3.9.2 when the log thread dies on losing the leader (ZOOKEEPER-4409).
+# Transactions that were applied but not yet logged are then missing from the log and, after a restart, from the
+# tree.
 DEAD = b"Severe unrecoverable error, from thread : SyncThread"
-"""A line of Apache ZooKeeper's up to 3.9.2: the thread that writes the log died with the leader (ZOOKEEPER-4409).
-
-What the server had applied and not written is then missing in its log, and after a restart in its tree.
-"""
-HOLE = "ZOOKEEPER-4541"
-"""The bug that the validator names for a log with such a hole."""
+# The bug to which the validator attributes such a gap in a log.
+LOG_GAP_BUG = "ZOOKEEPER-4541"
 
 
-def jars_of(software: str) -> Sequence[Path]:
-    """The jars that a server runs from: the packaged ones for ``installed``, else those in a folder."""
+def find_jars(software: str) -> Sequence[Path]:
+    """Return the distribution's jars for ``installed``, else the jars in the directory ``software``."""
     if not (jars := JARS if software == "installed" else sorted(Path(software).resolve().glob("*.jar"))):
         raise FileNotFoundError(f"no jars in {software}")
     return jars
 
 
 class MixedEnsemble(LocalEnsemble):
-    """Servers that keep their folder whatever software they are started with."""
+    """An ensemble whose servers can restart with different software on the same data directory."""
 
     def __init__(self, layout: EnsembleLayout, software: Mapping[int, str]) -> None:
         super().__init__(replace(layout, settings=(*layout.settings, *EXTRA_SETTINGS)))
+        # The software for each server's next start: OURS (the default), "installed", or a jar directory.
         self.software = dict(software)
-        """by server, the software of its next start: `OURS`, or as `jars_of` takes it; ours where none is named"""
 
     def command(self, sid: int) -> list[str]:
-        """The command that runs a server."""
         if (software := self.software.get(sid, OURS)) == OURS:
             return super().command(sid)
-        return prepare_server_command(self.layout.home(sid), jars_of(software))
+        return prepare_server_command(self.layout.home(sid), find_jars(software))
 
 
-def is_their_loss(folder: Path, findings: Collection[tuple[int | None, str | None]]) -> bool:
-    """True if there are findings, each a server and a known bug, and ZOOKEEPER-4409 is the reason for all."""
+def is_zookeeper_4409_loss(folder: Path, findings: Collection[tuple[int | None, str | None]]) -> bool:
+    """Return whether there are findings, as (server id, known bug) pairs, and ZOOKEEPER-4409 explains them all."""
     logs = {sid: folder / f"s{sid}" / "zookeeper.log" for sid, _ in findings}
     return bool(logs) and all(
-        bug == HOLE and logs[sid].exists() and DEAD in logs[sid].read_bytes() for sid, bug in findings
+        bug == LOG_GAP_BUG and logs[sid].exists() and DEAD in logs[sid].read_bytes() for sid, bug in findings
     )
 
 
 @contextmanager
-def running(layout: EnsembleLayout, software: Mapping[int, str]) -> Iterator[MixedEnsemble]:
-    """An ensemble that is started, and whose servers must leave behind what conforms."""
+def run_mixed_ensemble(layout: EnsembleLayout, software: Mapping[int, str]) -> Iterator[MixedEnsemble]:
+    """Start an ensemble and yield it; afterwards stop it and assert that its recording conforms."""
     ensemble = MixedEnsemble(layout, software)
     try:
         try:
@@ -69,9 +67,9 @@ def running(layout: EnsembleLayout, software: Mapping[int, str]) -> Iterator[Mix
             yield ensemble
         finally:
             ensemble.stop()
-        conforms(layout.folder)
+        assert_conforms(layout.folder)
     except AssertionError:
-        found = [(finding.server, finding.known_bug) for finding in validated(layout.folder).findings]
-        if is_their_loss(layout.folder, found):
+        findings = [(finding.server, finding.known_bug) for finding in validated(layout.folder).findings]
+        if is_zookeeper_4409_loss(layout.folder, findings):
             pytest.xfail("the installed ZooKeeper lost what it had not written (ZOOKEEPER-4409)")
         raise

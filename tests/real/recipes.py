@@ -1,10 +1,10 @@
-"""Recipes and their known bugs on real servers with faults: how many runs are rejected.
+"""Runs recipes and their buggy variants on real servers with faults, and counts the rejected runs.
 
     python -m tests.real.recipes --software ours installed --runs 3 --seconds 10 --clients 4
     python -m tests.real.recipes lock --variant creates-again --runs 20
 
-Three servers of each kind run all the time: ours, Apache ZooKeeper as installed, or as the jars in a folder. Each run
-has a history of its own, which is judged alone. In the end the servers' own recordings are judged as well.
+Each kind of software (the reference server, the installed Apache ZooKeeper, or a jar directory) gets one ensemble of
+three servers for all runs. Each run's client history is validated separately, and the servers' recording at the end.
 """
 
 from __future__ import annotations
@@ -33,18 +33,19 @@ if TYPE_CHECKING:
 
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
-UNSEEN = {"herd", "counter-at-limit", "compares-versions"}
-"""Bugs that no history shows: of how many are woken, of more nodes than anybody makes here, and within a ``multi``."""
+# Bugs that a history cannot show: they concern the number of clients woken, more znodes than a run creates, or the
+# inside of a multi.
+UNOBSERVABLE_BUGS = {"herd", "counter-at-limit", "compares-versions"}
 
 
 @dataclass
-class Found:
-    """The outcome of some runs of one recipe."""
+class RunStats:
+    """The accumulated results of several runs of one recipe."""
 
     runs: int = 0
     rounds: int = 0
+    # Number of runs by violated property.
     reasons: Counter[str] = field(default_factory=Counter)
-    """by what was found, in how many runs"""
     rejected: int = 0
     faults: Counter[str] = field(default_factory=Counter)
 
@@ -53,44 +54,46 @@ class Found:
         return f"{self.rejected} of {self.runs}, {self.rounds} rounds; {reasons or 'nothing found'}"
 
 
-def ensemble_of(folder: Path, software: str) -> MixedEnsemble:
-    """Three servers of one kind that do not run yet."""
+def make_ensemble(folder: Path, software: str) -> MixedEnsemble:
+    """Return an ensemble of three servers that all use ``software``, without starting it."""
     tick = 200 if software == "ours" else 500
     layout = EnsembleLayout(folder, client_port=free_ports(3)[0], tick=tick, settings=("maxClientCnxns=0",))
     return MixedEnsemble(layout, dict.fromkeys(layout.sids, software))
 
 
-def play(
-    found: Found, ensemble: LocalEnsemble, folder: Path, recipe: Sequence[str], how: argparse.Namespace
+def run_recipe(
+    stats: RunStats, ensemble: LocalEnsemble, folder: Path, recipe: Sequence[str], options: argparse.Namespace
 ) -> None:
-    """Run a recipe, by its name and those of its variants, on servers that run, with faults."""
-    model, scope = recipe_of(recipe[0], how.clients, recipe[1:])
+    """Run a recipe once with faults and add the result to ``stats``. ``recipe`` is its name, then its variants."""
+    model, scope = recipe_of(recipe[0], options.clients, recipe[1:])
     folder.mkdir(parents=True)
-    seed = how.seed + found.runs
-    with RecipeWorkload(model, scope, ensemble.hosts, folder / "history.jsonl", threading.Event()) as company:
-        found.faults += inject_faults(partial(execute_command, ensemble), company, how.seconds, seed)
-        played = company.finish(how.patience)
+    seed = options.seed + stats.runs
+    with RecipeWorkload(
+        model, scope, ensemble.hosts, folder / "history.jsonl", threading.Event()
+    ) as workload:
+        stats.faults += inject_faults(partial(execute_command, ensemble), workload, options.seconds, seed)
+        result = workload.finish(options.patience)
     reasons = {finding.property for finding in api.validate(folder).findings if not finding.doubt}
-    reasons |= {"stuck"} if played.stuck else set()
-    reasons |= {"Fencing"} if played.unfenced else set()
-    found.runs += 1
-    found.rounds += played.rounds
-    found.rejected += bool(reasons)
-    found.reasons.update(reasons)
+    reasons |= {"stuck"} if result.stuck else set()
+    reasons |= {"Fencing"} if result.unfenced else set()
+    stats.runs += 1
+    stats.rounds += result.rounds
+    stats.rejected += bool(reasons)
+    stats.reasons.update(reasons)
 
 
-def chosen(given: argparse.Namespace) -> Iterator[tuple[str, ...]]:
-    """The recipes that are asked for, each alone and with each of its bugs."""
-    for name in given.recipes or RECIPES:
-        if not given.variant:
+def select_recipes(args: argparse.Namespace) -> Iterator[tuple[str, ...]]:
+    """Yield each selected recipe, both unmodified and with each of its bugs."""
+    for name in args.recipes or RECIPES:
+        if not args.variant:
             yield (name,)
-        for variant in given.variant or shipped(name).variants:
-            if variant not in UNSEEN:
+        for variant in args.variant or shipped(name).variants:
+            if variant not in UNOBSERVABLE_BUGS:
                 yield (name, variant)
 
 
 def main() -> int:
-    """Run what is asked for, and print a line for each recipe and kind of server; 1 if a right recipe is rejected."""
+    """Print one line per recipe and kind of software; return 1 if a correct recipe is rejected."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -103,21 +106,21 @@ def main() -> int:
     parser.add_argument("--clients", type=int, default=4)
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--folder", type=Path, default=None, help="where everything is kept")
-    given = parser.parse_args()
-    folder = given.folder or Path(mkdtemp(prefix="recipes-"))
+    args = parser.parse_args()
+    folder = args.folder or Path(mkdtemp(prefix="recipes-"))
     is_wrong = False
-    for software in given.software:
+    for software in args.software:
         home = folder / Path(software).name
-        ensemble = ensemble_of(home / "servers", software)
+        ensemble = make_ensemble(home / "servers", software)
         try:
             ensemble.start()
             ensemble.settle(60)
-            for recipe in chosen(given):
-                found = Found()
-                for run in range(given.runs):
-                    play(found, ensemble, home / "-".join([*recipe, str(run)]), recipe, given)
-                is_wrong |= len(recipe) == 1 and found.rejected > 0
-                print(f"{home.name}: {' '.join(recipe)}: {found}", flush=True)  # noqa: T201 - a script
+            for recipe in select_recipes(args):
+                stats = RunStats()
+                for run in range(args.runs):
+                    run_recipe(stats, ensemble, home / "-".join([*recipe, str(run)]), recipe, args)
+                is_wrong |= len(recipe) == 1 and stats.rejected > 0
+                print(f"{home.name}: {' '.join(recipe)}: {stats}", flush=True)  # noqa: T201 - a script
         finally:
             ensemble.stop()
         outcome = api.validate(home / "servers")

@@ -1,7 +1,7 @@
-"""Clients that others wrote get the same answers from three of our servers as from three of Apache ZooKeeper's.
+"""Third-party clients get the same responses from the reference server as from Apache ZooKeeper.
 
-Each client has a program in ``clients/``, which takes the addresses of the servers and prints the answers without what
-may differ, such as ids and times. After the line `KILL` it waits for a line, and the leader is killed.
+Each client has a program in ``clients/`` that takes a connect string and prints the responses, omitting ids, times
+and other varying values. After printing `KILL`, it waits for a line of input while the test kills the leader.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING
 import pytest
 from platformdirs import user_cache_path
 
-from tests.implementation.quorum.test_peers import conforms
-from tests.real.ensemble import PATIENCE, is_installed
+from tests.implementation.quorum.test_peers import assert_conforms
+from tests.real.ensemble import TIMEOUT, is_installed
 from tests.real.mixed import OURS, MixedEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
@@ -31,10 +31,11 @@ pytestmark = [
 
 KILL = "kill the leader\n"
 SOURCES = Path(__file__).parent / "clients"
+# Where `make test-clients` installs clients.
 INSTALLED = user_cache_path("zabcheck") / "clients"
-"""The folder of the clients that `make test-clients` installs."""
 JARS = Path("/usr/share/java")
-PARTS = {
+# For each client, a path that exists if it is installed.
+INSTALL_MARKERS = {
     "zkCli": JARS / "commons-cli.jar",
     "C": Path("/usr/include/zookeeper/zookeeper.h"),
     "Curator": JARS / "curator-recipes.jar",
@@ -42,30 +43,29 @@ PARTS = {
     "node-zookeeper-client": INSTALLED / "node_modules" / "node-zookeeper-client",
     "Spark": INSTALLED / "jars",
 }
-"""By client, a path that exists if it is installed."""
 
 
 @pytest.fixture(scope="module")
 def ensembles(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[MixedEnsemble]]:
-    """Three servers of ours, whose recordings conform in the end, and three of Apache ZooKeeper."""
+    """Three reference servers, whose recording is validated at teardown, and three Apache ZooKeeper servers."""
     folder = tmp_path_factory.mktemp("clients")
-    made = []
+    started = []
     try:
         for software in (OURS, "installed"):
             layout = EnsembleLayout(
                 folder / software, client_port=free_ports(3)[0], tick=1000, release="3.8.0", direct=True
             )
-            made.append(MixedEnsemble(layout, dict.fromkeys(layout.sids, software)))
-            made[-1].start()
-        yield made
+            started.append(MixedEnsemble(layout, dict.fromkeys(layout.sids, software)))
+            started[-1].start()
+        yield started
     finally:
-        for ensemble in made:
+        for ensemble in started:
             ensemble.stop()
-    conforms(folder / OURS)
+    assert_conforms(folder / OURS)
 
 
-def command(client: str, folder: Path) -> list[str]:
-    """The command that runs a client, but for the addresses of the servers."""
+def build_command(client: str, folder: Path) -> list[str]:
+    """Return the command that runs a client program, without the connect string."""
     if client == "C":
         program = folder / "client"
         subprocess.run(["gcc", "-o", program, SOURCES / "client.c", "-lzookeeper_mt"], check=True)
@@ -77,9 +77,9 @@ def command(client: str, folder: Path) -> list[str]:
     return ["node", str(SOURCES / "requests.js"), client]
 
 
-def answers(ensemble: MixedEnsemble, client: list[str]) -> list[str]:
-    """The lines that a client prints."""
-    ensemble.settle(PATIENCE)
+def run_client(ensemble: MixedEnsemble, client: list[str]) -> list[str]:
+    """Run a client program against ``ensemble``, killing the leader on request; return its output lines."""
+    ensemble.settle(TIMEOUT)
     names = ("zookeeper", "curator-recipes", "commons-cli", "slf4j-nop")
     variables = {
         "CLASSPATH": ":".join(f"{JARS}/{name}.jar" for name in names),
@@ -99,7 +99,7 @@ def answers(ensemble: MixedEnsemble, client: list[str]) -> list[str]:
         for line in process.stdout:
             lines.append(line)
             if line == KILL:
-                ensemble.kill(ensemble.settle(PATIENCE))
+                ensemble.kill(ensemble.settle(TIMEOUT))
                 process.stdin.write("\n")
                 process.stdin.flush()
     ensemble.start()
@@ -108,13 +108,16 @@ def answers(ensemble: MixedEnsemble, client: list[str]) -> list[str]:
 
 
 @pytest.mark.parametrize(
-    "client", [pytest.param(name, marks=[pytest.mark.slow] if name == "Spark" else []) for name in PARTS]
+    "client",
+    [pytest.param(name, marks=[pytest.mark.slow] if name == "Spark" else []) for name in INSTALL_MARKERS],
 )
-def test_the_answers_are_the_same(client: str, ensembles: list[MixedEnsemble], tmp_path: Path) -> None:
-    if not PARTS[client].exists():
-        pytest.skip(f"there is no {PARTS[client]}; docs/testing.md says how to install it")
-    program = command(client, tmp_path)
+def test_client_output_matches_apache_zookeeper(
+    client: str, ensembles: list[MixedEnsemble], tmp_path: Path
+) -> None:
+    if not INSTALL_MARKERS[client].exists():
+        pytest.skip(f"there is no {INSTALL_MARKERS[client]}; docs/testing.md says how to install it")
+    program = build_command(client, tmp_path)
     with ThreadPoolExecutor() as pool:
-        ours, apache = pool.map(lambda ensemble: answers(ensemble, program), ensembles)
+        ours, apache = pool.map(lambda ensemble: run_client(ensemble, program), ensembles)
     assert KILL in apache
     assert ours == apache

@@ -1,4 +1,4 @@
-"""One folder, used in turn by a server of ours and by Apache's: each goes on where the other stopped or was killed."""
+"""The reference server and Apache ZooKeeper take turns on one data directory, after clean stops and kills."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from kazoo.exceptions import NodeExistsError
 from kazoo.retry import KazooRetry
 from kazoo.security import make_acl, make_digest_acl
 
-from tests.real.ensemble import JARS, PATIENCE, Ensemble, is_installed
+from tests.real.ensemble import JARS, TIMEOUT, Ensemble, is_installed
 from zabcheck.implementation.disk.log_files import TransactionLog
 
 if TYPE_CHECKING:
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.servers, pytest.mark.filterwarnings("ignore")]
 
 
-class Server(Ensemble):
-    """A server alone."""
+class SwitchableServer(Ensemble):
+    """A standalone server that can be started with either implementation."""
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder, size=1)
@@ -39,27 +39,27 @@ class Server(Ensemble):
             self.processes[1] = subprocess.Popen(command, cwd=self.home)
         else:
             self.start(1)
-        end = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT
         while self.mode(1) != "standalone":
-            assert time.monotonic() < end
+            assert time.monotonic() < deadline
             time.sleep(0.1)
 
     def end(self, number: signal.Signals) -> None:
         process = self.processes.pop(1)
         process.send_signal(number)
-        process.wait(PATIENCE)
+        process.wait(TIMEOUT)
 
 
-def state_of(client: KazooClient, path: str = "/") -> dict[str, Any]:
+def read_tree(client: KazooClient, path: str = "/") -> dict[str, Any]:
     data, children = client.get(path), sorted(client.get_children(path))
-    found = {path: (data, tuple(client.get_acls(path)[0]), tuple(children))}
+    nodes = {path: (data, tuple(client.get_acls(path)[0]), tuple(children))}
     for name in children:
-        found |= state_of(client, f"{path.rstrip('/')}/{name}")
-    return found
+        nodes |= read_tree(client, f"{path.rstrip('/')}/{name}")
+    return nodes
 
 
-def work(client: KazooClient, name: str, hosts: str) -> None:
-    """Something of everything that a transaction can be."""
+def run_workload(client: KazooClient, name: str, hosts: str) -> None:
+    """Perform every kind of transaction under the znode ``/name``."""
     base = f"/{name}"
     client.create(base, b"x")
     for number in range(40):
@@ -73,47 +73,49 @@ def work(client: KazooClient, name: str, hosts: str) -> None:
     )
     client.set_acls(f"{base}/acl", [make_acl("world", "anyone", read=True, admin=True)])
     for version in (10, 1):
-        wanted = client.transaction()
-        wanted.create(f"{base}/t-{version}")
-        wanted.check(base, version)
-        wanted.set_data(base, b"multi")
-        wanted.delete(f"{base}/t-{version}")
-        wanted.commit()
+        transaction = client.transaction()
+        transaction.create(f"{base}/t-{version}")
+        transaction.check(base, version)
+        transaction.set_data(base, b"multi")
+        transaction.delete(f"{base}/t-{version}")
+        transaction.commit()
     with pytest.raises(NodeExistsError):
         client.create(base)
     other = KazooClient(hosts)
-    other.start(timeout=PATIENCE)
+    other.start(timeout=TIMEOUT)
     other.create(f"{base}/gone", ephemeral=True)
     other.stop()
     other.close()
 
 
-def test_each_goes_on_where_the_other_ended(tmp_path: Path) -> None:
+def test_implementations_recover_each_others_data(tmp_path: Path) -> None:
     if not is_installed():
         assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
         pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
-    server = Server(tmp_path)
+    server = SwitchableServer(tmp_path)
     hosts = f"127.0.0.1:{server.clients[1]}"
     client = KazooClient(
         hosts, timeout=10, connection_retry=KazooRetry(max_tries=-1, delay=0.1, max_delay=0.3)
     )
     try:
         server.run(ours=True)
-        client.start(timeout=PATIENCE)
+        client.start(timeout=TIMEOUT)
         session = client.client_id
-        for number, how in enumerate([signal.SIGTERM, signal.SIGKILL, signal.SIGKILL, signal.SIGTERM]):
-            work(client, f"turn-{number}", hosts)
-            before = state_of(client)
-            server.end(how)
+        for number, stop_signal in enumerate(
+            [signal.SIGTERM, signal.SIGKILL, signal.SIGKILL, signal.SIGTERM]
+        ):
+            run_workload(client, f"turn-{number}", hosts)
+            before = read_tree(client)
+            server.end(stop_signal)
             server.run(ours=number % 2 == 1)
-            assert client.retry(state_of, client) == before
+            assert client.retry(read_tree, client) == before
             assert client.client_id == session
         client.stop()
     finally:
         client.close()
         server.stop()
     for path in TransactionLog(server.home / "data" / "version-2").list_files():
-        shown = subprocess.run(
+        process = subprocess.run(
             [
                 "java",
                 "-cp",
@@ -125,8 +127,8 @@ def test_each_goes_on_where_the_other_ended(tmp_path: Path) -> None:
             text=True,
             check=True,
         )
-        assert "CRC ERROR" not in shown.stdout
-        assert "EOF reached after" in shown.stdout
+        assert "CRC ERROR" not in process.stdout
+        assert "EOF reached after" in process.stdout
 
 
 _TOOL = "org.apache.zookeeper.server.persistence.TxnLogToolkit"

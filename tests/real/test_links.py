@@ -1,4 +1,4 @@
-"""Links of an ensemble in which some servers are Apache ZooKeeper's: what is cut for ours is cut for them."""
+"""Link faults also apply to Apache ZooKeeper servers in a mixed ensemble."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.local.test_links import leaders
-from tests.real.ensemble import PATIENCE, is_installed
-from tests.real.mixed import running
+from tests.implementation.local.test_links import list_leaders
+from tests.real.ensemble import TIMEOUT, is_installed
+from tests.real.mixed import run_mixed_ensemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
@@ -22,14 +22,14 @@ pytestmark = [
 
 
 @pytest.mark.parametrize("real", [{3}, {1, 2}], ids=str)
-def test_a_leader_that_is_isolated_is_replaced_and_comes_back(tmp_path: Path, real: set[int]) -> None:
+def test_isolated_leader_is_replaced_and_rejoins(tmp_path: Path, real: set[int]) -> None:
     layout = EnsembleLayout(tmp_path, client_port=free_ports(3)[0], sync_limit=6)
-    with running(layout, dict.fromkeys(real, "installed")) as ensemble:
-        old = ensemble.settle(PATIENCE)
+    with run_mixed_ensemble(layout, dict.fromkeys(real, "installed")) as ensemble:
+        old = ensemble.settle(TIMEOUT)
         ensemble.isolate(old)
-        end = time.monotonic() + PATIENCE
-        while (leading := leaders(ensemble)) == [] or old in leading:
-            assert time.monotonic() < end
+        deadline = time.monotonic() + TIMEOUT
+        while (leading := list_leaders(ensemble)) == [] or old in leading:
+            assert time.monotonic() < deadline
             time.sleep(0.1)
         ensemble.heal()
-        assert ensemble.settle(PATIENCE) != old
+        assert ensemble.settle(TIMEOUT) != old

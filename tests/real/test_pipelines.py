@@ -1,4 +1,4 @@
-"""Pipelines of several clients at once, in ensembles of our servers and of Apache ZooKeeper's."""
+"""Concurrent pipelined clients on ensembles that mix reference servers and Apache ZooKeeper."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.pipelines import differences
+from tests.implementation.pipelines import find_differences
 from tests.real.ensemble import is_installed
-from tests.real.mixed import OURS, running
-from tests.real.test_mixed import let_lead
+from tests.real.mixed import OURS, run_mixed_ensemble
+from tests.real.test_mixed import force_leader
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
@@ -33,10 +33,10 @@ JARS = os.environ.get("ZOOKEEPER_JARS")
     ],
 )
 @pytest.mark.parametrize("we_lead", [True, False])
-def test_all_servers_answer_pipelines_as_a_real_one_answers_single_requests(
+def test_pipelined_responses_match_sequential_apache_responses(
     tmp_path: Path, theirs: str, *, we_lead: bool
 ) -> None:
-    """Servers 1 to 3 are a real follower, one of ours, and the leader; the observers 4 and 5 one of each."""
+    """Servers 1 and 2 are followers and 4 and 5 observers, one of each implementation; server 3 leads."""
     layout = EnsembleLayout(
         tmp_path,
         observers=2,
@@ -46,8 +46,8 @@ def test_all_servers_answer_pipelines_as_a_real_one_answers_single_requests(
         direct=True,
     )
     software = {1: theirs, 2: OURS, 3: OURS if we_lead else theirs, 4: theirs, 5: OURS}
-    with running(layout, software) as ensemble:
-        let_lead(ensemble, 3)
+    with run_mixed_ensemble(layout, software) as ensemble:
+        force_leader(ensemble, 3)
         ports = [layout.port(sid) for sid in layout.sids]
         for seed in SEEDS:
-            assert asyncio.run(differences(ports[0], ports, seed)) == []
+            assert asyncio.run(find_differences(ports[0], ports, seed)) == []

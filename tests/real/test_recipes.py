@@ -1,4 +1,4 @@
-"""The recipes that the checker explores keep their promises on Apache's servers too, and broken ones are rejected."""
+"""The model's recipes satisfy their properties on Apache ZooKeeper, and buggy variants are rejected."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.real.ensemble import is_installed
-from tests.real.recipes import Found, ensemble_of, play
+from tests.real.recipes import RunStats, make_ensemble, run_recipe
 from zabcheck.model import RECIPES
 
 if TYPE_CHECKING:
@@ -23,31 +23,31 @@ pytestmark = [
     pytest.mark.skipif(not is_installed(), reason="ZooKeeper is not installed"),
 ]
 
-HOW = Namespace(clients=4, seconds=5, seed=0, patience=30)
-MOST_RUNS = 6
+OPTIONS = Namespace(clients=4, seconds=5, seed=0, patience=30)
+MAX_RUNS = 6
 
 
 @pytest.fixture(scope="module")
 def ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MixedEnsemble]:
-    """Three servers of Apache ZooKeeper."""
-    made = ensemble_of(tmp_path_factory.mktemp("recipes") / "servers", "installed")
-    made.start()
-    made.settle(60)
-    yield made
-    made.stop()
+    """Three running Apache ZooKeeper servers."""
+    servers = make_ensemble(tmp_path_factory.mktemp("recipes") / "servers", "installed")
+    servers.start()
+    servers.settle(60)
+    yield servers
+    servers.stop()
 
 
 @pytest.mark.parametrize("name", RECIPES)
 def test_recipes_conform(ensemble: MixedEnsemble, tmp_path: Path, name: str) -> None:
-    play(found := Found(), ensemble, tmp_path / "history", (name,), HOW)
-    assert (found.rejected, str(found.reasons)) == (0, "Counter()")
+    run_recipe(stats := RunStats(), ensemble, tmp_path / "history", (name,), OPTIONS)
+    assert (stats.rejected, str(stats.reasons)) == (0, "Counter()")
 
 
 @pytest.mark.parametrize(("name", "property_"), [("lock", "MutualExclusion"), ("queue", "FirstInFirstOut")])
-def test_a_broken_one_is_rejected(ensemble: MixedEnsemble, tmp_path: Path, name: str, property_: str) -> None:
+def test_buggy_recipe_is_rejected(ensemble: MixedEnsemble, tmp_path: Path, name: str, property_: str) -> None:
     """The bug shows only in some interleavings, and a busy machine completes few rounds in one run."""
-    found = Found()
-    while not found.reasons[property_] and found.runs < MOST_RUNS:
+    stats = RunStats()
+    while not stats.reasons[property_] and stats.runs < MAX_RUNS:
         ensemble.settle(60)
-        play(found, ensemble, tmp_path / f"history-{found.runs}", (name, "orders-by-name"), HOW)
-    assert found.reasons[property_], str(found)
+        run_recipe(stats, ensemble, tmp_path / f"history-{stats.runs}", (name, "orders-by-name"), OPTIONS)
+    assert stats.reasons[property_], str(stats)

@@ -1,4 +1,4 @@
-"""Random requests of one client, answered by a server of ours as by a real one of the same release."""
+"""For random requests, the reference server responds exactly as Apache ZooKeeper of the same release does."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 
 from tests.implementation.client_requests import create, multi, set_acl, set_data, versioned
 from tests.implementation.raw_client import RawClient
-from tests.real.ensemble import PATIENCE, Ensemble, installed
+from tests.real.ensemble import TIMEOUT, Ensemble, installed
 from zabcheck.formats import jute
 from zabcheck.formats.jute import Acl
 from zabcheck.implementation.clients.acl import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, authenticate
@@ -55,19 +55,25 @@ ACLS = (
     (),
 )
 NOW = time.time_ns() // 10**6
+# Matches the wall-clock timestamps, in milliseconds, that occur during this test.
 TIMES = re.compile(
     b"|".join(re.escape(jute.encode_long(NOW + later)[:5]) + b"..." for later in (0, 10**6)), re.DOTALL
 )
-"""Milliseconds since 1970 during this test."""
 EVENT = jute.encode_int(-1)
-UNKNOWN = (0, 4711)
-"""Types of no request: the connection ends."""
-SETS = (OpCode.GET_CHILDREN, OpCode.GET_CHILDREN_2, OpCode.MULTI_READ, OpCode.GET_EPHEMERALS, OpCode.WHO_AM_I)
-"""Requests that are answered with a set, in any order."""
+# Invalid opcodes, which make the server close the connection.
+UNKNOWN_OPCODES = (0, 4711)
+# Requests whose responses are unordered.
+UNORDERED_OPCODES = (
+    OpCode.GET_CHILDREN,
+    OpCode.GET_CHILDREN_2,
+    OpCode.MULTI_READ,
+    OpCode.GET_EPHEMERALS,
+    OpCode.WHO_AM_I,
+)
 
 
-class Requests:
-    """Requests of all kinds, chosen at random; most make sense."""
+class RequestGenerator:
+    """A generator of random requests of all kinds, most of them valid."""
 
     def __init__(self, seed: int) -> None:
         self.random = Random(seed)
@@ -75,7 +81,7 @@ class Requests:
     def __call__(self) -> tuple[int, bytes]:
         choice = self.random.random()
         if choice < 0.01:
-            return self.random.choice(UNKNOWN), versioned("/a")
+            return self.random.choice(UNKNOWN_OPCODES), versioned("/a")
         if choice < 0.03:
             return OpCode.AUTH, jute.encode_int(0) + jute.encode_string("digest") + jute.encode_buffer(
                 b"alice:secret"
@@ -93,7 +99,7 @@ class Requests:
         return self.random.choice(PATHS[:6] if self.random.random() < 0.9 else PATHS)
 
     def write(self, modes: int = 7) -> tuple[int, bytes]:
-        """A write; in a multi, releases differ in how they refuse a mode that is not one of the first 4."""
+        """Return a random write. In a multi, releases differ in how they reject create modes beyond the first 4."""
         random, path = self.random, self.path()
         version = random.choice([-1, -1, -1, 0, 1, 2])
         acl = random.choice(ACLS)
@@ -141,7 +147,7 @@ class Requests:
 
 
 class Client:
-    """A client that begins a new session when its connection ends."""
+    """A client that starts a new session whenever its connection is closed."""
 
     def __init__(self, port: int) -> None:
         self.port = port
@@ -149,8 +155,8 @@ class Client:
         self.connect()
 
     def connect(self) -> None:
-        end = time.monotonic() + PATIENCE
-        while time.monotonic() < end:
+        deadline = time.monotonic() + TIMEOUT
+        while time.monotonic() < deadline:
             with suppress(OSError):
                 self.connection = RawClient(self.port, timeout=10)
                 if self.connection.connect(timeout=600_000):
@@ -160,43 +166,45 @@ class Client:
         raise TimeoutError(f"no server at port {self.port}")
 
     def ask(self, xid: int, kind: int, body: bytes) -> list[bytes]:
-        """The events and the answer, without what is another one at each server; at the end ``b""`` if it closes."""
+        """Return the events and response, with session ids and times masked, then ``b""`` if the server closed."""
         self.connection.ask(xid, kind, body)
-        if kind not in UNKNOWN:
+        if kind not in UNKNOWN_OPCODES:
             self.connection.ask(-2, OpCode.PING)
-        found: list[bytes] = []
+        frames: list[bytes] = []
         while frame := self.connection.receive():
             if frame[:4] == jute.encode_int(-2):
-                return found
+                return frames
             for number, session in enumerate(self.sessions):
                 frame = frame.replace(session, b"session%d" % number)
             frame = TIMES.sub(b"TIME", frame)
-            found.append(bytes(sorted(frame)) if kind in SETS else frame)
+            frames.append(bytes(sorted(frame)) if kind in UNORDERED_OPCODES else frame)
         self.connection.socket.close()
         self.connect()
-        return [*found, b""]
+        return [*frames, b""]
 
 
 @pytest.mark.parametrize("release", ["3.8.0", "3.9.5"])
-def test_random_requests_have_the_same_answers(tmp_path: Path, release: str) -> None:
+def test_random_requests_get_same_responses(tmp_path: Path, release: str) -> None:
     if release not in installed():
         pytest.skip(f"ZooKeeper {release} is not there; see tests/real/ensemble.py")
     real = Ensemble(tmp_path / "real", 1, jars=installed()[release])
     ours = Ensemble(tmp_path / "ours", 1)
     for server in (real, ours):
         with (server.folder / "s1" / "zoo.cfg").open("a") as file:
-            file.write("maxSessionTimeout=600000\n")  # that none ends during the test
+            file.write("maxSessionTimeout=600000\n")  # no session may expire during the test
     process = subprocess.Popen(
         [sys.executable, "-m", "zabcheck", "server", "zoo.cfg", "--release", release], cwd=ours.folder / "s1"
     )
     try:
         real.start(1)
         clients = Client(ours.clients[1]), Client(real.clients[1])
-        requests = Requests(seed=1)
+        requests = RequestGenerator(seed=1)
         for xid in range(1, REQUESTS):
             kind, body = requests()
             mine, theirs = (client.ask(xid, kind, body) for client in clients)
-            if release == "3.8.0":  # Debian's has ZOOKEEPER-4799 fixed: it keeps events of unreadable nodes
+            if (
+                release == "3.8.0"
+            ):  # Debian's build fixes ZOOKEEPER-4799, so it withholds events for unreadable znodes
                 mine = [frame for frame in mine if frame in theirs or not frame.startswith(EVENT)]
             assert mine == theirs, f"request {xid}, type {kind} {body!r}: {mine}, there {theirs}"
     finally:

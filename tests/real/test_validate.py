@@ -1,4 +1,4 @@
-"""Real ZooKeeper servers that lose their leader: what they leave behind conforms, and edited it does not."""
+"""The logs and data of Apache ZooKeeper after a leader failure conform, and fail validation once corrupted."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ pytestmark = [
 
 def validate(folder: Path) -> tuple[int, dict[str, Any]]:
     command = [sys.executable, "-m", "zabcheck", "validate", str(folder), "--json", "-"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.stdout, done.stderr
-    return done.returncode, json.loads(done.stdout)
+    process = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert process.stdout, process.stderr
+    return process.returncode, json.loads(process.stdout)
 
 
 @pytest.fixture(scope="module")
@@ -59,7 +59,7 @@ def recording(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         ensemble.stop()
 
 
-def test_what_it_leaves_behind_conforms(recording: Path) -> None:
+def test_recording_of_leader_failure_conforms(recording: Path) -> None:
     status, result = validate(recording)
     assert status == 0, result["findings"]
     assert result["release"] == "3.8.0"
@@ -78,13 +78,13 @@ def test_what_it_leaves_behind_conforms(recording: Path) -> None:
     assert {"learner_process_diff", "finalize_election"} <= set(result["coverage"]["transitions"]["seen"])
 
 
-def test_an_epoch_file_that_was_set_back(recording: Path) -> None:
+def test_rolled_back_epoch_file_is_a_violation(recording: Path) -> None:
     file = next(recording.glob("s*/data/version-2/currentEpoch"))
-    kept = file.read_text()
+    original = file.read_text()
     file.write_text("0")
     try:
         status, result = validate(recording)
     finally:
-        file.write_text(kept)
+        file.write_text(original)
     assert status == 1
     assert result["properties"]["EpochFiles"] == "violated"

@@ -1,4 +1,4 @@
-"""Files with one number: every reader gives the answer of ZooKeeper."""
+"""Every reader of the epoch files and ``myid`` parses them as ZooKeeper does."""
 
 from __future__ import annotations
 
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 REFUSED = None
+# The results of Long.parseLong(new BufferedReader(new FileReader(file)).readLine()) with Java 17 and 25.
 NUMBERS = {
     b"3": 3,
     b"3\n": 3,
@@ -37,9 +38,9 @@ NUMBERS = {
     b"0000000000000000000000003": 3,
     b"9223372036854775807": 2**63 - 1,
     b"-9223372036854775808": -(2**63),
-    "\u0663".encode(): 3,  # an Arabic digit
-    "\uff13\n".encode(): 3,  # a wide one
-    "\U0001d7d1".encode(): REFUSED,  # a mathematical one, which is two ``char``
+    "\u0663".encode(): 3,  # Arabic-Indic digit
+    "\uff13\n".encode(): 3,  # full-width digit
+    "\U0001d7d1".encode(): REFUSED,  # mathematical digit, which takes two UTF-16 chars
     b"": REFUSED,
     b"\n": REFUSED,
     b"\n3\n": REFUSED,
@@ -58,11 +59,10 @@ NUMBERS = {
     b"9" * 25: REFUSED,
     b"9" * 10_000: REFUSED,
 }
-"""The answer of ``Long.parseLong(new BufferedReader(new FileReader(file)).readLine())``, tried with Java 17 and 25."""
 
 
-def answer(read: Callable[[], int | None]) -> int | None:
-    """A number, or `REFUSED` in one line."""
+def read_or_refused(read: Callable[[], int | None]) -> int | None:
+    """Return the number read, or `REFUSED` if reading fails with a printable one-line error."""
     try:
         return read()
     except UsageError as error:
@@ -70,25 +70,25 @@ def answer(read: Callable[[], int | None]) -> int | None:
         return REFUSED
 
 
-@pytest.mark.parametrize(("content", "meant"), NUMBERS.items())
-def test_every_door_gives_the_answer_of_zookeeper(content: bytes, meant: int | None, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("content", "expected"), NUMBERS.items())
+def test_all_readers_agree_with_java(content: bytes, expected: int | None, tmp_path: Path) -> None:
     data = tmp_path / "version-2"
     data.mkdir()
     for path in (data / "currentEpoch", tmp_path / "myid"):
         path.write_bytes(content)
-    lines = [f"server.{sid}=h:1:2" for sid in {1, 2, 3 if meant is None else meant}]
+    lines = [f"server.{sid}=h:1:2" for sid in {1, 2, 3 if expected is None else expected}]
     (tmp_path / "zoo.cfg").write_text(
         "\n".join([f"dataDir={tmp_path}", "clientPort=1", "initLimit=1", "syncLimit=1", *lines])
     )
 
-    def validator() -> int | None:
+    def read_as_validator() -> int | None:
         events = read_data_dir(walk_sources(data), Track("s", 1))
         return next((event.current for event in events if isinstance(event, Epochs)), REFUSED)
 
-    def server() -> int | None:
+    def read_as_server() -> int | None:
         return read_epoch_files(read_configuration(tmp_path / "zoo.cfg").snap_dir)[1]
 
-    def finder() -> int | None:
+    def read_as_discovery() -> int | None:
         return next(
             iter(
                 discover_files(
@@ -98,14 +98,17 @@ def test_every_door_gives_the_answer_of_zookeeper(content: bytes, meant: int | N
             REFUSED,
         )
 
-    assert answer(validator) == meant
-    assert answer(finder) == meant
-    assert answer(server) == meant
-    assert answer(lambda: build_peer_configuration(read_configuration(tmp_path / "zoo.cfg")).sid) == meant
+    assert read_or_refused(read_as_validator) == expected
+    assert read_or_refused(read_as_discovery) == expected
+    assert read_or_refused(read_as_server) == expected
+    assert (
+        read_or_refused(lambda: build_peer_configuration(read_configuration(tmp_path / "zoo.cfg")).sid)
+        == expected
+    )
 
 
 @given(st.binary(max_size=30))
-def test_any_number_is_read_or_refused(data: bytes) -> None:
+def test_arbitrary_bytes_parse_or_raise_unreadable(data: bytes) -> None:
     try:
         assert -(2**63) <= epoch_files.read_long(source_from_bytes("f", data)) < 2**63
     except UnreadableError as error:
@@ -114,5 +117,5 @@ def test_any_number_is_read_or_refused(data: bytes) -> None:
 
 
 @given(st.integers(-(2**63), 2**63 - 1))
-def test_what_is_written_is_read(number: int) -> None:
+def test_number_round_trips(number: int) -> None:
     assert epoch_files.read_long(source_from_bytes("f", epoch_files.encode_long(number))) == number

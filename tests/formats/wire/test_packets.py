@@ -1,4 +1,4 @@
-"""Packets of quorum and election connections, whole and in pieces."""
+"""Incremental decoding of quorum packets and election messages."""
 
 from __future__ import annotations
 
@@ -34,17 +34,17 @@ STREAM = b"".join(
 )
 
 
-def decoded(data: bytes, cuts: list[int] | None = None) -> list[QuorumPacket]:
+def decode_in_chunks(data: bytes, cuts: list[int] | None = None) -> list[QuorumPacket]:
     decoder = QuorumDecoder(keep_payloads=False)
     ends = sorted({0, len(data), *(cut % len(data) for cut in cuts or ())})
-    return [each for a, b in itertools.pairwise(ends) for each in decoder.feed(data[a:b])]
+    return [item for a, b in itertools.pairwise(ends) for item in decoder.feed(data[a:b])]
 
 
-def test_what_packets_say() -> None:
-    found = decoded(STREAM)
+def test_decodes_packet_fields() -> None:
+    decoded_items = decode_in_chunks(STREAM)
     kinds = "FOLLOWERINFO ACKEPOCH SNAP PROPOSAL REQUEST INFORMANDACTIVATE UPTODATE"
-    assert [each.type for each in found] == kinds.split()
-    assert [each.zxid for each in found] == [
+    assert [item.type for item in decoded_items] == kinds.split()
+    assert [item.zxid for item in decoded_items] == [
         0x200000000,
         *2 * [0x100000005],
         0x100000006,
@@ -52,19 +52,19 @@ def test_what_packets_say() -> None:
         0x100000007,
         2**64 - 1,
     ]
-    assert (found[0].sid, found[1].epoch) == (3, -1)
-    assert found[3].transaction == found[5].transaction == PAYLOAD
-    assert [each.sid for each in found[1:]] == [None] * 6
+    assert (decoded_items[0].sid, decoded_items[1].epoch) == (3, -1)
+    assert decoded_items[3].transaction == decoded_items[5].transaction == PAYLOAD
+    assert [item.sid for item in decoded_items[1:]] == [None] * 6
 
 
 @given(st.lists(st.integers(0, 10_000), max_size=60))
-def test_pieces_do_not_matter(cuts: list[int]) -> None:
-    assert decoded(STREAM, cuts) == decoded(STREAM)
+def test_decoding_is_independent_of_chunk_boundaries(cuts: list[int]) -> None:
+    assert decode_in_chunks(STREAM, cuts) == decode_in_chunks(STREAM)
 
 
 @given(st.binary(max_size=100), st.integers(0, len(STREAM)))
-def test_any_bytes(noise: bytes, at: int) -> None:
-    for data in (noise, STREAM[:at] + noise + STREAM[at + len(noise) :]):
+def test_arbitrary_quorum_bytes_decode_or_raise_decode_error(noise: bytes, offset: int) -> None:
+    for data in (noise, STREAM[:offset] + noise + STREAM[offset + len(noise) :]):
         decoder = QuorumDecoder(keep_payloads=False)
         try:
             decoder.feed(data)
@@ -73,44 +73,45 @@ def test_any_bytes(noise: bytes, at: int) -> None:
         assert decoder.buffered_bytes <= len(data)
 
 
-def test_a_length_alone_takes_no_room() -> None:
+def test_declared_length_is_not_allocated() -> None:
     decoder = QuorumDecoder(keep_payloads=False)
     decoder.feed(struct.pack(">iqi", 2, 1, 1 << 25) + bytes(1000))
     assert decoder.buffered_bytes == 1000
 
 
-def test_a_large_value_in_a_snapshot_is_not_kept() -> None:
+def test_skipped_snapshot_is_not_buffered() -> None:
     decoder = QuorumDecoder(keep_payloads=False)
     raw = packet("SNAP", 5) + database({b"": bytes(1 << 20)})
-    most = 0
-    for at in range(0, len(raw), 1000):
-        decoder.feed(raw[at : at + 1000])
-        most = max(most, decoder.buffered_bytes)
-    assert most < 1000
-    assert [each.type for each in decoder.feed(packet("UPTODATE"))] == ["UPTODATE"]
+    peak = 0
+    for offset in range(0, len(raw), 1000):
+        decoder.feed(raw[offset : offset + 1000])
+        peak = max(peak, decoder.buffered_bytes)
+    assert peak < 1000
+    assert [item.type for item in decoder.feed(packet("UPTODATE"))] == ["UPTODATE"]
 
 
-@pytest.mark.parametrize(
-    ("raw", "why"),
-    [
-        (struct.pack(">iqi", 0, 0, -1), "no packet of type 0"),
-        (struct.pack(">iqi", 1, 0, -2), "cannot have -2 bytes"),
-        (struct.pack(">iqi", 1, 0, 1 << 27), "cannot have"),
-        (struct.pack(">iqii", 1, 0, -1, -2), "cannot be -2 entries"),
-        (packet("SNAP") + database({})[:-14] + buffer(b"BenWasThere"), "signature"),
-        (packet("SNAP") + struct.pack(">i", -1), "cannot be -1 entries"),
-    ],
-)
-def test_what_is_no_packet(raw: bytes, why: str) -> None:
-    with pytest.raises(DecodeError, match=why):
-        decoded(raw)
+MALFORMED_PACKETS = {
+    "type-zero": struct.pack(">iqi", 0, 0, -1),
+    "negative-length": struct.pack(">iqi", 1, 0, -2),
+    "huge-length": struct.pack(">iqi", 1, 0, 1 << 27),
+    "negative-identity-count": struct.pack(">iqii", 1, 0, -1, -2),
+    "bad-signature": packet("SNAP") + database({})[:-14] + buffer(b"BenWasThere"),
+    "null-session-table": packet("SNAP") + struct.pack(">i", -1),
+}
 
 
-def test_what_came_before_damage_is_kept() -> None:
+@pytest.mark.parametrize("raw", MALFORMED_PACKETS.values(), ids=list(MALFORMED_PACKETS))
+def test_rejects_malformed_packet(raw: bytes, golden) -> None:
+    with pytest.raises(DecodeError) as error:
+        decode_in_chunks(raw)
+    golden(error.value)
+
+
+def test_packets_before_decode_error_are_kept() -> None:
     decoder = QuorumDecoder(keep_payloads=False)
     with pytest.raises(DecodeError):
         decoder.feed(info(1) + bytes(16))
-    assert [each.sid for each in decoder.take_decoded()] == [1]
+    assert [item.sid for item in decoder.take_decoded()] == [1]
 
 
 @pytest.mark.parametrize(
@@ -121,18 +122,20 @@ def test_what_came_before_damage_is_kept() -> None:
         (struct.pack(">q", 7), InitialMessage(7, "")),
     ],
 )
-def test_handshakes(raw: bytes, expected: InitialMessage) -> None:
+def test_decodes_all_handshake_versions(raw: bytes, expected: InitialMessage) -> None:
     ballot = vote(0, 2, 0x100000003, 4, 1, b"server.1=x")
-    found = ElectionDecoder(from_initiator=True).feed(raw + ballot)
-    assert found[0] == expected
-    assert found[1] == VoteMessage("looking", 2, 0x100000003, 4, 1, "server.1=x")
+    decoded_items = ElectionDecoder(from_initiator=True).feed(raw + ballot)
+    assert decoded_items[0] == expected
+    assert decoded_items[1] == VoteMessage("looking", 2, 0x100000003, 4, 1, "server.1=x")
 
 
-def test_old_notifications() -> None:
+def test_decodes_legacy_notifications() -> None:
     old = struct.pack(">iqqq", 1, 2, 0x300000004, 5)
     newer = old + struct.pack(">qi", 6, 1)
-    found = ElectionDecoder(from_initiator=False).feed(buffer(old) + buffer(newer) + buffer(newer + bytes(2)))
-    assert [each.epoch for each in found if isinstance(each, VoteMessage)] == [3, 6, 6]
+    decoded_items = ElectionDecoder(from_initiator=False).feed(
+        buffer(old) + buffer(newer) + buffer(newer + bytes(2))
+    )
+    assert [item.epoch for item in decoded_items if isinstance(item, VoteMessage)] == [3, 6, 6]
 
 
 @pytest.mark.parametrize(
@@ -145,23 +148,23 @@ def test_old_notifications() -> None:
         struct.pack(">iqqqqih", 0, 0, 0, 0, 0, 2, 0),
     ],
 )
-def test_strange_notifications_are_passed_over(message: bytes) -> None:
-    found = ElectionDecoder(from_initiator=False).feed(buffer(message) + vote(2, 1, 0, 1, 0))
-    assert [type(each) for each in found] == [IgnoredMessage, VoteMessage]
+def test_malformed_notification_is_skipped(message: bytes) -> None:
+    decoded_items = ElectionDecoder(from_initiator=False).feed(buffer(message) + vote(2, 1, 0, 1, 0))
+    assert [type(item) for item in decoded_items] == [IgnoredMessage, VoteMessage]
 
 
 @pytest.mark.parametrize(
     "raw", [struct.pack(">q", -1), struct.pack(">qqi", -65536, 1, 0), hello(1, b"a") + bytes(4)]
 )
-def test_what_is_no_election(raw: bytes) -> None:
+def test_rejects_malformed_election_stream(raw: bytes) -> None:
     with pytest.raises(DecodeError):
         ElectionDecoder(from_initiator=True).feed(raw)
 
 
 @given(st.binary(max_size=200), st.booleans())
-def test_any_bytes_of_an_election(noise: bytes, connected: bool) -> None:  # noqa: FBT001 - drawn
+def test_arbitrary_election_bytes_decode_or_raise_decode_error(noise: bytes, from_initiator: bool) -> None:  # noqa: FBT001 - drawn
     for data in (noise, hello(1, b"a:1") + noise, hello(1, b"a:1") + buffer(noise)):
-        decoder = ElectionDecoder(from_initiator=connected)
+        decoder = ElectionDecoder(from_initiator=from_initiator)
         try:
             decoder.feed(data)
         except DecodeError:

@@ -1,4 +1,4 @@
-"""The port of the clients: requests and answers, byte by byte."""
+"""The client protocol at the level of individual frames."""
 
 from __future__ import annotations
 
@@ -32,30 +32,30 @@ pytestmark = pytest.mark.servers
 
 @pytest.fixture
 def client(shared_server: ServerProcess) -> Iterator[RawClient]:
-    with RawClient(shared_server.port) as made:
-        assert made.connect()
-        yield made
+    with RawClient(shared_server.port) as connection:
+        assert connection.connect()
+        yield connection
 
 
-def alive(server: ServerProcess) -> bool:
+def accepts_sessions(server: ServerProcess) -> bool:
     with RawClient(server.port) as client:
         return client.connect() and client.session != 0
 
 
-@pytest.mark.parametrize(("asked", "given"), [(1, 400), (1000, 1000), (10**6, 4000), (-5, 400)])
-def test_the_time_out_is_kept_within_bounds(shared_server: ServerProcess, asked: int, given: int) -> None:
+@pytest.mark.parametrize(("requested", "negotiated"), [(1, 400), (1000, 1000), (10**6, 4000), (-5, 400)])
+def test_session_timeout_is_clamped(shared_server: ServerProcess, requested: int, negotiated: int) -> None:
     with RawClient(shared_server.port) as client:
-        assert client.connect(timeout=asked)
-        assert client.timeout == given
+        assert client.connect(timeout=requested)
+        assert client.timeout == negotiated
 
 
-def test_a_client_that_has_seen_more_is_refused(shared_server: ServerProcess) -> None:
+def test_client_with_newer_zxid_is_refused(shared_server: ServerProcess) -> None:
     with RawClient(shared_server.port) as client:
         assert not client.connect(seen=2**40)
-    assert alive(shared_server)
+    assert accepts_sessions(shared_server)
 
 
-def test_a_session_moves_to_a_new_connection(shared_server: ServerProcess, client: RawClient) -> None:
+def test_reopening_session_closes_old_connection(shared_server: ServerProcess, client: RawClient) -> None:
     with RawClient(shared_server.port) as other:
         assert other.connect(session=client.session, password=client.password)
         assert (other.session, other.timeout) == (client.session, 1000)
@@ -64,24 +64,24 @@ def test_a_session_moves_to_a_new_connection(shared_server: ServerProcess, clien
         assert other.reply().code == 0
 
 
-def test_a_wrong_password_or_an_unknown_session_ends_it(
+def test_wrong_password_or_unknown_session_reports_expiry(
     shared_server: ServerProcess, client: RawClient
 ) -> None:
-    for session, given in [
+    for session, password in [
         (client.session, bytes(16)),
         (client.session + 99, generate_password(client.session + 99)),
     ]:
         with RawClient(shared_server.port) as other:
-            assert other.connect(session=session, password=given)
+            assert other.connect(session=session, password=password)
             assert (other.session, other.timeout) == (0, 0)
             assert other.receive() is None
-    assert client.receive() is None, "whoever asks for a session ends its former connection, as there"
+    assert client.receive() is None, "as in ZooKeeper, any attempt to reopen closes the old connection"
     with RawClient(shared_server.port) as other:
         assert other.connect(session=client.session, password=client.password)
-        assert other.session == client.session, "and not the session"
+        assert other.session == client.session, "the session itself survives"
 
 
-def test_a_read_waits_for_the_writes_before_it(client: RawClient) -> None:
+def test_read_waits_for_earlier_writes(client: RawClient) -> None:
     node = f"/order-{client.session:x}"
     client.ask(1, OpCode.CREATE, create(node))
     for number in range(2, 100, 2):
@@ -92,14 +92,14 @@ def test_a_read_waits_for_the_writes_before_it(client: RawClient) -> None:
     assert client.reply().xid == 1
     for number in range(2, 100, 2):
         assert client.reply().xid == number
-        answer = client.reply()
-        assert answer.xid == number + 1
-        assert JuteReader("data", answer.body).read_buffer() == str(number).encode()
+        read_reply = client.reply()
+        assert read_reply.xid == number + 1
+        assert JuteReader("data", read_reply.body).read_buffer() == str(number).encode()
     assert client.reply().body == jute.encode_string(node)
     assert client.reply().xid == -2
 
 
-def test_watches_are_set_again_and_what_was_missed_is_told(client: RawClient) -> None:
+def test_set_watches_restores_watches_and_fires_missed_events(client: RawClient) -> None:
     base = f"/again-{client.session:x}"
     client.ask(1, OpCode.CREATE, create(base))
     zxid = client.reply().zxid
@@ -107,14 +107,14 @@ def test_watches_are_set_again_and_what_was_missed_is_told(client: RawClient) ->
     client.reply()
     lists = [[base, "/gone"], [f"{base}/new", f"{base}/later"], [base]]
     client.ask(-8, OpCode.SET_WATCHES, jute.encode_long(zxid) + b"".join(map(jute.encode_strings, lists)))
-    told = set()
+    events = set()
     while (reply := client.reply()).xid == -1:
-        cursor = JuteReader("an event", reply.body)
-        kind, state, path = cursor.read_int(), cursor.read_int(), cursor.read_string()
-        told.add((kind, path))
+        reader = JuteReader("an event", reply.body)
+        kind, state, path = reader.read_int(), reader.read_int(), reader.read_string()
+        events.add((kind, path))
         assert state == 3
     assert reply.xid == -8
-    assert told == {
+    assert events == {
         (EventType.DELETED, "/gone"),
         (EventType.CREATED, f"{base}/new"),
         (EventType.CHILDREN_CHANGED, base),
@@ -126,7 +126,7 @@ def test_watches_are_set_again_and_what_was_missed_is_told(client: RawClient) ->
     assert client.reply().xid == -1
 
 
-def test_a_persistent_recursive_watch_stays(client: RawClient) -> None:
+def test_recursive_watch_fires_until_removed(client: RawClient) -> None:
     base = f"/recursive-{client.session:x}"
     client.ask(1, OpCode.CREATE, create(base))
     client.reply()
@@ -147,7 +147,7 @@ def test_a_persistent_recursive_watch_stays(client: RawClient) -> None:
     assert client.reply().code == ErrorCode.NO_WATCHER
 
 
-def test_smaller_requests(client: RawClient) -> None:
+def test_serves_miscellaneous_requests(client: RawClient) -> None:
     node = f"/own-{client.session:x}"
     client.ask(1, OpCode.CREATE, create(node, flags=CreateMode.EPHEMERAL))
     client.reply()
@@ -168,15 +168,17 @@ def test_smaller_requests(client: RawClient) -> None:
     assert client.receive() is None
 
 
-UNKNOWN = [
+UNKNOWN_OPCODES = [
     (kind, b"", ErrorCode.UNIMPLEMENTED)
     for kind in (4711, 0, OpCode.ERROR, OpCode.CREATE_SESSION, OpCode.CHECK)
 ]
-STRANGER = jute.encode_int(0) + jute.encode_string("unheard-of") + jute.encode_buffer(b"")
+UNKNOWN_SCHEME_AUTH = jute.encode_int(0) + jute.encode_string("unheard-of") + jute.encode_buffer(b"")
 
 
-@pytest.mark.parametrize(("kind", "body", "code"), [*UNKNOWN, (OpCode.AUTH, STRANGER, ErrorCode.AUTH_FAILED)])
-def test_an_error_of_the_connection_is_told_and_ends_it(
+@pytest.mark.parametrize(
+    ("kind", "body", "code"), [*UNKNOWN_OPCODES, (OpCode.AUTH, UNKNOWN_SCHEME_AUTH, ErrorCode.AUTH_FAILED)]
+)
+def test_unknown_opcode_or_auth_scheme_gets_error_and_disconnect(
     client: RawClient, kind: int, body: bytes, code: ErrorCode
 ) -> None:
     client.ask(1, kind, body)
@@ -195,7 +197,7 @@ def test_an_error_of_the_connection_is_told_and_ends_it(
         b"GET / HTTP/1.1\r\n\r\n",
     ],
 )
-def test_garbage_ends_the_connection_and_not_the_server(shared_server: ServerProcess, garbage: bytes) -> None:
+def test_malformed_frame_closes_only_its_connection(shared_server: ServerProcess, garbage: bytes) -> None:
     with RawClient(shared_server.port) as client:
         client.socket.sendall(garbage)
         assert client.receive() is None
@@ -203,10 +205,10 @@ def test_garbage_ends_the_connection_and_not_the_server(shared_server: ServerPro
         assert client.connect()
         client.socket.sendall(garbage[:4] if garbage[:1] == b"\xff" else struct.pack(">i", 2**20))
         assert client.receive() is None
-    assert alive(shared_server)
+    assert accepts_sessions(shared_server)
 
 
-def test_a_broken_request_is_answered_and_the_connection_stays(client: RawClient) -> None:
+def test_malformed_body_gets_marshalling_error_and_connection_stays(client: RawClient) -> None:
     for kind in (
         OpCode.EXISTS,
         OpCode.CREATE,
@@ -221,16 +223,16 @@ def test_a_broken_request_is_answered_and_the_connection_stays(client: RawClient
     assert client.reply().code == 0
 
 
-def test_many_half_open_connections_hinder_nobody(shared_server: ServerProcess) -> None:
-    half = [RawClient(shared_server.port) for _ in range(200)]
-    for one in half:
-        one.socket.sendall(b"\0\0")
-    assert alive(shared_server)
-    for one in half:
-        one.socket.close()
+def test_stalled_connections_do_not_block_other_clients(shared_server: ServerProcess) -> None:
+    stalled = [RawClient(shared_server.port) for _ in range(200)]
+    for connection in stalled:
+        connection.socket.sendall(b"\0\0")
+    assert accepts_sessions(shared_server)
+    for connection in stalled:
+        connection.socket.close()
 
 
-def test_a_flood_of_requests_that_nobody_reads_is_held_back(shared_server: ServerProcess) -> None:
+def test_client_that_does_not_read_gets_backpressure(shared_server: ServerProcess) -> None:
     with RawClient(shared_server.port, timeout=1) as client:
         assert client.connect()
         node = f"/flood-{client.session:x}"
@@ -244,28 +246,28 @@ def test_a_flood_of_requests_that_nobody_reads_is_held_back(shared_server: Serve
             while sent < 2**26:
                 sent += client.socket.send(frame * 1000)
         assert sent < 2**25
-        assert alive(shared_server)
+        assert accepts_sessions(shared_server)
 
 
-def test_an_answer_through_another_server_is_not_taken_for_ones_own() -> None:
-    """A client that counts from 1 again came here when transaction 5 was under way."""
+def test_txn_in_flight_before_reconnect_does_not_complete_new_request() -> None:
+    """The client reconnected while zxid 5 was in flight, and restarted its cxids from 1."""
     port = ClientPort(Database(), Mock(server_id=1), ClientSettings())
-    client = Mock(session=7, since=5)
+    client = Mock(session=7, reopen_zxid=5)
     port.submit(client, PendingRequest(1, OpCode.CREATE, b"", (), needs_commit=True))
     assert port.database.on_txn_applied is not None
     for zxid in (5, 6):
         port.database.on_txn_applied(zxid, TxnEntry(7, 1, 0, OpCode.CREATE, b""), TxnResult(OpCode.CREATE))
-        assert client.applied.called is (zxid == 6)
+        assert client.on_txn_applied.called is (zxid == 6)
 
 
-def test_passwords_are_those_of_the_java_server() -> None:
-    """The first bytes of ``java.util.Random`` for the seed 0 are known: 60 b4 20 bb."""
+def test_password_matches_java_random() -> None:
+    """For seed 0, ``java.util.Random`` starts with the bytes 60 b4 20 bb."""
     assert generate_password(0xB3415C00)[:4].hex() == "60b420bb"
     assert len(generate_password(-5)) == 16
     assert generate_password(1) != generate_password(2)
 
 
-def test_ids_of_sessions_have_the_server_on_top() -> None:
+def test_session_id_has_server_id_in_high_byte() -> None:
     ids = generate_session_ids(200, 1_700_000_000_000)
     first, second = next(ids), next(ids)
     assert second == first + 1

@@ -1,4 +1,4 @@
-"""Requests that become transactions, and transactions that change the tree."""
+"""Conversion of requests to transactions, and their application to the tree."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.implementation.client_requests import (
     set_data,
     versioned,
 )
-from tests.implementation.pipelines import pipeline
+from tests.implementation.pipelines import make_pipeline
 from zabcheck.formats.jute import Acl
 from zabcheck.formats.transactions import CreateTxn, MultiTxn, decode_body
 from zabcheck.implementation.clients.acl import READ_ACL_UNSAFE, authenticate
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 class Server:
-    """A database whose transactions are applied at once, or when a test says so."""
+    """A leader's database whose prepared transactions are applied when the test chooses."""
 
     def __init__(self) -> None:
         self.database = Database(clock=lambda: 1000)
@@ -43,10 +43,10 @@ class Server:
         self.results: list[TxnResult] = []
         self.database.on_txn_applied = lambda _zxid, _entry, result: self.results.append(result)
         self.prepared: list[TxnEntry] = []
-        self.do(opening())
+        self.execute(opening())
 
-    def prepare(self, wanted: Request) -> TxnEntry:
-        entry = self.database.prepare(wanted)
+    def prepare(self, client_request: Request) -> TxnEntry:
+        entry = self.database.prepare(client_request)
         self.prepared.append(entry)
         return entry
 
@@ -54,8 +54,8 @@ class Server:
         self.database.apply(self.database.last_zxid + 1, self.prepared.pop(0))
         return self.results[-1]
 
-    def do(self, wanted: Request) -> TxnResult:
-        self.prepare(wanted)
+    def execute(self, client_request: Request) -> TxnResult:
+        self.prepare(client_request)
         while self.prepared:
             result = self.apply()
         return result
@@ -66,8 +66,8 @@ def server() -> Server:
     return Server()
 
 
-def test_create_makes_a_node_with_the_stat_of_its_transaction(server: Server) -> None:
-    result = server.do(request(OpCode.CREATE_2, create("/a", b"x")))
+def test_create_sets_stat_from_transaction(server: Server) -> None:
+    result = server.execute(request(OpCode.CREATE_2, create("/a", b"x")))
     node = server.database.tree.nodes["/a"]
     assert (result.path, node.data) == ("/a", b"x")
     assert node.stat[:5] == (2, 2, 1000, 1000, 0)
@@ -94,59 +94,59 @@ def test_create_makes_a_node_with_the_stat_of_its_transaction(server: Server) ->
         ("/ä", 0),
     ],
 )
-def test_paths(server: Server, path: str, code: int) -> None:
-    assert server.do(request(OpCode.CREATE, create(path))).code == code
+def test_create_validates_path(server: Server, path: str, code: int) -> None:
+    assert server.execute(request(OpCode.CREATE, create(path))).code == code
 
 
-def test_versions(server: Server) -> None:
-    server.do(request(OpCode.CREATE, create("/a")))
-    assert server.do(request(OpCode.SET_DATA, set_data("/a", b"1", 0))).code == 0
-    assert server.do(request(OpCode.SET_DATA, set_data("/a", b"2", 0))).code == ErrorCode.BAD_VERSION
-    assert server.do(request(OpCode.SET_DATA, set_data("/a", b"2", 1))).code == 0
-    assert server.do(request(OpCode.DELETE, versioned("/a", 1))).code == ErrorCode.BAD_VERSION
-    assert server.do(request(OpCode.DELETE, versioned("/a", 2))).code == 0
+def test_set_data_and_delete_check_version(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/a")))
+    assert server.execute(request(OpCode.SET_DATA, set_data("/a", b"1", 0))).code == 0
+    assert server.execute(request(OpCode.SET_DATA, set_data("/a", b"2", 0))).code == ErrorCode.BAD_VERSION
+    assert server.execute(request(OpCode.SET_DATA, set_data("/a", b"2", 1))).code == 0
+    assert server.execute(request(OpCode.DELETE, versioned("/a", 1))).code == ErrorCode.BAD_VERSION
+    assert server.execute(request(OpCode.DELETE, versioned("/a", 2))).code == 0
 
 
-def test_a_version_never_becomes_minus_one(server: Server) -> None:
-    server.do(request(OpCode.CREATE, create("/a")))
+def test_version_wraps_and_skips_minus_one(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/a")))
     node = server.database.tree.nodes["/a"]
     node.stat = node.stat._replace(version=2**31 - 1)
-    server.do(request(OpCode.SET_DATA, set_data("/a", b"")))
+    server.execute(request(OpCode.SET_DATA, set_data("/a", b"")))
     assert node.stat.version == -(2**31)
     node.stat = node.stat._replace(version=-2)
-    server.do(request(OpCode.SET_DATA, set_data("/a", b"")))
+    server.execute(request(OpCode.SET_DATA, set_data("/a", b"")))
     assert node.stat.version == 0
 
 
-def test_new_permissions_count_when_they_are_applied(server: Server) -> None:
-    server.do(request(OpCode.CREATE, create("/a")))
+def test_new_acl_takes_effect_only_when_applied(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/a")))
     server.prepare(request(OpCode.SET_ACL, set_acl("/a", READ_ACL_UNSAFE)))
     assert server.prepare(request(OpCode.CREATE, create("/a/b"))).type == OpCode.CREATE
     while server.prepared:
         server.apply()
-    assert server.do(request(OpCode.CREATE, create("/a/c"))).code == ErrorCode.NO_AUTH
+    assert server.execute(request(OpCode.CREATE, create("/a/c"))).code == ErrorCode.NO_AUTH
 
 
-def test_names_of_sequential_nodes_count_creations_even_before_they_are_applied(server: Server) -> None:
-    server.do(request(OpCode.CREATE, create("/a")))
+def test_sequence_numbers_count_unapplied_creates(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/a")))
     bodies = [
         server.prepare(request(OpCode.CREATE, create("/a/n-", flags=CreateMode.PERSISTENT_SEQUENTIAL))).body
         for _ in range(3)
     ]
-    made = [decode_body(OpCode.CREATE, body) for body in bodies]
-    assert [one.path for one in made if isinstance(one, CreateTxn)] == [
+    creates = [decode_body(OpCode.CREATE, body) for body in bodies]
+    assert [txn.path for txn in creates if isinstance(txn, CreateTxn)] == [
         f"/a/n-000000000{n}" for n in range(3)
     ]
     while server.prepared:
         assert server.apply().code == 0
-    server.do(request(OpCode.DELETE, versioned("/a/n-0000000002")))
+    server.execute(request(OpCode.DELETE, versioned("/a/n-0000000002")))
     assert (
-        server.do(request(OpCode.CREATE, create("/a/", flags=CreateMode.EPHEMERAL_SEQUENTIAL))).path
+        server.execute(request(OpCode.CREATE, create("/a/", flags=CreateMode.EPHEMERAL_SEQUENTIAL))).path
         == "/a/0000000003"
     )
 
 
-def test_a_request_sees_what_is_prepared_before_it(server: Server) -> None:
+def test_request_is_validated_against_outstanding_changes(server: Server) -> None:
     server.prepare(request(OpCode.CREATE, create("/a")))
     server.prepare(request(OpCode.CREATE, create("/a/b")))
     assert server.prepare(request(OpCode.DELETE, versioned("/a"))).type == OpCode.ERROR
@@ -159,46 +159,48 @@ def test_a_request_sees_what_is_prepared_before_it(server: Server) -> None:
     assert results == [0, 0, ErrorCode.NOT_EMPTY, 0, 0, ErrorCode.NO_NODE]
 
 
-def test_who_leads_no_more_forgets_what_was_prepared(server: Server) -> None:
+def test_stop_leading_discards_outstanding_changes(server: Server) -> None:
     server.prepare(request(OpCode.CREATE, create("/a")))
     server.database.stop_leading()
     assert server.database.prepare(request(OpCode.CREATE, create("/a"))).type == OpCode.CREATE
 
 
-def test_ephemeral_nodes_go_with_their_session_and_have_no_children(server: Server) -> None:
-    server.do(request(OpCode.CREATE, create("/e", flags=CreateMode.EPHEMERAL)))
-    server.do(request(OpCode.CREATE, create("/p")))
-    assert server.do(request(OpCode.CREATE, create("/e/x"))).code == ErrorCode.NO_CHILDREN_FOR_EPHEMERALS
+def test_ephemeral_nodes_are_childless_and_deleted_with_session(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/e", flags=CreateMode.EPHEMERAL)))
+    server.execute(request(OpCode.CREATE, create("/p")))
+    assert server.execute(request(OpCode.CREATE, create("/e/x"))).code == ErrorCode.NO_CHILDREN_FOR_EPHEMERALS
     server.prepare(request(OpCode.CREATE, create("/p/late", flags=CreateMode.EPHEMERAL)))
-    server.do(request(OpCode.CLOSE_SESSION, b""))
+    server.execute(request(OpCode.CLOSE_SESSION, b""))
     assert {"/e", "/p/late"}.isdisjoint(server.database.tree.nodes)
     assert server.database.sessions == {}
     assert server.database.tree.ephemerals == {}
-    assert server.do(request(OpCode.CREATE, create("/x"))).code == ErrorCode.SESSION_EXPIRED
+    assert server.execute(request(OpCode.CREATE, create("/x"))).code == ErrorCode.SESSION_EXPIRED
 
 
-def test_a_session_that_is_closing_is_refused_before_its_end_is_applied(server: Server) -> None:
+def test_closing_session_is_refused_before_close_is_applied(server: Server) -> None:
     server.prepare(request(OpCode.CLOSE_SESSION, b""))
     assert server.prepare(request(OpCode.CREATE, create("/x"))).type == OpCode.ERROR
 
 
-def test_a_request_through_the_server_that_a_client_left_is_refused(server: Server) -> None:
+def test_request_through_old_server_gets_session_moved(server: Server) -> None:
     tracker = server.database.tracker
     assert tracker is not None
     tracker.set_owner(SESSION, 2)
-    wanted = request(OpCode.CREATE, create("/x"))
-    late = type(wanted)(wanted.session, wanted.cxid, wanted.type, wanted.body, owner=1)
-    assert server.do(late).code == ErrorCode.SESSION_MOVED
+    client_request = request(OpCode.CREATE, create("/x"))
+    late = type(client_request)(
+        client_request.session, client_request.cxid, client_request.type, client_request.body, owner=1
+    )
+    assert server.execute(late).code == ErrorCode.SESSION_MOVED
 
 
-def test_a_multi_does_all_or_nothing(server: Server) -> None:
+def test_multi_is_atomic(server: Server) -> None:
     good = (
         (OpCode.CREATE, create("/a")),
         (OpCode.CREATE_2, create("/a/b")),
         (OpCode.SET_DATA, set_data("/a", b"1", 0)),
     )
     bad = (OpCode.DELETE, versioned("/a"))
-    result = server.do(request(OpCode.MULTI, multi(*good, bad, good[0])))
+    result = server.execute(request(OpCode.MULTI, multi(*good, bad, good[0])))
     assert [part.code for part in result.multi_results] == [
         0,
         0,
@@ -207,7 +209,7 @@ def test_a_multi_does_all_or_nothing(server: Server) -> None:
         ErrorCode.RUNTIME_INCONSISTENCY,
     ]
     assert "/a" not in server.database.tree.nodes
-    result = server.do(request(OpCode.MULTI, multi(*good, (OpCode.CHECK, versioned("/a", 1)))))
+    result = server.execute(request(OpCode.MULTI, multi(*good, (OpCode.CHECK, versioned("/a", 1)))))
     assert [part.code for part in result.multi_results] == [0, 0, 0, 0]
     assert {"/a", "/a/b"} <= set(server.database.tree.nodes)
     stats = {server.database.tree.nodes[path].stat.mzxid for path in ("/a", "/a/b")}
@@ -225,30 +227,30 @@ def test_a_failed_multi_leaves_no_outstanding_change(server: Server) -> None:
     "body",
     [b"", b"\0", multi((OpCode.GET_DATA, b"")), multi((OpCode.MULTI, multi())), multi()[:-1], b"\0" * 40],
 )
-def test_what_is_no_request_is_answered_as_such(server: Server, body: bytes) -> None:
-    assert server.do(request(OpCode.MULTI, body)).code == ErrorCode.MARSHALLING_ERROR
-    assert server.do(request(OpCode.CREATE, body[:7])).code == ErrorCode.MARSHALLING_ERROR
+def test_malformed_body_gets_marshalling_error(server: Server, body: bytes) -> None:
+    assert server.execute(request(OpCode.MULTI, body)).code == ErrorCode.MARSHALLING_ERROR
+    assert server.execute(request(OpCode.CREATE, body[:7])).code == ErrorCode.MARSHALLING_ERROR
 
 
-def test_permissions(server: Server) -> None:
-    own = (Acl(31, *ALICE), Acl(1, "world", "anyone"))
-    server.do(request(OpCode.CREATE, create("/a", acl=own)))
+def test_acl_is_enforced(server: Server) -> None:
+    acl = (Acl(31, *ALICE), Acl(1, "world", "anyone"))
+    server.execute(request(OpCode.CREATE, create("/a", acl=acl)))
     for kind, body in [
         (OpCode.SET_DATA, set_data("/a", b"")),
         (OpCode.CREATE, create("/a/b")),
         (OpCode.SET_ACL, set_acl("/a", READ_ACL_UNSAFE)),
     ]:
-        assert server.do(request(kind, body)).code == ErrorCode.NO_AUTH
-        assert server.do(request(kind, body, auth=(BOB,))).code == ErrorCode.NO_AUTH
-    assert server.do(request(OpCode.SET_DATA, set_data("/a", b""), auth=(ALICE,))).code == 0
-    assert server.do(request(OpCode.CREATE, create("/a/b"), auth=(BOB, ALICE))).code == 0
-    assert server.do(request(OpCode.DELETE, versioned("/a/b"))).code == ErrorCode.NO_AUTH
-    assert server.do(request(OpCode.DELETE, versioned("/a"))).code == ErrorCode.NOT_EMPTY
+        assert server.execute(request(kind, body)).code == ErrorCode.NO_AUTH
+        assert server.execute(request(kind, body, auth=(BOB,))).code == ErrorCode.NO_AUTH
+    assert server.execute(request(OpCode.SET_DATA, set_data("/a", b""), auth=(ALICE,))).code == 0
+    assert server.execute(request(OpCode.CREATE, create("/a/b"), auth=(BOB, ALICE))).code == 0
+    assert server.execute(request(OpCode.DELETE, versioned("/a/b"))).code == ErrorCode.NO_AUTH
+    assert server.execute(request(OpCode.DELETE, versioned("/a"))).code == ErrorCode.NOT_EMPTY
     assert (
-        server.do(request(OpCode.SET_ACL, set_acl("/a", READ_ACL_UNSAFE, 1), auth=(ALICE,))).code
+        server.execute(request(OpCode.SET_ACL, set_acl("/a", READ_ACL_UNSAFE, 1), auth=(ALICE,))).code
         == ErrorCode.BAD_VERSION
     )
-    assert server.do(request(OpCode.SET_ACL, set_acl("/a", READ_ACL_UNSAFE, 0), auth=(ALICE,))).code == 0
+    assert server.execute(request(OpCode.SET_ACL, set_acl("/a", READ_ACL_UNSAFE, 0), auth=(ALICE,))).code == 0
     assert server.database.tree.nodes["/a"].stat.aversion == 1
 
 
@@ -264,63 +266,67 @@ def test_permissions(server: Server) -> None:
         ((Acl(31, "sasl", "x"),), False),
     ],
 )
-def test_what_is_a_permission(server: Server, acl: tuple[Acl, ...], valid: bool) -> None:  # noqa: FBT001
-    wanted = request(OpCode.CREATE, create("/a", acl=acl), auth=(("ip", "10.1.2.3"), ALICE))
-    assert server.do(wanted).code == (0 if valid else ErrorCode.INVALID_ACL)
+def test_create_validates_acl(server: Server, acl: tuple[Acl, ...], valid: bool) -> None:  # noqa: FBT001
+    client_request = request(OpCode.CREATE, create("/a", acl=acl), auth=(("ip", "10.1.2.3"), ALICE))
+    assert server.execute(client_request).code == (0 if valid else ErrorCode.INVALID_ACL)
     if valid and acl[0].scheme == "auth":
         assert server.database.tree.nodes["/a"].acl == (Acl(31, *ALICE),)
 
 
-def test_addresses_are_permissions(server: Server) -> None:
-    server.do(request(OpCode.CREATE, create("/a", acl=(Acl(31, "ip", "10.0.0.0/8"),))))
-    wanted = set_data("/a", b"")
-    assert server.do(request(OpCode.SET_DATA, wanted, auth=(("ip", "10.9.9.9"),))).code == 0
-    assert server.do(request(OpCode.SET_DATA, wanted, auth=(("ip", "11.9.9.9"),))).code == ErrorCode.NO_AUTH
+def test_ip_acl_matches_network(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/a", acl=(Acl(31, "ip", "10.0.0.0/8"),))))
+    body = set_data("/a", b"")
+    assert server.execute(request(OpCode.SET_DATA, body, auth=(("ip", "10.9.9.9"),))).code == 0
+    assert (
+        server.execute(request(OpCode.SET_DATA, body, auth=(("ip", "11.9.9.9"),))).code == ErrorCode.NO_AUTH
+    )
 
 
-def test_the_superuser_may_do_everything(server: Server) -> None:
-    server.do(request(OpCode.CREATE, create("/a", acl=(Acl(1, "digest", "nobody:x"),))))
+def test_superuser_bypasses_acl(server: Server) -> None:
+    server.execute(request(OpCode.CREATE, create("/a", acl=(Acl(1, "digest", "nobody:x"),))))
     root = authenticate("digest", b"super:test", "super:D/InIHSb7yEEbrWz8b9l71RjZJU=")
     assert ("super", "") in root
-    assert server.do(request(OpCode.DELETE, versioned("/a"), auth=root)).code == 0
+    assert server.execute(request(OpCode.DELETE, versioned("/a"), auth=root)).code == 0
     assert authenticate("digest", b"super:test", "") == (root[1],)
 
 
 @pytest.mark.parametrize("path", ["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"])
-def test_what_is_always_there_cannot_be_removed(server: Server, path: str) -> None:
-    assert server.do(request(OpCode.DELETE, versioned(path))).code == ErrorCode.BAD_ARGUMENTS
+def test_special_paths_cannot_be_deleted(server: Server, path: str) -> None:
+    assert server.execute(request(OpCode.DELETE, versioned(path))).code == ErrorCode.BAD_ARGUMENTS
 
 
-def test_containers_are_found_when_their_last_child_is_gone(server: Server) -> None:
-    server.do(request(OpCode.CREATE_CONTAINER, create("/c", flags=CreateMode.CONTAINER)))
+def test_container_is_reaped_only_after_last_child_is_deleted(server: Server) -> None:
+    server.execute(request(OpCode.CREATE_CONTAINER, create("/c", flags=CreateMode.CONTAINER)))
     assert server.database.find_emptied_containers() == []
-    server.do(request(OpCode.CREATE, create("/c/x")))
+    server.execute(request(OpCode.CREATE, create("/c/x")))
     assert server.database.find_emptied_containers() == []
-    server.do(request(OpCode.DELETE, versioned("/c/x")))
+    server.execute(request(OpCode.DELETE, versioned("/c/x")))
     assert server.database.find_emptied_containers() == ["/c"]
 
 
-def test_the_time_to_live_is_refused_as_by_default(server: Server) -> None:
+def test_ttl_and_unknown_create_modes_are_rejected(server: Server) -> None:
     assert (
-        server.do(request(OpCode.CREATE, create("/c", flags=CreateMode.PERSISTENT_WITH_TTL))).code
+        server.execute(request(OpCode.CREATE, create("/c", flags=CreateMode.PERSISTENT_WITH_TTL))).code
         == ErrorCode.UNIMPLEMENTED
     )
-    assert server.do(request(OpCode.CREATE, create("/c", flags=77))).code == ErrorCode.BAD_ARGUMENTS
+    assert server.execute(request(OpCode.CREATE, create("/c", flags=77))).code == ErrorCode.BAD_ARGUMENTS
 
 
 @pytest.mark.parametrize("seed", range(100))
-def test_a_request_is_judged_as_if_those_before_it_were_applied(seed: int) -> None:
+def test_results_do_not_depend_on_when_transactions_are_applied(seed: int) -> None:
     random = Random(seed)
-    wanted = [
-        request(each.kind, each.body) for each in pipeline(random, "/a", 60) if each.kind in WRITE_OPCODES
+    writes = [
+        request(write.kind, write.body)
+        for write in make_pipeline(random, "/a", 60)
+        if write.kind in WRITE_OPCODES
     ]
-    at_once, later = Server(), Server()
-    for each in wanted:
-        at_once.do(each)
-        later.prepare(each)
-        while later.prepared and random.random() < 0.4:
-            later.apply()
-    while later.prepared:
-        later.apply()
-    assert later.results == at_once.results
-    assert later.database.tree.nodes.keys() == at_once.database.tree.nodes.keys()
+    eager, lazy = Server(), Server()
+    for write in writes:
+        eager.execute(write)
+        lazy.prepare(write)
+        while lazy.prepared and random.random() < 0.4:
+            lazy.apply()
+    while lazy.prepared:
+        lazy.apply()
+    assert lazy.results == eager.results
+    assert lazy.database.tree.nodes.keys() == eager.database.tree.nodes.keys()

@@ -1,4 +1,4 @@
-"""An ordinary client of ZooKeeper, kazoo, against a server alone."""
+"""The kazoo client against a standalone server."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
-def test_nodes(client: KazooClient) -> None:
+def test_create_read_update_and_delete(client: KazooClient) -> None:
     path, stat = client.create("/a", b"1", include_data=True)
     assert (path, stat.version, stat.dataLength, stat.numChildren) == ("/a", 0, 1, 0)
     assert client.get("/a") == (b"1", stat)
@@ -55,12 +55,12 @@ def test_nodes(client: KazooClient) -> None:
     assert client.exists("/a") is None
 
 
-def test_large_and_missing_data(client: KazooClient) -> None:
+def test_stores_one_megabyte_value(client: KazooClient) -> None:
     client.create("/large", b"x" * 1_000_000)
     assert client.get("/large")[0] == b"x" * 1_000_000
 
 
-def test_sequential_nodes(client: KazooClient) -> None:
+def test_sequential_nodes_are_numbered_in_order(client: KazooClient) -> None:
     names = [client.create("/n-", sequence=True) for _ in range(3)]
     assert names == [f"/n-{number:010d}" for number in range(3)]
 
@@ -77,69 +77,67 @@ def test_ephemeral_nodes_end_with_their_session(client: KazooClient, shared_serv
 
 def test_a_transaction_is_atomic(client: KazooClient) -> None:
     client.create("/a")
-    wanted = client.transaction()
-    wanted.create("/b")
-    wanted.check("/a", version=0)
-    wanted.set_data("/a", b"1")
-    wanted.delete("/b")
-    first, second, third, fourth = wanted.commit()
+    transaction = client.transaction()
+    transaction.create("/b")
+    transaction.check("/a", version=0)
+    transaction.set_data("/a", b"1")
+    transaction.delete("/b")
+    first, second, third, fourth = transaction.commit()
     assert (first, second, third.version, fourth) == ("/b", True, 1, True)
-    wanted = client.transaction()
-    wanted.create("/b")
-    wanted.check("/a", version=0)
-    wanted.set_data("/a", b"2")
-    results = wanted.commit()
-    assert [type(one) for one in results[:2]] == [RolledBackError, BadVersionError]
+    transaction = client.transaction()
+    transaction.create("/b")
+    transaction.check("/a", version=0)
+    transaction.set_data("/a", b"2")
+    results = transaction.commit()
+    assert [type(result) for result in results[:2]] == [RolledBackError, BadVersionError]
     assert client.exists("/b") is None
     assert client.get("/a")[0] == b"1"
 
 
-def test_watches_are_told_once(client: KazooClient) -> None:
-    told: queue.Queue[Any] = queue.Queue()
-    client.exists("/a", watch=told.put)
+def test_watches_fire_once(client: KazooClient) -> None:
+    events: queue.Queue[Any] = queue.Queue()
+    client.exists("/a", watch=events.put)
     client.create("/a")
-    assert told.get(timeout=5).type == EventType.CREATED
-    client.get("/a", watch=told.put)
-    client.get_children("/a", watch=told.put)
+    assert events.get(timeout=5).type == EventType.CREATED
+    client.get("/a", watch=events.put)
+    client.get_children("/a", watch=events.put)
     client.create("/a/b")
-    event = told.get(timeout=5)
+    event = events.get(timeout=5)
     assert (event.type, event.path) == (EventType.CHILD, "/a")
     client.set("/a", b"1")
-    assert told.get(timeout=5).type == EventType.CHANGED
+    assert events.get(timeout=5).type == EventType.CHANGED
     client.set("/a", b"2")
-    client.get("/a", watch=told.put)
+    client.get("/a", watch=events.put)
     client.delete("/a", recursive=True)
-    assert told.get(timeout=5).type == EventType.DELETED
+    assert events.get(timeout=5).type == EventType.DELETED
     client.sync("/")
-    assert told.empty()
+    assert events.empty()
 
 
-def test_a_client_hears_of_a_change_before_it_sees_it(
-    client: KazooClient, shared_server: ServerProcess
-) -> None:
+def test_each_change_fires_its_watch_in_order(client: KazooClient, shared_server: ServerProcess) -> None:
     client.create("/a", b"0")
-    told: list[int] = []
-    all_told = threading.Event()
+    events: list[int] = []
+    all_fired = threading.Event()
 
-    def tell(number: int) -> None:
-        told.append(number)
+    def on_event(number: int) -> None:
+        events.append(number)
         if number == 49:
-            all_told.set()
+            all_fired.set()
 
     with shared_server.client() as other:
         other.chroot = client.chroot
         for number in range(50):
-            client.get("/a", watch=lambda _, number=number: tell(number))
+            client.get("/a", watch=lambda _, number=number: on_event(number))
             other.set("/a", str(number + 1).encode())
             while client.get("/a")[0] != str(number + 1).encode():
                 pass
-    assert all_told.wait(5)
-    assert told == list(range(50))
+    assert all_fired.wait(5)
+    assert events == list(range(50))
 
 
-def test_permissions(client: KazooClient, shared_server: ServerProcess) -> None:
-    own = make_digest_acl("alice", "secret", all=True)
-    client.create("/a", acl=[own])
+def test_digest_and_auth_acls_are_enforced(client: KazooClient, shared_server: ServerProcess) -> None:
+    alice_acl = make_digest_acl("alice", "secret", all=True)
+    client.create("/a", acl=[alice_acl])
     with pytest.raises(NoAuthError):
         client.get("/a")
     with pytest.raises(InvalidACLError):
@@ -147,10 +145,10 @@ def test_permissions(client: KazooClient, shared_server: ServerProcess) -> None:
     with shared_server.client(auth_data=[("digest", "alice:secret")]) as alice:
         alice.chroot = client.chroot
         alice.set("/a", b"1")
-        found, _ = alice.get_acls("/a")
-        assert found[0].id.id.startswith("alice:")
+        acls, _ = alice.get_acls("/a")
+        assert acls[0].id.id.startswith("alice:")
         alice.create("/b", acl=[make_acl("auth", "", all=True)])
-        assert alice.get_acls("/b")[0][0].id == found[0].id
+        assert alice.get_acls("/b")[0][0].id == acls[0].id
         alice.set_acls("/a", [make_acl("world", "anyone", read=True)])
     assert client.get("/a")[0] == b"1"
     with pytest.raises(NoAuthError):
@@ -158,7 +156,7 @@ def test_permissions(client: KazooClient, shared_server: ServerProcess) -> None:
     assert client.get_acls("/a")[1].aversion == 1
 
 
-def test_credentials_that_do_not_exist_are_refused(shared_server: ServerProcess) -> None:
+def test_unknown_auth_scheme_fails(shared_server: ServerProcess) -> None:
     client = KazooClient(shared_server.hosts)
     client.start(timeout=5)
     with pytest.raises(AuthFailedError):
@@ -167,7 +165,7 @@ def test_credentials_that_do_not_exist_are_refused(shared_server: ServerProcess)
     client.close()
 
 
-def test_four_letter_words(client: KazooClient, shared_server: ServerProcess) -> None:
+def test_serves_four_letter_commands(client: KazooClient, shared_server: ServerProcess) -> None:
     assert client.command(b"ruok") == "imok"
     assert "Mode: standalone" in client.command(b"srvr")
     assert "Clients:\n /127.0.0.1:" in client.command(b"stat")
@@ -177,25 +175,25 @@ def test_four_letter_words(client: KazooClient, shared_server: ServerProcess) ->
     assert client.server_version() == (3, 8, 0)
 
 
-def test_a_session_goes_on_after_its_connection_broke(client: KazooClient) -> None:
+def test_session_survives_broken_connection(client: KazooClient) -> None:
     client.create("/e", ephemeral=True)
     session, states = client.client_id, []
-    back = threading.Event()
+    reconnected = threading.Event()
 
     def listen(state: str) -> None:
         states.append(state)
         if state == KazooState.CONNECTED:
-            back.set()
+            reconnected.set()
 
     client.add_listener(listen)
     client._connection._socket.shutdown(2)  # noqa: SLF001 - kazoo has no way to break a connection
-    assert back.wait(10)
+    assert reconnected.wait(10)
     assert states == [KazooState.SUSPENDED, KazooState.CONNECTED]
     assert client.client_id == session
     assert client.exists("/e").ephemeralOwner == session[0]
 
 
-def test_a_session_ends_when_nothing_is_heard_of_its_client(server: ServerProcess) -> None:
+def test_session_of_silent_client_expires(server: ServerProcess) -> None:
     with server.client() as watcher, server.client(timeout=0.4) as silent:
         silent.create("/e", ephemeral=True)
         gone = threading.Event()
@@ -203,18 +201,18 @@ def test_a_session_ends_when_nothing_is_heard_of_its_client(server: ServerProces
         lost = threading.Event()
         silent.add_listener(lambda state: lost.set() if state == KazooState.LOST else None)
         hanging = threading.Event()
-        silent._connection._send_ping = lambda _: hanging.wait(10)  # noqa: SLF001 - a client that hangs
+        silent._connection._send_ping = lambda _: hanging.wait(10)  # noqa: SLF001 - simulates a hung client
         assert gone.wait(5)
         hanging.set()
         assert lost.wait(10)
         assert watcher.exists("/e") is None
 
 
-def test_a_server_answers_in_the_order_of_requests(client: KazooClient) -> None:
+def test_responses_follow_request_order(client: KazooClient) -> None:
     client.create("/a", b"0")
-    answers = []
+    reads = []
     for number in range(1, 200):
         client.set_async("/a", str(number).encode())
-        answers.append((number, client.get_async("/a")))
-    for number, answer in answers:
-        assert answer.get(timeout=5)[0] == str(number).encode()
+        reads.append((number, client.get_async("/a")))
+    for number, read in reads:
+        assert read.get(timeout=5)[0] == str(number).encode()

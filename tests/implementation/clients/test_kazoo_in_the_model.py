@@ -1,4 +1,4 @@
-"""A `KazooClient` is answered by the model as it is by a server."""
+"""A `KazooClient` gets the same results from the recipe model as from a real server."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
-def transaction(client: Any, *operations: tuple[Any, ...]) -> list[Any]:
-    started = client.transaction()
+def commit_multi(client: Any, *operations: tuple[Any, ...]) -> list[Any]:
+    multi = client.transaction()
     for name, *arguments in operations:
-        getattr(started, name)(*arguments)
-    return [type(one).__name__ if isinstance(one, Exception) else one for one in started.commit()]
+        getattr(multi, name)(*arguments)
+    return [type(result).__name__ if isinstance(result, Exception) else result for result in multi.commit()]
 
 
 CALLS: dict[str, Callable[[Any], Any]] = {
@@ -56,10 +56,10 @@ CALLS: dict[str, Callable[[Any], Any]] = {
     "sync": lambda client: client.sync("/t"),
     "ensure": lambda client: client.ensure_path("/t/p/q"),
     "ensure again": lambda client: client.ensure_path("/t/p/q"),
-    "transaction": lambda client: transaction(
+    "transaction": lambda client: commit_multi(
         client, ("create", "/t/m"), ("check", "/t/m", 0), ("delete", "/t/m")
     ),
-    "refused": lambda client: transaction(
+    "refused": lambda client: commit_multi(
         client, ("create", "/t/m"), ("delete", "/none"), ("create", "/t/n")
     ),
     "rolled back": lambda client: client.exists("/t/m"),
@@ -69,17 +69,17 @@ CALLS: dict[str, Callable[[Any], Any]] = {
 
 
 def work(client: Any, me: str) -> dict[str, Any]:
-    """All calls, with what each has returned or raised."""
-    found: dict[str, Any] = {}
+    """Run all `CALLS`, and return each one's result or exception name."""
+    results: dict[str, Any] = {}
     for name, call in CALLS.items():
         try:
-            found[name] = call(client)
-        except Exception as error:  # noqa: BLE001 - it is compared
-            found[name] = type(error).__name__
-    return found
+            results[name] = call(client)
+        except Exception as error:  # noqa: BLE001 - the exception is the result
+            results[name] = type(error).__name__
+    return results
 
 
-def test_the_model_answers_as_a_server_does(shared_server: ServerProcess) -> None:
+def test_model_returns_same_results_as_server(shared_server: ServerProcess) -> None:
     _, task = run_in_isolation(KazooProcess(work), Id("c1"), Tree(frozenset({Node("")})))
     with shared_server.client() as client:
-        assert pickle.loads(task.answers[0].value) == work(client, "c1")  # noqa: S301 - our own
+        assert pickle.loads(task.answers[0].value) == work(client, "c1")  # noqa: S301 - pickled by this test

@@ -1,8 +1,9 @@
-"""A leader whose answers overtake each other: the client is disconnected instead of waiting for ever."""
+"""If results arrive out of order, the client is disconnected instead of waiting forever."""
 
 from __future__ import annotations
 
 import asyncio
+import re
 from itertools import permutations
 from typing import TYPE_CHECKING
 
@@ -20,36 +21,40 @@ if TYPE_CHECKING:
 
     from zabcheck.implementation.replication import Request
 
-ASKED = ((OpCode.CREATE, create("/a")), (OpCode.SYNC, jute.encode_string("/")), (OpCode.CREATE, create("/b")))
+REQUESTS = (
+    (OpCode.CREATE, create("/a")),
+    (OpCode.SYNC, jute.encode_string("/")),
+    (OpCode.CREATE, create("/b")),
+)
 
 
-class Leader:
-    """A way to the order of transactions on which the test gives the answers."""
+class FakeReplication:
+    """A `Replication` that only queues requests, so that the test can complete them in any order."""
 
-    role, server_id, epoch, latest = "follower", 1, 1, 0
+    role, server_id, epoch, last_seen_zxid = "follower", 1, 1, 0
 
     def __init__(self) -> None:
-        self.asked: asyncio.Queue[Request] = asyncio.Queue()
-        self.submit = self.asked.put_nowait
+        self.submitted: asyncio.Queue[Request] = asyncio.Queue()
+        self.submit = self.submitted.put_nowait
 
     def is_serving(self) -> bool:
         return True
 
-    def touch(self, session: int, timeout: int) -> None:
+    def touch_session(self, session: int, timeout: int) -> None:
         pass
 
-    def revalidate(self, session: int, timeout: int, answer: Callable[[bool], None]) -> None:
-        answer(True)
+    def revalidate_session(self, session: int, timeout: int, on_result: Callable[[bool], None]) -> None:
+        on_result(True)
 
 
-async def answered_in(order: Sequence[int]) -> tuple[list[int], list[str]]:
-    """The requests that are answered if their outcomes come in this order, and the lines in the log."""
-    leader, database = Leader(), Database()
+async def complete_in_order(order: Sequence[int]) -> tuple[list[int], list[str]]:
+    """Complete the requests in ``order``; return the xids that got a response, and the server's log lines."""
+    replication, database = FakeReplication(), Database()
     lines: list[str] = []
-    port = ClientPort(database, leader, ClientSettings(port=0))
+    port = ClientPort(database, replication, ClientSettings(port=0))
     port.log = lines.append
 
-    def decide(request: Request) -> None:
+    def complete(request: Request) -> None:
         if request.type == OpCode.SYNC:
             database.complete_sync(request.session, request.cxid)
         else:
@@ -57,26 +62,24 @@ async def answered_in(order: Sequence[int]) -> tuple[list[int], list[str]]:
 
     with RawClient(await port.start()) as client:
         connecting = asyncio.create_task(asyncio.to_thread(client.connect))
-        decide(await leader.asked.get())
+        complete(await replication.submitted.get())
         await connecting
-        for xid, (kind, body) in enumerate(ASKED):
+        for xid, (kind, body) in enumerate(REQUESTS):
             client.ask(xid, kind, body)
-        requests = [await leader.asked.get() for _ in ASKED]
-        for place in order:
-            decide(requests[place])
+        requests = [await replication.submitted.get() for _ in REQUESTS]
+        for index in order:
+            complete(requests[index])
         await port.stop()
         frames = await asyncio.to_thread(lambda: list(iter(client.receive, None)))
     return [int.from_bytes(frame[:4], "big") for frame in frames], lines
 
 
 @pytest.mark.parametrize("order", list(permutations(range(3))), ids=str)
-def test_an_answer_that_overtakes_another_disconnects_the_client(order: tuple[int, ...]) -> None:
-    found, lines = asyncio.run(answered_in(order))
-    in_turn = [place for number, place in enumerate(order) if order[: number + 1] == (0, 1, 2)[: number + 1]]
-    assert found == in_turn
-    if len(found) == len(order):
+def test_out_of_order_result_disconnects_client(order: tuple[int, ...], golden) -> None:
+    xids, lines = asyncio.run(complete_in_order(order))
+    assert xids == [xid for index, xid in enumerate(order) if order[: index + 1] == (0, 1, 2)[: index + 1]]
+    if len(xids) == len(order):
         assert lines == []
     else:
         (line,) = lines
-        overtaking, first = order[len(found)], len(found)
-        assert f"the answer to request {overtaking} came before that to {first}" in line
+        golden(re.sub(r"0x[0-9a-f]+", "<session>", line))

@@ -1,4 +1,4 @@
-"""Pipelines of several clients at once, on servers in every role: each answer comes, and in its turn."""
+"""Concurrent pipelined clients get every response, in order, from servers in every role."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.implementation.client_requests import create
-from tests.implementation.pipelines import Session, connected, differences, frame
+from tests.implementation.pipelines import Session, find_differences, open_session, read_frame
 from zabcheck.formats import jute
 from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.configuration import read_configuration
@@ -23,15 +23,17 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 SEEDS = range(2)
-VISITS = 15
-"""Connections of a session, one after another."""
+# Successive connections of one session.
+CONNECTIONS = 15
 
 
 @asynccontextmanager
-async def serving(folder: Path) -> AsyncIterator[tuple[int, list[int]]]:
-    """A server alone, and a leader, followers and an observer in this process; the ports of their clients."""
-    alone, *ports = free_ports(5)
-    (folder / "zoo.cfg").write_text(f"dataDir={folder}/alone\nclientPort={alone}\npreAllocSize=64\n")
+async def run_servers(folder: Path) -> AsyncIterator[tuple[int, list[int]]]:
+    """Run a standalone server and an ensemble with an observer in this process; yield their client ports."""
+    standalone_port, *ports = free_ports(5)
+    (folder / "zoo.cfg").write_text(
+        f"dataDir={folder}/alone\nclientPort={standalone_port}\npreAllocSize=64\n"
+    )
     layout = EnsembleLayout(
         folder / "ensemble",
         observers=1,
@@ -45,13 +47,13 @@ async def serving(folder: Path) -> AsyncIterator[tuple[int, list[int]]]:
         StandaloneServer(read_configuration(folder / "zoo.cfg")),
         *(QuorumPeerMain(read_configuration(layout.home(sid) / "zoo.cfg")) for sid in layout.sids),
     ]
-    said: asyncio.Queue[object] = asyncio.Queue()
-    tasks = [asyncio.create_task(server.run(said.put_nowait)) for server in servers]
+    log_lines: asyncio.Queue[object] = asyncio.Queue()
+    tasks = [asyncio.create_task(server.run(log_lines.put_nowait)) for server in servers]
     try:
         async with asyncio.timeout(30):
             for _ in tasks:
-                await said.get()  # it serves
-        yield alone, ports
+                await log_lines.get()  # the first line means that it serves
+        yield standalone_port, ports
     finally:
         for server in servers:
             server.stop()
@@ -60,27 +62,26 @@ async def serving(folder: Path) -> AsyncIterator[tuple[int, list[int]]]:
 
 
 @pytest.mark.slow
-def test_pipelines_are_answered_like_single_requests(tmp_path: Path) -> None:
+def test_pipelined_and_sequential_requests_get_same_responses(tmp_path: Path) -> None:
     async def run() -> None:
-        async with serving(tmp_path) as (alone, ports):
+        async with run_servers(tmp_path) as (standalone_port, ports):
             for seed in SEEDS:
-                assert await differences(alone, ports, seed) == []
+                assert await find_differences(standalone_port, ports, seed) == []
 
     asyncio.run(run())
 
 
 @pytest.mark.slow
-def test_a_client_that_changes_servers_gets_no_answer_to_what_it_asked_before(tmp_path: Path) -> None:
-    """It counts its requests from 1 again, as kazoo does."""
+def test_reconnecting_client_gets_no_response_to_earlier_request(tmp_path: Path) -> None:
+    """The client restarts its xids on each connection, as kazoo does."""
 
-    async def wander(name: int, ports: list[int]) -> None:
+    async def hop_between_servers(name: int, ports: list[int]) -> None:
         random, session = Random(name), Session()
-        for visit in range(VISITS):
-            with suppress(
-                EOFError, ConnectionError
-            ):  # late requests of the former connection may end this one
-                async with connected(random.choice(ports), session) as (reader, writer):
-                    paths = [f"/{name}-{visit}-{xid}" for xid in range(random.randint(1, 9))]
+        for attempt in range(CONNECTIONS):
+            # A late request from the previous connection may close this one.
+            with suppress(EOFError, ConnectionError):
+                async with open_session(random.choice(ports), session) as (reader, writer):
+                    paths = [f"/{name}-{attempt}-{xid}" for xid in range(random.randint(1, 9))]
                     for xid, path in enumerate(paths):
                         writer.write(
                             jute.encode_buffer(
@@ -88,10 +89,16 @@ def test_a_client_that_changes_servers_gets_no_answer_to_what_it_asked_before(tm
                             )
                         )
                     for path in paths[: random.choice((0, 0, 9))]:
-                        assert (await frame(reader))[16:] == jute.encode_string(path)
+                        assert (await read_frame(reader))[16:] == jute.encode_string(path)
 
     async def run() -> None:
-        async with serving(tmp_path) as (alone, ports):
-            await asyncio.gather(*(wander(name, each) for name in range(6) for each in (ports, [alone])))
+        async with run_servers(tmp_path) as (standalone_port, ports):
+            await asyncio.gather(
+                *(
+                    hop_between_servers(name, choices)
+                    for name in range(6)
+                    for choices in (ports, [standalone_port])
+                )
+            )
 
     asyncio.run(run())

@@ -1,4 +1,4 @@
-"""Quotas, whose counts are those of the tree after any changes."""
+"""Quota statistics match the tree after any sequence of changes."""
 
 from __future__ import annotations
 
@@ -13,28 +13,28 @@ from zabcheck.implementation.clients.tree import DataTree
 NODES = ["/a", "/a/b", "/a/b/c", "/a/d", "/ab", "/e", "/e/f"]
 
 
-def quota(tree: DataTree, path: str) -> None:
-    made = "/zookeeper/quota"
+def set_quota(tree: DataTree, path: str) -> None:
+    quota_path = "/zookeeper/quota"
     for name in (*path.split("/")[1:], "zookeeper_limits"):
-        made += f"/{name}"
-        tree.create(made, b"", OPEN_ACL_UNSAFE, 0, -1, 1, 1)
-    tree.create(made.replace("limits", "stats"), b"", OPEN_ACL_UNSAFE, 0, -1, 1, 1)
+        quota_path += f"/{name}"
+        tree.create(quota_path, b"", OPEN_ACL_UNSAFE, 0, -1, 1, 1)
+    tree.create(quota_path.replace("limits", "stats"), b"", OPEN_ACL_UNSAFE, 0, -1, 1, 1)
 
 
-def counted(tree: DataTree, path: str) -> bytes:
-    found = [node for at, node in tree.nodes.items() if f"{at}/".startswith(f"{path}/")]
-    return b"count=%d,bytes=%d" % (len(found), sum(len(node.data or b"") for node in found))
+def compute_stats(tree: DataTree, path: str) -> bytes:
+    subtree = [node for node_path, node in tree.nodes.items() if f"{node_path}/".startswith(f"{path}/")]
+    return b"count=%d,bytes=%d" % (len(subtree), sum(len(node.data or b"") for node in subtree))
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_counts_are_those_of_the_tree(seed: int) -> None:
+def test_quota_stats_match_tree_after_random_changes(seed: int) -> None:
     random, tree = Random(seed), DataTree()
     limited = ["/a/b", "/e"]
-    at = random.randrange(30)
+    quota_step = random.randrange(30)
     for step in range(60):
-        if step == at:
+        if step == quota_step:
             for path in limited:
-                quota(tree, path)
+                set_quota(tree, path)
         path, data = random.choice(NODES), random.choice([None, b"", b"data", b"longer data"])
         if path not in tree.nodes:
             if path.rpartition("/")[0] in ("", *tree.nodes):
@@ -43,8 +43,8 @@ def test_counts_are_those_of_the_tree(seed: int) -> None:
             tree.set_data(path, data, 1, step, step)
         elif not tree.nodes[path].children:
             tree.delete(path, step)
-    read = DataTree()
-    read.deserialize(JuteReader("a snapshot", b"".join(tree.serialize())))
+    restored = DataTree()
+    restored.deserialize(JuteReader("a snapshot", b"".join(tree.serialize())))
     for path in limited:
-        for each in (tree, read):
-            assert each.nodes[f"/zookeeper/quota{path}/zookeeper_stats"].data == counted(tree, path)
+        for checked in (tree, restored):
+            assert checked.nodes[f"/zookeeper/quota{path}/zookeeper_stats"].data == compute_stats(tree, path)

@@ -1,4 +1,4 @@
-"""kazoo's recipes on a server alone, each used by several clients at once."""
+"""kazoo's recipes on a standalone server, each with several concurrent clients."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ def clients(shared_server: ServerProcess) -> Iterator[list[KazooClient]]:
         yield [stack.enter_context(shared_server.client()) for _ in range(3)]
 
 
-def together(
+def run_concurrently(
     clients: list[KazooClient],
     work: Callable[[KazooClient], None],
     meanwhile: Callable[[], None] = lambda: None,
 ) -> None:
-    """Let each client work in a thread of its own, and do something else meanwhile."""
+    """Run ``work`` for each client on its own thread while calling ``meanwhile``; fail if any thread raises."""
     failures: list[BaseException] = []
 
     def guarded(client: KazooClient) -> None:
         try:
             work(client)
-        except BaseException as error:  # noqa: BLE001 - it is shown below
+        except BaseException as error:  # noqa: BLE001 - reported below
             failures.append(error)
 
     threads = [threading.Thread(target=guarded, args=(client,)) for client in clients]
@@ -49,19 +49,19 @@ def together(
     assert failures == []
 
 
-def test_a_lock_is_held_by_one(clients: list[KazooClient]) -> None:
-    inside, most = [0], [0]
+def test_lock_is_mutually_exclusive(clients: list[KazooClient]) -> None:
+    holders, max_holders = [0], [0]
 
     def work(client: KazooClient) -> None:
         for _ in range(5):
             with client.Lock("/lock"):
-                inside[0] += 1
-                most[0] = max(most[0], inside[0])
+                holders[0] += 1
+                max_holders[0] = max(max_holders[0], holders[0])
                 client.sync("/")
-                inside[0] -= 1
+                holders[0] -= 1
 
-    together(clients, work)
-    assert most == [1]
+    run_concurrently(clients, work)
+    assert max_holders == [1]
 
 
 def test_a_read_lock_is_shared_and_a_write_lock_is_not(clients: list[KazooClient]) -> None:
@@ -72,7 +72,7 @@ def test_a_read_lock_is_shared_and_a_write_lock_is_not(clients: list[KazooClient
     assert third.WriteLock("/rw").acquire(timeout=5)
 
 
-def test_a_semaphore_has_so_many_leases(clients: list[KazooClient]) -> None:
+def test_semaphore_limits_leases(clients: list[KazooClient]) -> None:
     first, second, third = clients
     one, two = first.Semaphore("/semaphore", max_leases=2), second.Semaphore("/semaphore", max_leases=2)
     assert one.acquire()
@@ -83,16 +83,16 @@ def test_a_semaphore_has_so_many_leases(clients: list[KazooClient]) -> None:
     assert three.acquire(timeout=5)
 
 
-def test_each_is_elected_once(clients: list[KazooClient]) -> None:
+def test_election_elects_each_client_once(clients: list[KazooClient]) -> None:
     leaders: list[int] = []
-    together(
+    run_concurrently(
         clients,
         lambda client: client.Election("/election").run(lambda: leaders.append(clients.index(client))),
     )
     assert sorted(leaders) == [0, 1, 2]
 
 
-def test_a_queue_gives_each_item_to_one(clients: list[KazooClient]) -> None:
+def test_queue_delivers_each_item_once(clients: list[KazooClient]) -> None:
     items = [str(number).encode() for number in range(30)]
     for item in items:
         clients[0].Queue("/queue").put(item)
@@ -103,11 +103,11 @@ def test_a_queue_gives_each_item_to_one(clients: list[KazooClient]) -> None:
         while (item := queue.get()) is not None:
             taken.append(item)
 
-    together(clients, work)
+    run_concurrently(clients, work)
     assert sorted(taken) == sorted(items)
 
 
-def test_a_locking_queue_keeps_what_is_not_consumed(clients: list[KazooClient]) -> None:
+def test_locking_queue_hides_locked_item(clients: list[KazooClient]) -> None:
     first, second, _ = clients
     queue = first.LockingQueue("/locking")
     queue.put(b"1")
@@ -133,20 +133,20 @@ def test_a_double_barrier_is_entered_and_left_by_all(clients: list[KazooClient])
         barrier.enter()
         barrier.leave()
 
-    together(clients, work)
+    run_concurrently(clients, work)
 
 
-def test_a_counter_loses_nothing(clients: list[KazooClient]) -> None:
+def test_counter_counts_every_increment(clients: list[KazooClient]) -> None:
     def work(client: KazooClient) -> None:
         counter = client.Counter("/counter")
         for _ in range(10):
             counter += 1
 
-    together(clients, work)
+    run_concurrently(clients, work)
     assert clients[0].Counter("/counter").value == 30
 
 
-def test_a_party_knows_who_is_there(clients: list[KazooClient]) -> None:
+def test_party_lists_its_members(clients: list[KazooClient]) -> None:
     parties = [client.Party("/party", str(number)) for number, client in enumerate(clients)]
     for party in parties:
         party.join()
@@ -155,8 +155,8 @@ def test_a_party_knows_who_is_there(clients: list[KazooClient]) -> None:
     assert len(parties[0]) == 2
 
 
-def test_partitions_are_shared_out(clients: list[KazooClient]) -> None:
-    found: list[list[str]] = []
+def test_partitioner_assigns_each_partition_once(clients: list[KazooClient]) -> None:
+    shares: list[list[str]] = []
 
     def work(client: KazooClient) -> None:
         partitioner = client.SetPartitioner(
@@ -164,10 +164,10 @@ def test_partitions_are_shared_out(clients: list[KazooClient]) -> None:
         )
         while not partitioner.acquired:
             partitioner.wait_for_acquire(10)
-        found.append(list(partitioner))
+        shares.append(list(partitioner))
 
-    together(clients, work)
-    assert sorted(part for own in found for part in own) == ["a", "b", "c"]
+    run_concurrently(clients, work)
+    assert sorted(part for share in shares for part in share) == ["a", "b", "c"]
 
 
 def test_watchers_follow_data_and_children(clients: list[KazooClient]) -> None:

@@ -1,8 +1,8 @@
-"""kazoo's recipes on three servers, whose leader is killed in the middle of each.
+"""kazoo's recipes on three servers, with the leader killed in the middle of each.
 
-One of the clients is connected to the leader, the others to the followers; all sessions outlive the leader. What a
-recipe cannot promise then, because a client whose connection broke does not know what became of its request, is said
-at the test.
+One client is connected to the leader and the others to the followers; all sessions survive the failover. After a
+connection loss a client does not know the outcome of its request, which weakens some guarantees. The affected tests
+say how.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss, NodeExistsError, RolledBackError
 
-from tests.implementation.clients.test_recipes import together
+from tests.implementation.clients.test_recipes import run_concurrently
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -25,17 +25,17 @@ if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
 pytestmark = pytest.mark.servers
-PATIENCE = 60
-PERSISTENT = {"max_tries": -1, "delay": 0.02, "backoff": 1}
+TIMEOUT = 60
+RETRY_FOREVER = {"max_tries": -1, "delay": 0.02, "backoff": 1}
 
 
-class Scene:
-    """Three clients, one at each server, the first at the leader; `kill` ends that, once."""
+class Failover:
+    """Three clients, one per server and the first at the leader. Call `kill` once to kill the leader."""
 
     def __init__(self, ensemble: LocalEnsemble, stack: ExitStack) -> None:
         self.ensemble = ensemble
         ensemble.start()
-        self.leader = ensemble.settle(PATIENCE)
+        self.leader = ensemble.settle(TIMEOUT)
         sids = sorted(ensemble.layout.sids, key=lambda sid: sid != self.leader)
         self.clients = [self._client(sids[n:] + sids[:n], stack) for n in range(len(sids))]
 
@@ -45,70 +45,72 @@ class Scene:
             hosts=hosts,
             timeout=4.0,
             randomize_hosts=False,
-            connection_retry=PERSISTENT,
-            command_retry=PERSISTENT,
+            connection_retry=RETRY_FOREVER,
+            command_retry=RETRY_FOREVER,
         )
         stack.callback(client.close)
-        client.start(PATIENCE)
+        client.start(TIMEOUT)
         stack.callback(client.stop)
         return client
 
     def kill(self) -> None:
         sessions = [client.client_id for client in self.clients]
         self.ensemble.kill(self.leader)
-        self.ensemble.settle(PATIENCE)
+        self.ensemble.settle(TIMEOUT)
         for client in self.clients:
             client.retry(client.exists, "/")
         assert sessions == [client.client_id for client in self.clients]
 
     def catch_up(self) -> None:
-        """Let each client see what all have done so far."""
+        """Sync each client, so that it sees all writes so far."""
         for client in self.clients:
             client.retry(client.sync, "/")
 
 
 @pytest.fixture
-def scene(shared_ensemble: LocalEnsemble) -> Iterator[Scene]:
+def failover(shared_ensemble: LocalEnsemble) -> Iterator[Failover]:
     with ExitStack() as stack:
-        yield Scene(shared_ensemble, stack)
+        yield Failover(shared_ensemble, stack)
 
 
-def kill_amid(scene: Scene, work: Callable[[Any, Callable[[], None]], None], rounds: int) -> None:
-    """Let all clients work, and kill the leader when they have told of so many rounds between them."""
+def kill_leader_during(
+    failover: Failover, work: Callable[[Any, Callable[[], None]], None], rounds: int
+) -> None:
+    """Run ``work`` for all clients, and kill the leader once they have reported ``rounds`` rounds in total."""
     done = count(1)
-    amid = threading.Event()
+    enough_rounds = threading.Event()
 
-    def told() -> None:
+    def on_round() -> None:
         if next(done) == rounds:
-            amid.set()
+            enough_rounds.set()
 
     def kill() -> None:
-        assert amid.wait(PATIENCE)
-        scene.kill()
+        assert enough_rounds.wait(TIMEOUT)
+        failover.kill()
 
-    together(scene.clients, lambda client: work(client, told), kill)
+    run_concurrently(failover.clients, lambda client: work(client, on_round), kill)
 
 
-def test_a_lock_is_held_by_one(scene: Scene) -> None:
-    inside, most = [0], [0]
+def test_lock_is_mutually_exclusive(failover: Failover) -> None:
+    holders, max_holders = [0], [0]
 
-    def work(client: Any, told: Callable[[], None]) -> None:
+    def work(client: Any, on_round: Callable[[], None]) -> None:
         for _ in range(6):
             with client.Lock("/lock"):
-                inside[0] += 1
-                most[0] = max(most[0], inside[0])
-                told()
+                holders[0] += 1
+                max_holders[0] = max(max_holders[0], holders[0])
+                on_round()
                 client.retry(client.get_children, "/lock")
-                inside[0] -= 1
+                holders[0] -= 1
 
-    kill_amid(scene, work, 6)
-    assert most == [1]
+    kill_leader_during(failover, work, 6)
+    assert max_holders == [1]
 
 
-def test_a_read_lock_is_shared_and_a_write_lock_is_not(scene: Scene) -> None:
-    first, second, third = scene.clients
+def test_a_read_lock_is_shared_and_a_write_lock_is_not(failover: Failover) -> None:
+    first, second, third = failover.clients
     with first.ReadLock("/rw"), second.ReadLock("/rw"):
-        scene.kill()
+        failover.kill()
         assert not third.WriteLock("/rw").acquire(blocking=False)
         with third.ReadLock("/rw"):
             pass
@@ -116,57 +118,57 @@ def test_a_read_lock_is_shared_and_a_write_lock_is_not(scene: Scene) -> None:
         assert not first.ReadLock("/rw").acquire(blocking=False)
 
 
-def test_each_is_elected_once(scene: Scene) -> None:
+def test_election_elects_each_client_once(failover: Failover) -> None:
     elected: list[int] = []
 
-    def work(client: Any, told: Callable[[], None]) -> None:
-        def leads() -> None:
-            elected.append(scene.clients.index(client))
-            told()
+    def work(client: Any, on_round: Callable[[], None]) -> None:
+        def on_elected() -> None:
+            elected.append(failover.clients.index(client))
+            on_round()
             client.retry(client.get_children, "/election")
 
-        client.Election("/election").run(leads)
+        client.Election("/election").run(on_elected)
 
-    kill_amid(scene, work, 1)
+    kill_leader_during(failover, work, 1)
     assert sorted(elected) == [0, 1, 2]
 
 
-def test_a_queue_gives_no_item_twice(scene: Scene) -> None:
-    """A client that does not hear that its item is gone takes the next: each may lose one."""
+def test_a_queue_gives_no_item_twice(failover: Failover) -> None:
+    """A client that misses the response to its delete takes the next item, so each client may lose one."""
     items = [b"%d" % number for number in range(30)]
     for item in items:
-        scene.clients[0].Queue("/queue").put(item)
+        failover.clients[0].Queue("/queue").put(item)
     taken: list[bytes] = []
 
-    def work(client: Any, told: Callable[[], None]) -> None:
+    def work(client: Any, on_round: Callable[[], None]) -> None:
         queue = client.Queue("/queue")
         while (item := queue.get()) is not None:
             taken.append(item)
-            told()
+            on_round()
 
-    kill_amid(scene, work, 8)
+    kill_leader_during(failover, work, 8)
     assert len(set(taken)) == len(taken)
-    assert len(set(items) - set(taken)) <= len(scene.clients)
+    assert len(set(items) - set(taken)) <= len(failover.clients)
 
 
-def test_a_locking_queue_keeps_an_item_for_who_has_it(scene: Scene) -> None:
-    first, second, third = (client.LockingQueue("/locking") for client in scene.clients)
+def test_locking_queue_keeps_item_locked(failover: Failover) -> None:
+    first, second, third = (client.LockingQueue("/locking") for client in failover.clients)
     first.put_all([b"1", b"2"])
-    assert first.get(PATIENCE) == b"1"
-    scene.kill()
-    assert second.get(PATIENCE) == b"2"
+    assert first.get(TIMEOUT) == b"1"
+    failover.kill()
+    assert second.get(TIMEOUT) == b"2"
     assert third.get(0.1) is None
     assert first.consume()
     assert second.consume()
-    scene.catch_up()
+    failover.catch_up()
     assert len(third) == 0
 
 
-def test_a_barrier_holds_until_it_is_removed(scene: Scene) -> None:
-    """Clients that wait must ask again: kazoo forgets what it watches when a connection breaks."""
-    first, *others = (client.Barrier("/barrier") for client in scene.clients)
+def test_a_barrier_holds_until_it_is_removed(failover: Failover) -> None:
+    """Waiting clients must poll, because kazoo drops its watches when a connection breaks."""
+    first, *others = (client.Barrier("/barrier") for client in failover.clients)
     first.create()
-    scene.catch_up()
+    failover.catch_up()
     passed: list[bool] = []
 
     def wait(barrier: Any) -> None:
@@ -177,48 +179,48 @@ def test_a_barrier_holds_until_it_is_removed(scene: Scene) -> None:
     waiting = [threading.Thread(target=wait, args=(barrier,)) for barrier in others]
     for one in waiting:
         one.start()
-    scene.kill()
+    failover.kill()
     assert not passed
     first.remove()
     for one in waiting:
-        one.join(PATIENCE)
+        one.join(TIMEOUT)
     assert passed == [True, True]
 
 
-def test_a_double_barrier_is_entered_and_left_by_all(scene: Scene) -> None:
-    """While nobody waits: who does would wait for ever, since kazoo forgets what it watches."""
-    barriers = {client: client.DoubleBarrier("/double", 3) for client in scene.clients}
-    together(scene.clients, lambda client: barriers[client].enter())
+def test_a_double_barrier_is_entered_and_left_by_all(failover: Failover) -> None:
+    """The leader is killed while no client waits: kazoo drops its watches, so a waiter would block forever."""
+    barriers = {client: client.DoubleBarrier("/double", 3) for client in failover.clients}
+    run_concurrently(failover.clients, lambda client: barriers[client].enter())
     assert all(barrier.participating for barrier in barriers.values())
-    scene.kill()
-    together(scene.clients, lambda client: barriers[client].leave())
+    failover.kill()
+    run_concurrently(failover.clients, lambda client: barriers[client].leave())
     assert not any(barrier.participating for barrier in barriers.values())
 
 
-def test_a_counter_loses_nothing(scene: Scene) -> None:
-    """A client that does not hear that it counted counts again: each may count one more."""
+def test_counter_loses_no_increment(failover: Failover) -> None:
+    """A client that misses the response retries, so each client may increment once too often."""
 
-    def work(client: Any, told: Callable[[], None]) -> None:
+    def work(client: Any, on_round: Callable[[], None]) -> None:
         counter = client.Counter("/counter")
         for _ in range(10):
             counter += 1
-            told()
+            on_round()
 
-    kill_amid(scene, work, 10)
-    first = scene.clients[0]
-    scene.catch_up()
-    assert 30 <= first.Counter("/counter").value <= 30 + len(scene.clients)
+    kill_leader_during(failover, work, 10)
+    first = failover.clients[0]
+    failover.catch_up()
+    assert 30 <= first.Counter("/counter").value <= 30 + len(failover.clients)
 
 
-def test_partitions_are_shared_out(scene: Scene) -> None:
+def test_partitioner_assigns_each_partition_once(failover: Failover) -> None:
     shares: dict[int, list[str]] = {}
 
-    def work(client: Any, told: Callable[[], None]) -> None:
-        number = scene.clients.index(client)
+    def work(client: Any, on_round: Callable[[], None]) -> None:
+        number = failover.clients.index(client)
         partitioner = client.SetPartitioner(
             "/partition", tuple("abcdef"), identifier=str(number), time_boundary=0.5
         )
-        told()
+        on_round()
         while sum(map(len, shares.values())) < 6:
             if partitioner.release:
                 shares.pop(number, None)
@@ -229,83 +231,83 @@ def test_partitions_are_shared_out(scene: Scene) -> None:
             else:
                 partitioner.wait_for_acquire(1)
 
-    kill_amid(scene, work, 3)
+    kill_leader_during(failover, work, 3)
     assert sorted(part for share in shares.values() for part in share) == list("abcdef")
 
 
-def test_watchers_follow_data_and_children(scene: Scene) -> None:
-    first, second, _ = scene.clients
+def test_watchers_follow_data_and_children(failover: Failover) -> None:
+    first, second, _ = failover.clients
     first.create("/watched", b"0")
     data: list[int] = []
     children: list[list[str]] = []
     done = threading.Event()
 
-    def look() -> None:
+    def check_done() -> None:
         if data[-1:] == [20] and children[-1:] and len(children[-1]) == 2:
             done.set()
 
     def on_data(value: bytes | None, *_: object) -> None:
         data.append(int(value or b"-1"))
-        look()
+        check_done()
 
     def on_children(names: list[str]) -> None:
         children.append(names)
-        look()
+        check_done()
 
     first.DataWatch("/watched", on_data)
     first.ChildrenWatch("/watched", on_children)
     for number in range(1, 11):
         second.set("/watched", b"%d" % number)
     second.create("/watched/x")
-    scene.kill()
+    failover.kill()
     for number in range(11, 21):
         second.set("/watched", b"%d" % number)
     second.create("/watched/y")
-    assert done.wait(PATIENCE)
-    assert data == sorted(data), "nobody sees an older state than it has seen"
+    assert done.wait(TIMEOUT)
+    assert data == sorted(data), "a client never sees an older state"
 
 
-def test_a_party_knows_who_is_there(scene: Scene) -> None:
-    parties = [client.Party("/party", str(number)) for number, client in enumerate(scene.clients)]
+def test_party_lists_its_members(failover: Failover) -> None:
+    parties = [client.Party("/party", str(number)) for number, client in enumerate(failover.clients)]
     for party in parties:
         party.join()
-    scene.kill()
-    scene.catch_up()
+    failover.kill()
+    failover.catch_up()
     assert set(parties[0]) == {"0", "1", "2"}
     parties[2].leave()
-    scene.catch_up()
+    failover.catch_up()
     assert set(parties[1]) == {"0", "1"}
 
 
-def test_a_lease_is_kept(scene: Scene) -> None:
-    first, second, third = scene.clients
+def test_a_lease_is_kept(failover: Failover) -> None:
+    first, second, third = failover.clients
     hour = timedelta(hours=1)
     assert first.NonBlockingLease("/lease", hour, identifier="first")
     assert first.MultiNonBlockingLease(2, "/leases", hour, identifier="first")
-    scene.kill()
+    failover.kill()
     assert not second.NonBlockingLease("/lease", hour, identifier="second")
     assert first.NonBlockingLease("/lease", hour, identifier="first")
     assert second.MultiNonBlockingLease(2, "/leases", hour, identifier="second")
     assert not third.MultiNonBlockingLease(2, "/leases", hour, identifier="third")
 
 
-def test_a_semaphore_has_so_many_leases(scene: Scene) -> None:
-    one, two, three = (client.Semaphore("/semaphore", max_leases=2) for client in scene.clients)
+def test_semaphore_limits_leases(failover: Failover) -> None:
+    one, two, three = (client.Semaphore("/semaphore", max_leases=2) for client in failover.clients)
     assert one.acquire()
     assert two.acquire()
-    scene.kill()
+    failover.kill()
     assert not three.acquire(blocking=False)
     one.release()
-    assert three.acquire(timeout=PATIENCE)
+    assert three.acquire(timeout=TIMEOUT)
 
 
-def test_a_transaction_is_done_whole_or_not_at_all(scene: Scene) -> None:
-    first = scene.clients[0]
+def test_multi_is_atomic(failover: Failover) -> None:
+    first = failover.clients[0]
     first.create("/whole")
-    scene.catch_up()
+    failover.catch_up()
     numbers = count()
 
-    def work(client: Any, told: Callable[[], None]) -> None:
+    def work(client: Any, on_round: Callable[[], None]) -> None:
         for _ in range(10):
             name = f"/whole/{next(numbers):03}"
             while True:
@@ -320,10 +322,10 @@ def test_a_transaction_is_done_whole_or_not_at_all(scene: Scene) -> None:
                     results[0], NodeExistsError | RolledBackError
                 )
                 break
-            told()
+            on_round()
 
-    kill_amid(scene, work, 10)
-    scene.catch_up()
-    there = sorted(first.get_children("/whole"))
-    assert len(there) == 60
-    assert [name[:-2] for name in there[::2]] == [name[:-2] for name in there[1::2]]
+    kill_leader_during(failover, work, 10)
+    failover.catch_up()
+    children = sorted(first.get_children("/whole"))
+    assert len(children) == 60
+    assert [name[:-2] for name in children[::2]] == [name[:-2] for name in children[1::2]]

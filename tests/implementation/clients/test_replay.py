@@ -1,4 +1,4 @@
-"""Random requests: what was prepared works, and what was applied can be had again from log and snapshot."""
+"""With random requests, prepared transactions apply cleanly, and the log and snapshots reproduce the state."""
 
 from __future__ import annotations
 
@@ -49,11 +49,11 @@ REQUESTS = st.one_of(
     st.builds(lambda session: request(OpCode.CLOSE_SESSION, b"", session), SESSIONS),
     st.builds(request, st.sampled_from(list(OpCode)), st.binary(max_size=30)),
 )
+# Each step is a request and the number of transactions to apply after preparing it.
 STEPS = st.lists(st.tuples(REQUESTS, st.integers(0, 3)), max_size=40)
-"""A request, and how many transactions are applied after it was prepared."""
 
 
-def state_of(database: Database) -> dict[str, Any]:
+def capture_state(database: Database) -> dict[str, Any]:
     tree = database.tree
     return {
         "nodes": {path: (n.data, n.acl, n.stat, n.children) for path, n in tree.nodes.items()},
@@ -65,23 +65,23 @@ def state_of(database: Database) -> dict[str, Any]:
     }
 
 
-def leader() -> Database:
+def make_leader() -> Database:
     database = Database(clock=lambda: 5)
     database.start_leading(SessionTracker(1000, 0))
     return database
 
 
-def restored(snapshot: bytes, zxid: int) -> Database:
+def restore(snapshot: bytes, zxid: int) -> Database:
     database = Database()
-    cursor = JuteReader("a snapshot", stream=io.BytesIO(snapshot))
-    database.deserialize(cursor, zxid)
-    assert cursor.fill(1) == 0
+    reader = JuteReader("a snapshot", stream=io.BytesIO(snapshot))
+    database.deserialize(reader, zxid)
+    assert reader.fill(1) == 0
     return database
 
 
-def run(steps: list[tuple[Request, int]]) -> tuple[Database, list[TxnEntry], list[tuple[int, bytes]]]:
-    """The database at the end, its log, and a snapshot after each step."""
-    database = leader()
+def execute(steps: list[tuple[Request, int]]) -> tuple[Database, list[TxnEntry], list[tuple[int, bytes]]]:
+    """Execute ``steps``; return the final database, its log, and a (zxid, snapshot) for each step."""
+    database = make_leader()
     log: list[TxnEntry] = []
     waiting: list[TxnEntry] = []
     snapshots = []
@@ -96,8 +96,8 @@ def run(steps: list[tuple[Request, int]]) -> tuple[Database, list[TxnEntry], lis
             failed = entry.type == OpCode.ERROR or any(part.code for part in results[-1].multi_results)
             assert bool(results[-1].code) == failed
 
-    for wanted, count in [(opening(1), 0), (opening(2), 0), *steps]:
-        waiting.append(database.prepare(wanted))
+    for client_request, count in [(opening(1), 0), (opening(2), 0), *steps]:
+        waiting.append(database.prepare(client_request))
         apply(count)
         snapshots.append((database.last_zxid, b"".join(database.serialize())))
     apply(len(waiting))
@@ -105,45 +105,45 @@ def run(steps: list[tuple[Request, int]]) -> tuple[Database, list[TxnEntry], lis
 
 
 @given(STEPS)
-def test_what_was_prepared_succeeds_and_a_replay_of_the_log_gives_the_same_state(
+def test_prepared_transactions_succeed_and_log_replay_reproduces_state(
     steps: list[tuple[Request, int]],
 ) -> None:
-    database, log, _ = run(steps)
-    again = Database()
+    database, log, _ = execute(steps)
+    replica = Database()
     for zxid, entry in enumerate(log, 1):
-        again.apply(zxid, entry)
-    assert state_of(again) == state_of(database)
+        replica.apply(zxid, entry)
+    assert capture_state(replica) == capture_state(database)
 
 
 @given(STEPS, st.data())
-def test_a_snapshot_with_the_log_from_any_earlier_place_gives_the_same_state(
+def test_snapshot_plus_overlapping_log_reproduces_state(
     steps: list[tuple[Request, int]], data: st.DataObject
 ) -> None:
-    database, log, snapshots = run(steps)
+    database, log, snapshots = execute(steps)
     zxid, snapshot = data.draw(st.sampled_from(snapshots))
-    again = restored(snapshot, zxid)
-    begin = data.draw(st.integers(0, zxid))
-    for number, entry in enumerate(log[begin:], begin + 1):
-        again.apply(number, entry)
-    assert state_of(again) == state_of(database)
+    replica = restore(snapshot, zxid)
+    start = data.draw(st.integers(0, zxid))
+    for number, entry in enumerate(log[start:], start + 1):
+        replica.apply(number, entry)
+    assert capture_state(replica) == capture_state(database)
 
 
 @given(STEPS)
-def test_a_snapshot_holds_everything(steps: list[tuple[Request, int]]) -> None:
-    database, _, _ = run(steps)
-    pieces = database.serialize()
-    copy = b"".join(pieces)
-    again = restored(copy, database.last_zxid)
-    assert state_of(again) == state_of(database)
-    assert b"".join(again.serialize()) == copy
+def test_snapshot_round_trips(steps: list[tuple[Request, int]]) -> None:
+    database, _, _ = execute(steps)
+    chunks = database.serialize()
+    copy = b"".join(chunks)
+    replica = restore(copy, database.last_zxid)
+    assert capture_state(replica) == capture_state(database)
+    assert b"".join(replica.serialize()) == copy
 
 
-def test_a_snapshot_is_of_the_moment_in_which_it_was_asked_for() -> None:
-    database = leader()
-    for zxid, wanted in enumerate([opening(1), request(OpCode.CREATE, create("/a"), 1)], 1):
-        database.apply(zxid, database.prepare(wanted))
-    before, pieces = state_of(database), database.serialize()
-    first = next(pieces)
+def test_snapshot_ignores_changes_made_during_iteration() -> None:
+    database = make_leader()
+    for zxid, client_request in enumerate([opening(1), request(OpCode.CREATE, create("/a"), 1)], 1):
+        database.apply(zxid, database.prepare(client_request))
+    before, chunks = capture_state(database), database.serialize()
+    first = next(chunks)
     database.apply(3, database.prepare(request(OpCode.SET_DATA, set_data("/a", b"later"), 1)))
     database.apply(4, database.prepare(request(OpCode.CREATE, create("/b", b"later"), 1)))
-    assert state_of(restored(first + b"".join(pieces), 2))["nodes"].keys() == before["nodes"].keys()
+    assert capture_state(restore(first + b"".join(chunks), 2))["nodes"].keys() == before["nodes"].keys()

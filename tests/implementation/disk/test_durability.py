@@ -1,4 +1,4 @@
-"""A server is killed at random moments, and nothing that it acknowledged is lost."""
+"""A standalone server that is killed at random times loses no acknowledged write."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.servers
 
-LOST = (ConnectionLoss, SessionExpiredError, ConnectionClosedError)
+CONNECTION_ERRORS = (ConnectionLoss, SessionExpiredError, ConnectionClosedError)
 
 
 class Writer(threading.Thread):
-    """A client that creates nodes and counts in one, and knows what was acknowledged."""
+    """A client thread that creates, updates and deletes znodes, and records which writes were acknowledged."""
 
     def __init__(self, server: ServerProcess, name: str) -> None:
         super().__init__()
@@ -49,7 +49,7 @@ class Writer(threading.Thread):
             while not self.ended.is_set():
                 try:
                     self.step(client, number)
-                except LOST:
+                except CONNECTION_ERRORS:
                     self.ended.wait(0.01)
                 number += 1
 
@@ -61,7 +61,7 @@ class Writer(threading.Thread):
             client.create(self.base)
         self.version = client.set(self.base, str(number).encode()).version
         if number % 3 == 0:
-            self.removed.add(path)  # it may be gone, acknowledged or not
+            self.removed.add(path)  # may be deleted even if the delete is not acknowledged
             self.created.discard(path)
             client.delete(path)
         self.done += 1
@@ -72,9 +72,9 @@ def test_nothing_acknowledged_is_lost_when_the_server_is_killed(tmp_path: Path) 
     writers = [Writer(server, f"w{number}") for number in range(3)]
     for writer in writers:
         writer.start()
-    moment = random.Random(5)
+    rng = random.Random(5)
     for _ in range(8):
-        goal = max(writer.done for writer in writers) + moment.randrange(10, 60)
+        goal = max(writer.done for writer in writers) + rng.randrange(10, 60)
         wait_until(
             lambda goal=goal: all(writer.done >= goal for writer in writers), "all clients have written"
         )
@@ -123,7 +123,7 @@ def test_state_and_sessions_are_the_same_after_a_restart(server: ServerProcess) 
         assert client.create("/n-", sequence=True) > name
 
 
-def test_a_session_that_nobody_renews_after_a_restart_expires(server: ServerProcess) -> None:
+def test_abandoned_session_expires_after_restart(server: ServerProcess) -> None:
     client = server.client(timeout=0.5)
     with client as opened:
         opened.create("/e", ephemeral=True)
@@ -142,8 +142,8 @@ def test_snapshots_and_logs_are_purged(tmp_path: Path) -> None:
     server = ServerProcess(tmp_path, **settings).start()
     with server.client() as client:
         for _ in range(10):
-            for answer in [client.create_async("/n-", sequence=True) for _ in range(60)]:
-                answer.get(5)
+            for result in [client.create_async("/n-", sequence=True) for _ in range(60)]:
+                result.get(5)
     assert server.end() == 0
     kinds = [path.name.partition(".")[0] for path in server.data.iterdir()]
     assert kinds.count("snapshot") == 3

@@ -1,4 +1,4 @@
-"""A file system that is really full: the server ends, says why, and has acknowledged nothing that is not there."""
+"""On a full file system, a server exits with an error message and loses no acknowledged write."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
-from tests.implementation.local.test_ensemble import nodes_at
-from tests.implementation.quorum.test_peers import conforms
+from tests.implementation.local.test_ensemble import list_children
+from tests.implementation.quorum.test_peers import assert_conforms
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
@@ -22,22 +22,22 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 pytestmark = pytest.mark.servers
-PATIENCE = 60
-ANSWERED = 2.0
-"""Seconds: a client whose server has ended keeps a request for the next one, here for ever."""
+TIMEOUT = 60
+# In seconds. Without it, kazoo would hold a request forever once the only server has exited.
+REQUEST_TIMEOUT = 2.0
 
 
 def mount(folder: Path, *options: str) -> None:
-    done = subprocess.run(
+    process = subprocess.run(
         ["mount", "-t", "tmpfs", *options, "tmpfs", folder], capture_output=True, check=False
     )
-    if done.returncode:
-        pytest.skip(f"no file system can be mounted here: {done.stderr.decode().strip()}")
+    if process.returncode:
+        pytest.skip(f"no file system can be mounted here: {process.stderr.decode().strip()}")
 
 
 @contextmanager
-def small(folder: Path) -> Iterator[None]:
-    """A file system of one MiB at a folder."""
+def mount_small_tmpfs(folder: Path) -> Iterator[None]:
+    """Mount a 1 MiB tmpfs at ``folder``."""
     folder.mkdir(parents=True)
     mount(folder, "-o", "size=1m")
     try:
@@ -51,36 +51,36 @@ def enlarge(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("servers", [1, 3])
-def test_a_server_whose_disk_is_full_ends_and_loses_nothing(tmp_path: Path, servers: int) -> None:
+def test_server_exits_on_full_disk_without_losing_writes(tmp_path: Path, servers: int) -> None:
     ports = free_ports(servers)
     layout = EnsembleLayout(tmp_path, servers, client_port=ports[0], tick=200, settings=("preAllocSize=64",))
     victim = 1
-    with small(layout.home(victim) / "data"):
+    with mount_small_tmpfs(layout.home(victim) / "data"):
         ensemble = LocalEnsemble(layout)
         ensemble.start()
-        ensemble.settle(PATIENCE)
+        ensemble.settle(TIMEOUT)
         client = KazooClient(ensemble.hosts, timeout=4.0)
-        client.start(PATIENCE)
+        client.start(TIMEOUT)
         client.ensure_path("/w")
         acknowledged: set[str] = set()
-        end = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + TIMEOUT
         while victim not in ensemble.ended():
-            assert time.monotonic() < end, "the disk does not fill"
+            assert time.monotonic() < deadline, "the disk does not fill"
             name = f"n{len(acknowledged):05}"
             try:
-                client.create_async(f"/w/{name}", b"x" * 8000).get(timeout=ANSWERED)
+                client.create_async(f"/w/{name}", b"x" * 8000).get(timeout=REQUEST_TIMEOUT)
             except (KazooException, KazooTimeoutError):
                 continue
             acknowledged.add(name)
         client.stop()
         client.close()
-        said = ensemble.ended()[victim]
-        assert f"No space left on device: '{layout.home(victim) / 'data'}" in said
+        reason = ensemble.ended()[victim]
+        assert f"No space left on device: '{layout.home(victim) / 'data'}" in reason
         assert "Traceback" not in (layout.home(victim) / "server.out").read_text()
         enlarge(layout.home(victim) / "data")
         ensemble.start()
-        ensemble.settle(PATIENCE)
+        ensemble.settle(TIMEOUT)
         for sid in layout.sids:
-            assert acknowledged <= nodes_at(layout.port(sid)), f"server {sid} has lost something"
+            assert acknowledged <= list_children(layout.port(sid)), f"server {sid} has lost something"
         ensemble.stop()
-        conforms(tmp_path)
+        assert_conforms(tmp_path)

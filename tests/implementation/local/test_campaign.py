@@ -1,4 +1,4 @@
-"""A short campaign: nothing is lost, and what a release with a known bug loses is found."""
+"""A short campaign loses no data without bugs, and detects the loss in a release with known bugs."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def test_a_short_campaign_loses_nothing(tmp_path: Path) -> None:
     assert report.acknowledged > 20, report
 
 
-def test_what_an_old_release_loses_is_found(tmp_path: Path) -> None:
-    """3.5.3 votes by what is applied and keeps what is only logged (ZOOKEEPER-2845), among other bugs."""
+def test_campaign_detects_data_loss_in_old_release(tmp_path: Path) -> None:
+    """3.5.3 votes with its applied zxid but keeps transactions that are only logged (ZOOKEEPER-2845)."""
     report = Campaign(tmp_path, servers=3, seed=1, release="3.5.3").run(rounds=3)
-    assert report.wrong or report.verdict == "violates", report
+    assert report.errors or report.verdict == "violates", report

@@ -1,4 +1,4 @@
-"""Faults that must end a connection or a server, and others that must not: garbage, failing disks, wrong folders."""
+"""Malformed input, disk failures and inconsistent data directories: which end a connection, and which a server."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.group import Group, ensemble
-from tests.implementation.quorum.test_peers import conforms
-from tests.implementation.tiny import Tiny
+from tests.implementation.group import PeerGroup, ensemble
+from tests.implementation.quorum.test_peers import assert_conforms
+from tests.implementation.tiny import TinyStateMachine
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.wire.election_messages import encode_initial_message
 from zabcheck.formats.wire.quorum_packets import QuorumPacket, encode_packet
@@ -48,8 +48,8 @@ GARBAGE = {
 }
 
 
-async def offend(port: int, data: bytes) -> None:
-    """Say something to a port, and wait a moment."""
+async def send_garbage(port: int, data: bytes) -> None:
+    """Send ``data`` to a loopback port, wait briefly for a reply, and disconnect."""
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     writer.write(data)
     try:
@@ -60,41 +60,41 @@ async def offend(port: int, data: bytes) -> None:
         writer.close()
 
 
-@pytest.mark.parametrize("offence", GARBAGE)
-def test_garbage_ends_a_connection_and_no_server(tmp_path: Path, offence: str) -> None:
+@pytest.mark.parametrize("case", GARBAGE)
+def test_garbage_closes_connection_and_servers_continue(tmp_path: Path, case: str) -> None:
     async def run() -> None:
-        group = Group(tmp_path, ensemble(3))
+        group = PeerGroup(tmp_path, ensemble(3))
         group.start()
-        leader = await group.settle()
+        leader = await group.wait_for_leader()
         group.write(leader, 5)
         for sid in group.tasks:
-            at = group.configurations[sid].endpoints[sid]
-            await offend(at.election_port, GARBAGE[offence])
+            address = group.configurations[sid].endpoints[sid]
+            await send_garbage(address.election_port, GARBAGE[case])
             if sid == leader:
-                await offend(at.quorum_port, GARBAGE[offence])
-        leader = await group.settle()
+                await send_garbage(address.quorum_port, GARBAGE[case])
+        leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.until(lambda: all(len(group.machine(s).nodes) == 10 for s in group.tasks))
+        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 10 for s in group.tasks))
         await group.stop()
 
     asyncio.run(run())
-    conforms(tmp_path)
+    assert_conforms(tmp_path)
 
 
-def test_a_server_whose_disk_fails_stops_and_acknowledges_nothing(
+def test_server_stops_without_acknowledging_when_log_write_fails(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def run() -> None:
-        group = Group(tmp_path, ensemble(3))
+        group = PeerGroup(tmp_path, ensemble(3))
         group.start()
-        leader = await group.settle()
+        leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
+        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
         victim = next(s for s in group.tasks if s != leader)
         commit = TransactionLog.commit
 
         def failing(log: TransactionLog) -> None:
-            if f"/s{victim}/" in f"{log.log_dir}/" and log._buffered:  # noqa: SLF001 - the fault is inside
+            if f"/s{victim}/" in f"{log.log_dir}/" and log._buffered:  # noqa: SLF001 - fail only real writes
                 raise OSError(5, "Input/output error")
             commit(log)
 
@@ -103,31 +103,31 @@ def test_a_server_whose_disk_fails_stops_and_acknowledges_nothing(
         task = group.tasks.pop(victim)
         with pytest.raises(OSError, match="Input/output"):
             await task
-        await group.until(lambda: all(len(group.machine(s).nodes) == 10 for s in group.tasks))
+        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 10 for s in group.tasks))
         assert group.peers[victim].me.disk.zxid == Zxid(1, 5)
         monkeypatch.setattr(TransactionLog, "commit", commit)
         group.start(victim)
-        await group.settle()
-        await group.agree()
+        await group.wait_for_leader()
+        await group.wait_until_converged()
         await group.stop()
 
     asyncio.run(run())
-    conforms(tmp_path)
+    assert_conforms(tmp_path)
 
 
-def test_a_torn_record_is_no_record(tmp_path: Path) -> None:
+def test_server_recovers_from_torn_log_record(tmp_path: Path) -> None:
     async def run() -> None:
-        group = Group(tmp_path, ensemble(3))
+        group = PeerGroup(tmp_path, ensemble(3))
         group.start()
-        leader = await group.settle()
+        leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
+        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
         await group.stop()
         log = next((tmp_path / "s1" / "version-2").glob("log.*"))
         os.truncate(log, len(log.read_bytes().rstrip(b"\0")) - 7)
         group.start()
-        await group.settle()
-        await group.agree()
+        await group.wait_for_leader()
+        await group.wait_until_converged()
         assert len(group.machine(1).nodes) == 5
         await group.stop()
 
@@ -135,31 +135,33 @@ def test_a_torn_record_is_no_record(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("accepted", "current"), [(1, 2), (0, 0), (2**31 - 1, 1)])
-def test_an_inconsistent_folder_is_refused(tmp_path: Path, accepted: int, current: int) -> None:
+def test_inconsistent_epochs_prevent_startup(tmp_path: Path, accepted: int, current: int, golden) -> None:
     async def run() -> None:
-        group = Group(tmp_path, ensemble(3))
+        group = PeerGroup(tmp_path, ensemble(3))
         group.start()
-        leader = await group.settle()
+        leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
+        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
         await group.stop()
         configuration = group.configurations[1]
         (configuration.snap_dir / epoch_files.ACCEPTED_EPOCH).write_bytes(epoch_files.encode_long(accepted))
         (configuration.snap_dir / epoch_files.CURRENT_EPOCH).write_bytes(epoch_files.encode_long(current))
-        peer = QuorumPeer(configuration, Tiny())
-        with pytest.raises(ServerError, match="not consistent"):
+        peer = QuorumPeer(configuration, TinyStateMachine())
+        with pytest.raises(ServerError) as error:
             await peer.run()
+        golden(error.value)
 
     asyncio.run(run())
 
 
-def test_two_servers_do_not_share_a_folder(tmp_path: Path) -> None:
+def test_second_peer_cannot_use_same_directory(tmp_path: Path, golden) -> None:
     async def run() -> None:
-        group = Group(tmp_path, ensemble(3))
+        group = PeerGroup(tmp_path, ensemble(3))
         group.start()
-        await group.settle()
-        with pytest.raises(ServerError, match="used by another server"):
-            QuorumPeer(group.configurations[1], Tiny())
+        await group.wait_for_leader()
+        with pytest.raises(ServerError) as error:
+            QuorumPeer(group.configurations[1], TinyStateMachine())
+        golden(error.value)
         await group.stop()
 
     asyncio.run(run())

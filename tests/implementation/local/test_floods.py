@@ -1,4 +1,4 @@
-"""Floods of connections and bytes on every port of three servers: connections end, memory is bounded, writes go on."""
+"""Floods of connections and bytes on all ports of an ensemble: memory stays bounded and writes continue."""
 
 from __future__ import annotations
 
@@ -24,63 +24,63 @@ if TYPE_CHECKING:
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 
 pytestmark = pytest.mark.servers
-PATIENCE = 60
-FLOOD = 150
-"""Connections to a port at once, of strangers."""
-ROOM = 48 * 2**20
-"""Bytes by which a server may grow in a test; with what a client may leave unread it stays below."""
-LISTENS = "0A"
+TIMEOUT = 60
+# Simultaneous unidentified connections per port.
+CONNECTIONS_PER_PORT = 150
+# Bytes by which a server's memory may grow during a test.
+MAX_GROWTH = 48 * 2**20
+TCP_LISTEN = "0A"
 
 
-def ports(ensemble: LocalEnsemble, sid: int) -> tuple[int, int, int]:
-    """Client, quorum and election port."""
+def get_ports(ensemble: LocalEnsemble, sid: int) -> tuple[int, int, int]:
+    """Return a server's client, quorum and election ports."""
     servers = read_ensemble(ensemble.layout.home(sid) / "zoo.cfg").voters
-    (at,) = next(server.addresses for server in servers if server.sid == sid)
-    return ensemble.layout.port(sid), at.quorum_port, at.election_port
+    (address,) = next(server.addresses for server in servers if server.sid == sid)
+    return ensemble.layout.port(sid), address.quorum_port, address.election_port
 
 
-def resident(ensemble: LocalEnsemble, sid: int) -> int:
-    """Bytes of memory that a server has now."""
+def read_rss(ensemble: LocalEnsemble, sid: int) -> int:
+    """Return a server's resident set size in bytes."""
     status = Path(f"/proc/{ensemble.pids[sid]}/status").read_text(encoding="ascii")
     return next(int(line.split()[1]) * 1024 for line in status.splitlines() if line.startswith("VmRSS:"))
 
 
-def writes(ensemble: LocalEnsemble) -> None:
-    """All serve, and take a write."""
-    ensemble.settle(PATIENCE)
+def assert_writable(ensemble: LocalEnsemble) -> None:
+    """Assert that every server serves and accepts a write."""
+    ensemble.settle(TIMEOUT)
     for sid in ensemble.layout.sids:
-        with RawClient(ensemble.layout.port(sid), PATIENCE) as client:
+        with RawClient(ensemble.layout.port(sid), TIMEOUT) as client:
             assert client.connect()
             client.ask(1, OpCode.CREATE, create(f"/w{client.session:x}"))
             assert client.reply().code == 0
 
 
-def flood(stack: ExitStack, port: int, said: bytes, count: int) -> None:
-    """Connect so often, say something, and stay; a port that is closed, or has enough, may refuse."""
+def flood(stack: ExitStack, port: int, data: bytes, count: int) -> None:
+    """Open ``count`` connections, send ``data`` on each and leave them open. Refused connections are ignored."""
     for _ in range(count):
         with suppress(OSError):
-            one = stack.enter_context(socket.create_connection(("127.0.0.1", port), 1))
-            one.settimeout(1)
-            one.sendall(said)
+            connection = stack.enter_context(socket.create_connection(("127.0.0.1", port), 1))
+            connection.settimeout(1)
+            connection.sendall(data)
 
 
-def test_strangers_on_every_port_hinder_nobody_for_long(shared_ensemble: LocalEnsemble) -> None:
-    leader = shared_ensemble.settle(PATIENCE)
-    before = {sid: resident(shared_ensemble, sid) for sid in shared_ensemble.layout.sids}
+def test_idle_connections_do_not_block_clients_or_rejoin(shared_ensemble: LocalEnsemble) -> None:
+    leader = shared_ensemble.settle(TIMEOUT)
+    before = {sid: read_rss(shared_ensemble, sid) for sid in shared_ensemble.layout.sids}
     with ExitStack() as stack:
-        for port in (port for sid in shared_ensemble.layout.sids for port in ports(shared_ensemble, sid)):
-            flood(stack, port, b"\0\0", FLOOD)
-        writes(shared_ensemble)
-        away = next(sid for sid in shared_ensemble.layout.sids if sid != leader)
-        shared_ensemble.kill(away)
-        shared_ensemble.start(away)
-        writes(shared_ensemble)  # who comes back gets in when the strangers' time is over
-        assert resident(shared_ensemble, leader) < before[leader] + ROOM
-    writes(shared_ensemble)
+        for port in (port for sid in shared_ensemble.layout.sids for port in get_ports(shared_ensemble, sid)):
+            flood(stack, port, b"\0\0", CONNECTIONS_PER_PORT)
+        assert_writable(shared_ensemble)
+        follower = next(sid for sid in shared_ensemble.layout.sids if sid != leader)
+        shared_ensemble.kill(follower)
+        shared_ensemble.start(follower)
+        assert_writable(shared_ensemble)  # the server rejoins once the idle connections time out
+        assert read_rss(shared_ensemble, leader) < before[leader] + MAX_GROWTH
+    assert_writable(shared_ensemble)
 
 
-def test_random_bytes_behind_what_is_right(shared_ensemble: LocalEnsemble) -> None:
-    """Garbage alone does not get far: the first bytes are those of an honest client, learner or voter."""
+def test_random_bytes_after_valid_handshake_are_harmless(shared_ensemble: LocalEnsemble) -> None:
+    """Pure garbage is rejected at once, so each connection starts like a real client, learner or voter."""
     random = Random(7)
     session = (
         jute.encode_int(0)
@@ -89,7 +89,7 @@ def test_random_bytes_behind_what_is_right(shared_ensemble: LocalEnsemble) -> No
         + jute.encode_long(0)
         + jute.encode_buffer(bytes(16))
     )
-    begins = [
+    prefixes = [
         (0, b""),
         (0, jute.encode_buffer(session)),
         (0, jute.encode_buffer(session) + struct.pack(">iii", 2**19, 1, OpCode.MULTI)),
@@ -98,20 +98,20 @@ def test_random_bytes_behind_what_is_right(shared_ensemble: LocalEnsemble) -> No
         (2, encode_initial_message(1, "127.0.0.1", 1)),
         (2, encode_initial_message(3, "127.0.0.1", 1) + struct.pack(">i", 40)),
     ]
-    shared_ensemble.settle(PATIENCE)
-    before = {sid: resident(shared_ensemble, sid) for sid in shared_ensemble.layout.sids}
+    shared_ensemble.settle(TIMEOUT)
+    before = {sid: read_rss(shared_ensemble, sid) for sid in shared_ensemble.layout.sids}
     with ExitStack() as stack:
         for _ in range(60):
-            which, begin = random.choice(begins)
-            port = ports(shared_ensemble, random.choice(shared_ensemble.layout.sids))[which]
-            flood(stack, port, begin + random.randbytes(random.choice((1, 16, 100, 5000))), 1)
-    writes(shared_ensemble)
-    assert all(resident(shared_ensemble, sid) < size + ROOM for sid, size in before.items())
+            port_index, prefix = random.choice(prefixes)
+            port = get_ports(shared_ensemble, random.choice(shared_ensemble.layout.sids))[port_index]
+            flood(stack, port, prefix + random.randbytes(random.choice((1, 16, 100, 5000))), 1)
+    assert_writable(shared_ensemble)
+    assert all(read_rss(shared_ensemble, sid) < size + MAX_GROWTH for sid, size in before.items())
 
 
-def test_a_client_that_never_reads_what_it_watches_is_cut_off(shared_ensemble: LocalEnsemble) -> None:
-    leader = shared_ensemble.settle(PATIENCE)
-    before = resident(shared_ensemble, leader)
+def test_client_that_never_reads_watch_events_is_disconnected(shared_ensemble: LocalEnsemble) -> None:
+    leader = shared_ensemble.settle(TIMEOUT)
+    before = read_rss(shared_ensemble, leader)
     node = "/" + "x" * 200_000
     with RawClient(shared_ensemble.layout.port(leader), 10) as writer, socket.socket() as slow:
         assert writer.connect(timeout=4000)
@@ -138,27 +138,27 @@ def test_a_client_that_never_reads_what_it_watches_is_cut_off(shared_ensemble: L
         for number in range(2, 200):
             writer.ask(number, OpCode.SET_DATA, set_data(node, b""))
             assert writer.reply().code == 0
-            largest = max(largest, resident(shared_ensemble, leader))
-        assert largest < before + ROOM + 2**24
-        slow.settimeout(PATIENCE)
-        taken = 0
+            largest = max(largest, read_rss(shared_ensemble, leader))
+        assert largest < before + MAX_GROWTH + 2**24
+        slow.settimeout(TIMEOUT)
+        received = 0
         with suppress(ConnectionError):
             while data := slow.recv(1 << 20):
-                taken += len(data)
-        assert taken < 198 * len(node), "it was cut off, and did not get everything"
-    writes(shared_ensemble)
+                received += len(data)
+        assert received < 198 * len(node), "the client was disconnected before it got all events"
+    assert_writable(shared_ensemble)
 
 
 def test_all_ports_are_on_loopback(shared_ensemble: LocalEnsemble) -> None:
-    leader = shared_ensemble.settle(PATIENCE)
-    wanted = {port for sid in shared_ensemble.layout.sids for port in ports(shared_ensemble, sid)}
-    wanted -= {ports(shared_ensemble, sid)[1] for sid in shared_ensemble.layout.sids if sid != leader}
-    found = set()
+    leader = shared_ensemble.settle(TIMEOUT)
+    expected = {port for sid in shared_ensemble.layout.sids for port in get_ports(shared_ensemble, sid)}
+    expected -= {get_ports(shared_ensemble, sid)[1] for sid in shared_ensemble.layout.sids if sid != leader}
+    listening = set()
     for table in ("tcp", "tcp6"):
         for line in Path(f"/proc/net/{table}").read_text(encoding="ascii").splitlines()[1:]:
             _, local, _, state = line.split()[:4]
             host, port = local.split(":")
-            if state == LISTENS and int(port, 16) in wanted:
+            if state == TCP_LISTEN and int(port, 16) in expected:
                 assert host == "0100007F"
-                found.add(int(port, 16))
-    assert found == wanted
+                listening.add(int(port, 16))
+    assert listening == expected

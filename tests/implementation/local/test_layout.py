@@ -1,4 +1,4 @@
-"""The configurations of an ensemble."""
+"""Port allocation for local ensembles."""
 
 from __future__ import annotations
 
@@ -15,20 +15,22 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def test_no_port_is_given_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_port_is_assigned_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first = free_ports(60)[0]
-    monkeypatch.setenv(PORTS_VARIABLE, f"{first}-{first + 59}")  # of three places, one is the clients'
+    monkeypatch.setenv(
+        PORTS_VARIABLE, f"{first}-{first + 59}"
+    )  # three blocks of 20; the client ports are in the second
     for attempt in range(20):
         layout = EnsembleLayout(tmp_path / str(attempt), 5, client_port=first + 22)
         layout.write()
-        given = [layout.port(sid) for sid in layout.sids]
+        assigned = [layout.port(sid) for sid in layout.sids]
         for sid in layout.sids:
             own = zoo_cfg.read_ensemble(layout.home(sid) / "zoo.cfg").endpoints[sid]
-            given += [own.quorum_port, own.election_port]
-        given += [
+            assigned += [own.quorum_port, own.election_port]
+        assigned += [
             port for route in layout.routes() for port in (route.proxy.quorum_port, route.proxy.election_port)
         ]
-        assert len(set(given)) == len(given) == 5 * 5
+        assert len(set(assigned)) == len(assigned) == 5 * 5
 
 
 def test_ports_stay_within_the_configured_range(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""Links between servers that are cut, reset and healed: what passes, what waits, what never arrives."""
+"""The proxy between servers: forwarding, blocking, healing and resetting links."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.quorum.test_peers import conforms
+from tests.implementation.quorum.test_peers import assert_conforms
 from zabcheck.formats.config.ensemble import PeerAddress
 from zabcheck.formats.wire.election_messages import encode_initial_message
 from zabcheck.implementation.errors import ServerError
@@ -25,13 +25,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 pytestmark = pytest.mark.servers
-PATIENCE = 10
-MOMENT = 0.2
-"""Seconds in which nothing may arrive."""
+TIMEOUT = 10
+# Seconds to wait before concluding that nothing arrives.
+QUIET_PERIOD = 0.2
 
 
-class Two:
-    """Servers 1 and 2 and the links between them; server 2 listens, server 1 calls."""
+class ProxiedPair:
+    """A proxy between two fake servers, which are plain sockets. Server 1 connects to server 2."""
 
     def __init__(self, stack: ExitStack) -> None:
         ports = free_ports(8)
@@ -48,173 +48,173 @@ class Two:
 
     def listen(self, port: int) -> socket.socket:
         listening = self._stack.enter_context(socket.create_server((HOST, port)))
-        listening.settimeout(PATIENCE)
+        listening.settimeout(TIMEOUT)
         return listening
 
-    def call(self, port: int, said: bytes) -> socket.socket:
-        connection = self._stack.enter_context(socket.create_connection((HOST, port), PATIENCE))
-        connection.sendall(said)
+    def call(self, port: int, data: bytes) -> socket.socket:
+        connection = self._stack.enter_context(socket.create_connection((HOST, port), TIMEOUT))
+        connection.sendall(data)
         return connection
 
     def accept(self, listening: socket.socket) -> socket.socket:
         connection, _ = listening.accept()
         self._stack.enter_context(connection)
-        connection.settimeout(PATIENCE)
+        connection.settimeout(TIMEOUT)
         return connection
 
-    def joined(self) -> tuple[socket.socket, socket.socket]:
-        """Both ends of a quorum connection, which carry what they are given."""
+    def connect_learner(self) -> tuple[socket.socket, socket.socket]:
+        """Establish a quorum connection through the proxy, and return the sockets of server 1 and server 2."""
         _, other = self.routes
         listening = self.listen(other.server.quorum_port)
-        caller = self.call(other.proxy.quorum_port, FIRST)
+        caller = self.call(other.proxy.quorum_port, FOLLOWERINFO)
         callee = self.accept(listening)
-        assert callee.recv(100) == FIRST
+        assert callee.recv(100) == FOLLOWERINFO
         return caller, callee
 
 
 VOTE = b"\0\0\0\4vote"
-FIRST = encode_message(FollowerInfo(1), sid=1)
+FOLLOWERINFO = encode_message(FollowerInfo(1), sid=1)
 
 
 @pytest.fixture
-def two() -> Iterator[Two]:
+def pair() -> Iterator[ProxiedPair]:
     with ExitStack() as stack:
-        yield Two(stack)
+        yield ProxiedPair(stack)
 
 
-def arrives(connection: socket.socket, wanted: bytes) -> None:
+def assert_receives(connection: socket.socket, expected: bytes) -> None:
     seen = b""
-    while len(seen) < len(wanted):
-        piece = connection.recv(100)
-        assert piece, seen
-        seen += piece
-    assert seen == wanted
+    while len(seen) < len(expected):
+        chunk = connection.recv(100)
+        assert chunk, seen
+        seen += chunk
+    assert seen == expected
 
 
-def nothing_arrives(connection: socket.socket) -> None:
-    connection.settimeout(MOMENT)
+def assert_silent(connection: socket.socket) -> None:
+    connection.settimeout(QUIET_PERIOD)
     with pytest.raises(TimeoutError):
         connection.recv(100)
-    connection.settimeout(PATIENCE)
+    connection.settimeout(TIMEOUT)
 
 
-def test_what_is_said_passes_both_ways_and_so_does_the_end(two: Two) -> None:
-    caller, callee = two.joined()
+def test_forwards_data_and_eof_in_both_directions(pair: ProxiedPair) -> None:
+    caller, callee = pair.connect_learner()
     caller.sendall(b"there")
     callee.sendall(b"back")
-    arrives(callee, b"there")
-    arrives(caller, b"back")
+    assert_receives(callee, b"there")
+    assert_receives(caller, b"back")
     callee.close()
     assert caller.recv(100) == b""
 
 
-def test_a_greeting_names_the_relay_of_who_calls(two: Two) -> None:
-    one, other = two.routes
-    listening = two.listen(other.server.election_port)
-    two.call(other.proxy.election_port, encode_initial_message(1, HOST, one.server.election_port) + VOTE)
-    arrives(two.accept(listening), encode_initial_message(1, HOST, one.proxy.election_port) + VOTE)
+def test_election_handshake_is_rewritten_to_proxy_address(pair: ProxiedPair) -> None:
+    one, other = pair.routes
+    listening = pair.listen(other.server.election_port)
+    pair.call(other.proxy.election_port, encode_initial_message(1, HOST, one.server.election_port) + VOTE)
+    assert_receives(pair.accept(listening), encode_initial_message(1, HOST, one.proxy.election_port) + VOTE)
 
 
-def test_what_is_said_over_a_link_that_is_cut_arrives_when_it_is_healed(two: Two) -> None:
-    caller, callee = two.joined()
-    two.links.set_blocked({(1, 2), (2, 1)})
+def test_blocked_data_is_delivered_after_heal(pair: ProxiedPair) -> None:
+    caller, callee = pair.connect_learner()
+    pair.links.set_blocked({(1, 2), (2, 1)})
     caller.sendall(b"there")
     callee.sendall(b"back")
-    nothing_arrives(caller)
-    nothing_arrives(callee)
-    two.links.set_blocked(())
-    arrives(callee, b"there")
-    arrives(caller, b"back")
+    assert_silent(caller)
+    assert_silent(callee)
+    pair.links.set_blocked(())
+    assert_receives(callee, b"there")
+    assert_receives(caller, b"back")
 
 
-def test_one_direction_alone_is_cut(two: Two) -> None:
-    caller, callee = two.joined()
-    two.links.set_blocked({(1, 2)})
+def test_blocks_one_direction_only(pair: ProxiedPair) -> None:
+    caller, callee = pair.connect_learner()
+    pair.links.set_blocked({(1, 2)})
     caller.sendall(b"there")
     callee.sendall(b"back")
-    arrives(caller, b"back")
-    nothing_arrives(callee)
+    assert_receives(caller, b"back")
+    assert_silent(callee)
 
 
-def test_an_end_is_not_seen_over_a_link_that_is_cut(two: Two) -> None:
-    caller, callee = two.joined()
-    two.links.set_blocked({(1, 2), (2, 1)})
+def test_eof_is_delayed_while_link_is_blocked(pair: ProxiedPair) -> None:
+    caller, callee = pair.connect_learner()
+    pair.links.set_blocked({(1, 2), (2, 1)})
     caller.close()
-    nothing_arrives(callee)
-    two.links.set_blocked(())
+    assert_silent(callee)
+    pair.links.set_blocked(())
     assert callee.recv(100) == b""
 
 
-def test_who_calls_while_a_link_is_cut_waits_or_was_never_there(two: Two) -> None:
-    _, other = two.routes
-    listening = two.listen(other.server.quorum_port)
-    two.links.set_blocked({(2, 1)})
-    two.call(other.proxy.quorum_port, FIRST + b"given up").close()
-    patient = two.call(other.proxy.quorum_port, FIRST + b"patient")
-    nothing_arrives(patient)
-    two.links.set_blocked(())
-    arrives(two.accept(listening), FIRST + b"patient")
-    listening.settimeout(MOMENT)
+def test_connection_opened_during_partition_waits_unless_abandoned(pair: ProxiedPair) -> None:
+    _, other = pair.routes
+    listening = pair.listen(other.server.quorum_port)
+    pair.links.set_blocked({(2, 1)})
+    pair.call(other.proxy.quorum_port, FOLLOWERINFO + b"given up").close()
+    patient = pair.call(other.proxy.quorum_port, FOLLOWERINFO + b"patient")
+    assert_silent(patient)
+    pair.links.set_blocked(())
+    assert_receives(pair.accept(listening), FOLLOWERINFO + b"patient")
+    listening.settimeout(QUIET_PERIOD)
     with pytest.raises(TimeoutError):
         listening.accept()
 
 
-def test_a_reset_is_seen_at_both_ends(two: Two) -> None:
-    caller, callee = two.joined()
-    two.links.reset(2, 1)
+def test_a_reset_is_seen_at_both_ends(pair: ProxiedPair) -> None:
+    caller, callee = pair.connect_learner()
+    pair.links.reset(2, 1)
     for end in (caller, callee):
         with suppress(ConnectionResetError):
             assert end.recv(100) == b""
 
 
-def test_a_server_may_be_late_but_not_for_ever(two: Two) -> None:
-    _, other = two.routes
-    early = two.call(other.proxy.quorum_port, FIRST)
-    time.sleep(MOMENT)
-    arrives(two.accept(two.listen(other.server.quorum_port)), FIRST)
-    nobody = two.call(two.routes[0].proxy.quorum_port, encode_message(FollowerInfo(1), sid=2))
+def test_proxy_retries_late_server_and_then_gives_up(pair: ProxiedPair) -> None:
+    _, other = pair.routes
+    early = pair.call(other.proxy.quorum_port, FOLLOWERINFO)
+    time.sleep(QUIET_PERIOD)
+    assert_receives(pair.accept(pair.listen(other.server.quorum_port)), FOLLOWERINFO)
+    nobody = pair.call(pair.routes[0].proxy.quorum_port, encode_message(FollowerInfo(1), sid=2))
     assert nobody.recv(100) == b""
-    nothing_arrives(early)
+    assert_silent(early)
 
 
 @pytest.mark.parametrize(
-    "said", [encode_message(FollowerInfo(1), sid=3), encode_message(FollowerInfo(1), sid=2), b"\xff" * 99]
+    "data", [encode_message(FollowerInfo(1), sid=3), encode_message(FollowerInfo(1), sid=2), b"\xff" * 99]
 )
-def test_who_is_not_in_the_ensemble_is_hung_up_on(two: Two, said: bytes) -> None:
-    assert two.call(two.routes[1].proxy.quorum_port, said).recv(100) == b""
+def test_unknown_sender_is_disconnected(pair: ProxiedPair, data: bytes) -> None:
+    assert pair.call(pair.routes[1].proxy.quorum_port, data).recv(100) == b""
 
 
-def test_links_are_opened_again_as_they_were(two: Two) -> None:
-    two.links.set_blocked({(1, 2), (2, 1)})
-    two.links.close()
-    two.links.open()
-    _, other = two.routes
-    nothing_arrives(two.call(other.proxy.quorum_port, FIRST))
-    assert two.links.blocked == {(1, 2), (2, 1)}
+def test_links_stay_blocked_after_reopening(pair: ProxiedPair) -> None:
+    pair.links.set_blocked({(1, 2), (2, 1)})
+    pair.links.close()
+    pair.links.open()
+    _, other = pair.routes
+    assert_silent(pair.call(other.proxy.quorum_port, FOLLOWERINFO))
+    assert pair.links.blocked == {(1, 2), (2, 1)}
 
 
-def test_a_port_that_is_taken_is_named(two: Two) -> None:
-    second = ProxyThread(two.routes)
-    with pytest.raises(ServerError, match=str(two.routes[0].proxy.election_port)):
+def test_error_names_port_in_use(pair: ProxiedPair) -> None:
+    second = ProxyThread(pair.routes)
+    with pytest.raises(ServerError, match=str(pair.routes[0].proxy.election_port)):
         second.open()
 
 
-def leaders(ensemble: LocalEnsemble) -> list[int]:
+def list_leaders(ensemble: LocalEnsemble) -> list[int]:
     return [state.sid for state in ensemble.states() if state.role == "leader"]
 
 
-def test_a_leader_that_is_isolated_is_replaced_and_comes_back(tmp_path: Path) -> None:
+def test_isolated_leader_is_replaced_and_rejoins(tmp_path: Path) -> None:
     ensemble = LocalEnsemble(EnsembleLayout(tmp_path, client_port=free_ports(3)[0], tick=200, sync_limit=4))
     ensemble.start()
     try:
         old = ensemble.settle()
         ensemble.isolate(old)
-        end = time.monotonic() + 60
-        while (leading := leaders(ensemble)) == [] or old in leading:
-            assert time.monotonic() < end
+        deadline = time.monotonic() + 60
+        while (leading := list_leaders(ensemble)) == [] or old in leading:
+            assert time.monotonic() < deadline
             time.sleep(0.05)
         ensemble.heal(old)
         assert ensemble.settle() != old
     finally:
         ensemble.stop()
-    conforms(tmp_path)
+    assert_conforms(tmp_path)

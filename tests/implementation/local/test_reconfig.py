@@ -1,4 +1,4 @@
-"""``reconfig`` through our own servers, and the verdict on what they record."""
+"""Reconfiguration of reference servers under load, with validation of their recordings."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.changing import Changing
+from tests.implementation.changing import ReconfigCampaign
 from tests.real.ensemble import folders
 
 if TYPE_CHECKING:
@@ -16,9 +16,9 @@ pytestmark = pytest.mark.servers
 
 
 @pytest.mark.parametrize("software", [["ours"], ["ours", "installed"]], ids=["alone", "mixed"])
-def test_changes_under_load_lose_nothing(tmp_path: Path, software: list[str]) -> None:
+def test_reconfig_under_load_loses_nothing(tmp_path: Path, software: list[str]) -> None:
     if "installed" in software and not folders():
         pytest.skip("no ZooKeeper is installed")
-    report = Changing(tmp_path, 4, 1, software=software).run(rounds=4)
+    report = ReconfigCampaign(tmp_path, 4, 1, software=software).run(rounds=4)
     assert report.is_good, report
     assert len({file.name for file in tmp_path.glob("s*/zoo.cfg.dynamic.*0*")}) > 1

@@ -1,4 +1,4 @@
-"""The disk of one server: snapshots beside its log, and failures that are never forgotten."""
+"""`DiskHistory`: background snapshots, truncation, and write failures."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.implementation.group import ensemble
-from tests.implementation.tiny import Tiny, body
+from tests.implementation.tiny import TinyStateMachine, body
 from zabcheck.formats.config.ensemble import PeerAddress
 from zabcheck.implementation.clients.opcodes import OpCode
 from zabcheck.implementation.disk.log_files import TransactionLog
@@ -28,17 +28,17 @@ pytestmark = pytest.mark.servers
 SECONDS = 20
 
 
-class Halting(Tiny):
-    """A database whose snapshots come to the disk only when it is let."""
+class BlockingStateMachine(TinyStateMachine):
+    """A database whose serialization blocks until the test allows it to continue."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.may_go_on = threading.Event()
+        self.may_continue = threading.Event()
 
     def serialize(self) -> Iterator[bytes]:
-        for piece in super().serialize():
-            assert self.may_go_on.wait(SECONDS)
-            yield piece
+        for chunk in super().serialize():
+            assert self.may_continue.wait(SECONDS)
+            yield chunk
 
 
 def txn(counter: int) -> Txn:
@@ -46,7 +46,7 @@ def txn(counter: int) -> Txn:
     return Txn(Zxid(1, counter), entry)
 
 
-def disk_of(folder: Path, machine: Tiny, factor: float = 0.33) -> DiskHistory:
+def make_disk_history(folder: Path, machine: TinyStateMachine, factor: float = 0.33) -> DiskHistory:
     data = folder / "version-2"
     data.mkdir()
     endpoints = {1: PeerAddress("127.0.0.1", 1, 2)}
@@ -57,50 +57,50 @@ def disk_of(folder: Path, machine: Tiny, factor: float = 0.33) -> DiskHistory:
     return DiskHistory(storage, machine, 100, lambda _: None)
 
 
-def written(disk: DiskHistory, *counters: int) -> None:
+def log_txns(disk: DiskHistory, *counters: int) -> None:
     txns = tuple(map(txn, counters))
     wait([disk.write_ahead(txns)], SECONDS)
     disk.thread.raise_if_failed()
-    for each in txns:
-        disk.append(each)
+    for logged in txns:
+        disk.append(logged)
 
 
-def test_a_snapshot_is_written_while_the_log_goes_on(tmp_path: Path) -> None:
-    machine = Halting()
-    disk = disk_of(tmp_path, machine)
-    written(disk, 1, 2)
+def test_log_writes_continue_during_background_snapshot(tmp_path: Path) -> None:
+    machine = BlockingStateMachine()
+    disk = make_disk_history(tmp_path, machine)
+    log_txns(disk, 1, 2)
     assert disk.thread.start_background_snapshot(Zxid(1, 2))
-    written(disk, 3)
+    log_txns(disk, 3)
     assert not disk.thread.start_background_snapshot(Zxid(1, 3))
     assert list_snapshots(disk.storage.snap_dir) == []
-    machine.may_go_on.set()
+    machine.may_continue.set()
     disk.wait()
-    assert [at for at, _ in list_snapshots(disk.storage.snap_dir)] == [0x100000002]
+    assert [zxid for zxid, _ in list_snapshots(disk.storage.snap_dir)] == [0x100000002]
     assert all(disk.has(Zxid(1, counter)) for counter in (1, 2, 3))
     assert disk.thread.start_background_snapshot(Zxid(1, 3))
     disk.thread.close()
 
 
-def test_what_is_cut_waits_for_a_snapshot_that_may_have_it(tmp_path: Path) -> None:
-    machine = Halting()
-    disk = disk_of(tmp_path, machine)
-    written(disk, 1, 2)
+def test_truncate_waits_for_background_snapshot_and_deletes_it(tmp_path: Path) -> None:
+    machine = BlockingStateMachine()
+    disk = make_disk_history(tmp_path, machine)
+    log_txns(disk, 1, 2)
     disk.thread.start_background_snapshot(Zxid(1, 2))
-    threading.Timer(0.1, machine.may_go_on.set).start()
+    threading.Timer(0.1, machine.may_continue.set).start()
     disk.truncate(Zxid(1, 1))
     assert list_snapshots(disk.storage.snap_dir) == []
     assert not disk.has(Zxid(1, 2))
     disk.thread.close()
 
 
-def test_after_a_failure_nothing_is_called_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    disk = disk_of(tmp_path, Tiny())
+def test_all_writes_fail_after_first_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    disk = make_disk_history(tmp_path, TinyStateMachine())
 
-    def fails(log: TransactionLog) -> None:
+    def failing_commit(log: TransactionLog) -> None:
         raise OSError(28, "No space left on device")
 
     with monkeypatch.context() as patched:
-        patched.setattr(TransactionLog, "commit", fails)
+        patched.setattr(TransactionLog, "commit", failing_commit)
         failed = disk.write_ahead((txn(1),))
         epochs = disk.thread.submit(disk.storage.write_epochs, 2, 2)
         wait([failed, epochs], SECONDS)
@@ -111,11 +111,11 @@ def test_after_a_failure_nothing_is_called_written(tmp_path: Path, monkeypatch: 
     disk.thread.close()
 
 
-def test_the_current_epoch_is_announced_and_written(tmp_path: Path) -> None:
-    disk = disk_of(tmp_path, Tiny())
-    word = disk.storage.snap_dir / "updatingEpoch"
+def test_epoch_marker_exists_between_snapshot_and_epoch_write(tmp_path: Path) -> None:
+    disk = make_disk_history(tmp_path, TinyStateMachine())
+    marker = disk.storage.snap_dir / "updatingEpoch"
     disk.take_snapshot(disk.value)
-    assert word.exists()
+    assert marker.exists()
     wait([disk.thread.submit(disk.storage.write_epochs, None, 1)], SECONDS)
-    assert not word.exists()
+    assert not marker.exists()
     disk.thread.close()

@@ -1,4 +1,4 @@
-"""The log on disk, sent to a learner that lacks more than the leader keeps in memory."""
+"""Synchronization from the on-disk log, for a learner that is behind the leader's in-memory window."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.group import Group, ensemble
-from tests.implementation.quorum.test_histories import disk_of
-from tests.implementation.quorum.test_peers import conforms, received
-from tests.implementation.tiny import Tiny, body
+from tests.implementation.group import PeerGroup, ensemble
+from tests.implementation.quorum.test_histories import make_disk_history
+from tests.implementation.quorum.test_peers import assert_conforms, read_sync_modes
+from tests.implementation.tiny import TinyStateMachine, body
 from zabcheck.checker import UsageError
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder
 from zabcheck.formats.zxids import pack_zxid
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
     from zabcheck.implementation.quorum.histories import DiskHistory
 
-FOREIGN = TxnEntry(9, 9, 9, OpCode.SET_DATA, body("/foreign", b""))
+DIVERGENT_ENTRY = TxnEntry(9, 9, 9, OpCode.SET_DATA, body("/foreign", b""))
 
 
 def zxid(text: str) -> Zxid:
@@ -51,8 +51,8 @@ def txn(zxid: Zxid) -> Txn:
     return Txn(zxid, TxnEntry(1, zxid.counter, 1_700_000_000_000, OpCode.SET_DATA, body(f"/{zxid}", b"x")))
 
 
-def sent(plan: Plan) -> list[Packet]:
-    """The packets of a plan as they come out of the connection."""
+def transmit(plan: Plan) -> list[Packet]:
+    """Return a plan's packets after encoding and decoding, which expands its log ranges."""
     data = b""
     for packet in plan.packets:
         if isinstance(packet, Proposal) and isinstance(packet.txn.value, LogRange):
@@ -62,12 +62,12 @@ def sent(plan: Plan) -> list[Packet]:
     return [decode_from_leader(raw) for raw in QuorumDecoder(keep_payloads=True).feed(data)]  # type: ignore[misc]
 
 
-def learned(log: Log, packets: list[Packet]) -> Log:
-    """The log of a learner that does what it is told; each transaction is proposed, then committed."""
+def apply_sync(log: Log, packets: list[Packet]) -> Log:
+    """Return a learner's log after it handles ``packets``, in which each proposal is followed by its commit."""
     first, *rest = packets
     if isinstance(first, Trunc):
         log = log.up_to(first.zxid)
-        assert log.zxid == first.zxid, "a learner can only cut to what it has"
+        assert log.zxid == first.zxid, "a learner can truncate only to a zxid that it has"
     for proposal, commit in zip(rest[::2], rest[1::2], strict=True):
         assert isinstance(proposal, Proposal)
         assert commit == Commit(proposal.txn.zxid)
@@ -75,76 +75,76 @@ def learned(log: Log, packets: list[Packet]) -> Log:
     return log
 
 
-def history(chance: random.Random) -> list[Txn]:
-    """The transactions of some epochs, of which some have none; where numbers lack, a learner may have one to cut."""
-    lengths = [chance.randint(1, 12), *(chance.randint(0, 12) for _ in range(chance.randrange(4)))]
+def make_history(rng: random.Random) -> list[Txn]:
+    """Return random transactions of several epochs. The gaps are zxids that a learner may have to truncate."""
+    lengths = [rng.randint(1, 12), *(rng.randint(0, 12) for _ in range(rng.randrange(4)))]
     zxids = [Zxid(epoch, counter) for epoch, last in enumerate(lengths, 1) for counter in range(1, last + 1)]
-    return [txn(each) for each in zxids if each == zxids[0] or chance.random() < 0.75]
+    return [txn(item) for item in zxids if item == zxids[0] or rng.random() < 0.75]
 
 
-def write(disk: DiskHistory, txns: list[Txn], chance: random.Random) -> None:
-    """Write records to up to three files, some of them twice."""
-    cuts = sorted(chance.choices(range(len(txns) + 1), k=2))
+def write_log_files(disk: DiskHistory, txns: list[Txn], rng: random.Random) -> None:
+    """Write the records to up to three log files, duplicating some."""
+    cuts = sorted(rng.choices(range(len(txns) + 1), k=2))
     for begin, end in pairwise([0, *cuts, len(txns)]):
-        disk.storage.append(each for each in txns[begin:end] for _ in range(chance.choice((1, 1, 2))))
+        disk.storage.append(item for item in txns[begin:end] for _ in range(rng.choice((1, 1, 2))))
         disk.storage.roll_log()
 
 
-def learners(txns: list[Txn], chance: random.Random) -> Iterator[tuple[Zxid, Log]]:
-    """Logs that a learner may have, with the last zxid that it tells: some with a transaction of its own."""
-    zxids = {each.zxid for each in txns}
+def iter_learners(txns: list[Txn], rng: random.Random) -> Iterator[tuple[Zxid, Log]]:
+    """Yield (reported zxid, log) for possible learners, some with a transaction that the leader lacks."""
+    zxids = {item.zxid for item in txns}
     for length in range(len(txns)):
         log = make_log(*txns[:length])
         yield log.zxid, log
-        own = Zxid(log.zxid.epoch, log.zxid.counter + 1)
-        if own not in zxids and length:
-            yield own, log.append(Txn(own, FOREIGN))
-        if txns[length].zxid.epoch > log.zxid.epoch and chance.random() < 0.5:
+        divergent_zxid = Zxid(log.zxid.epoch, log.zxid.counter + 1)
+        if divergent_zxid not in zxids and length:
+            yield divergent_zxid, log.append(Txn(divergent_zxid, DIVERGENT_ENTRY))
+        if txns[length].zxid.epoch > log.zxid.epoch and rng.random() < 0.5:
             yield Zxid(txns[length].zxid.epoch, 0), log
 
 
-def synchronizations(folder: Path, chance: random.Random) -> Iterator[str]:
-    """Compare what each learner is sent from a log in files, of which some may be missing, with the model."""
-    txns = history(chance)
-    window = tuple(txns[chance.randrange(len(txns)) :])
-    begin, hole = sorted(chance.choices(range(len(txns)), k=2)) if chance.random() < 0.7 else (0, 0)
-    end = chance.randint(hole, len(txns)) if chance.random() < 0.3 else hole
+def check_synchronizations(folder: Path, rng: random.Random) -> Iterator[str]:
+    """Check that sync plans from a random log with gaps match the model's; yield each plan's mode."""
+    txns = make_history(rng)
+    window = tuple(txns[rng.randrange(len(txns)) :])
+    begin, hole = sorted(rng.choices(range(len(txns)), k=2)) if rng.random() < 0.7 else (0, 0)
+    end = rng.randint(hole, len(txns)) if rng.random() < 0.3 else hole
     on_disk = txns[begin:hole] + txns[end:]
     tree, records = Stored(make_log(*txns), txns[-1].zxid), History(Files(make_log(*on_disk)).restore())
-    disk = disk_of(folder, Tiny(), 0.0)
-    write(disk, on_disk, chance)
-    began = end if end > hole else chance.choice((0, 0, chance.randint(1, len(txns))))
-    disk.storage.base_zxid = pack_zxid(txns[began - 1].zxid) if began else 0
-    for peer, log in learners(txns, chance):
+    disk = make_disk_history(folder, TinyStateMachine(), 0.0)
+    write_log_files(disk, on_disk, rng)
+    base_length = end if end > hole else rng.choice((0, 0, rng.randint(1, len(txns))))
+    disk.storage.base_zxid = pack_zxid(txns[base_length - 1].zxid) if base_length else 0
+    for peer, log in iter_learners(txns, rng):
         if peer >= window[0].zxid:
             continue
         for release in ("3.5.10", "master", "fixed"):
             plans = [
-                plan_from_txn_log(RELEASE_SWITCHES[release], each, tree, window, peer)
-                for each in (disk, records)
+                plan_from_txn_log(RELEASE_SWITCHES[release], item, tree, window, peer)
+                for item in (disk, records)
             ]
-            ours, models = (plan and (sent(plan), plan.last_seen) for plan in plans)
-            if release != "fixed" or not began:
-                assert ours == models, (release, peer)
-        if ours:
-            assert learned(log, ours[0]) == tree.log
-        yield type(ours[0][0]).__name__ if ours else "Snap"
+            from_disk, from_model = (plan and (transmit(plan), plan.last_seen) for plan in plans)
+            if release != "fixed" or not base_length:
+                assert from_disk == from_model, (release, peer)
+        if from_disk:
+            assert apply_sync(log, from_disk[0]) == tree.log
+        yield type(from_disk[0][0]).__name__ if from_disk else "Snap"
     disk.thread.close()
 
 
 @pytest.mark.slow
-def test_a_learner_has_what_the_leader_has(tmp_path: Path) -> None:
-    """The decision on files is the model's on all records; a log with a hole is sent by releases with the bug alone."""
-    done: Counter[str] = Counter()
+def test_sync_from_disk_matches_model(tmp_path: Path) -> None:
+    """Only releases with the corresponding bug sync from a log that has a gap."""
+    modes: Counter[str] = Counter()
     for seed in range(40):
         folder = tmp_path / str(seed)
         folder.mkdir()
-        done.update(synchronizations(folder, random.Random(seed)))
-    assert min(done[kind] for kind in ("Diff", "Trunc", "Snap")) >= 20, done
+        modes.update(check_synchronizations(folder, random.Random(seed)))
+    assert min(modes[kind] for kind in ("Diff", "Trunc", "Snap")) >= 20, modes
 
 
 @pytest.mark.parametrize(
-    ("records", "snapshot", "first", "is_whole"),
+    ("records", "snapshot", "first", "is_complete"),
     [
         ("1.1 1.2 2.1 2.2 2.3", "2.2", "2.2", True),
         ("1.1 1.2 2.1 2.2 2.3", "2.2", "2.1", True),
@@ -155,20 +155,20 @@ def test_a_learner_has_what_the_leader_has(tmp_path: Path) -> None:
         ("1.1 1.2 1.3 1.4 1.5", "1.4", "1.1", True),
     ],
 )
-def test_a_log_is_whole_from_the_snapshot_on_or_where_numbers_say_so(
-    tmp_path: Path, records: str, snapshot: str, first: str, *, is_whole: bool
+def test_log_is_complete_after_snapshot_or_with_consecutive_counters(
+    tmp_path: Path, records: str, snapshot: str, first: str, *, is_complete: bool
 ) -> None:
-    disk = disk_of(tmp_path, Tiny(), 0.0)
-    write(disk, [txn(zxid(text)) for text in records.split()], random.Random(1))
+    disk = make_disk_history(tmp_path, TinyStateMachine(), 0.0)
+    write_log_files(disk, [txn(zxid(text)) for text in records.split()], random.Random(1))
     disk.storage.base_zxid = pack_zxid(zxid(snapshot))
-    assert disk.storage.is_log_complete_after(pack_zxid(zxid(first))) == is_whole
+    assert disk.storage.is_log_complete_after(pack_zxid(zxid(first))) == is_complete
     disk.thread.close()
 
 
 @pytest.mark.parametrize(
     ("factor", "sizes", "is_sent"),
     [
-        (0.33, [10**9], True),  # the file in which it begins does not count
+        (0.33, [10**9], True),  # the first file does not count
         (0.33, [10, 330], True),
         (0.33, [10, 331], False),
         (0.33, [10, 200, 131], False),
@@ -177,29 +177,29 @@ def test_a_log_is_whole_from_the_snapshot_on_or_where_numbers_say_so(
         (-1.0, [10], False),
     ],
 )
-def test_a_log_is_sent_if_it_is_small_beside_a_snapshot(
+def test_log_is_used_only_if_small_relative_to_snapshot(
     tmp_path: Path, factor: float, sizes: list[int], *, is_sent: bool
 ) -> None:
-    disk = disk_of(tmp_path, Tiny(), factor)
-    for at in range(1, len(sizes) + 1):
-        disk.storage.append([txn(Zxid(1, at))])
+    disk = make_disk_history(tmp_path, TinyStateMachine(), factor)
+    for number in range(1, len(sizes) + 1):
+        disk.storage.append([txn(Zxid(1, number))])
         disk.storage.roll_log()
     for path, size in zip(sorted(disk.storage.snap_dir.iterdir()), sizes, strict=True):
         os.truncate(path, max(size, path.stat().st_size))
-    for at, size in ((5, 10**9), (0x100000001, 1000)):
-        with (disk.storage.snap_dir / f"snapshot.{at:x}").open("wb") as file:
+    for number, size in ((5, 10**9), (0x100000001, 1000)):
+        with (disk.storage.snap_dir / f"snapshot.{number:x}").open("wb") as file:
             file.truncate(size)
     assert bool(disk.records_for(Zxid(1, 1), Zxid(1, len(sizes)))) == is_sent
     disk.thread.close()
 
 
-def test_a_log_that_is_removed_while_it_is_sent_ends_the_connection(tmp_path: Path) -> None:
-    disk = disk_of(tmp_path, Tiny(), 0.0)
-    for at in range(1, 9):
-        disk.storage.append([txn(Zxid(1, at))])
+def test_log_range_fails_if_files_are_deleted(tmp_path: Path) -> None:
+    disk = make_disk_history(tmp_path, TinyStateMachine(), 0.0)
+    for number in range(1, 9):
+        disk.storage.append([txn(Zxid(1, number))])
         disk.storage.roll_log()
     *_, last = disk.records_for(Zxid(1, 2), Zxid(1, 8))
-    assert [at & 0xFF for at, _ in last.value] == [4, 5, 6, 7, 8]
+    assert [number & 0xFF for number, _ in last.value] == [4, 5, 6, 7, 8]
     sending = iter(last.value)
     next(sending)
     for path in disk.storage.snap_dir.iterdir():
@@ -211,31 +211,31 @@ def test_a_log_that_is_removed_while_it_is_sent_ends_the_connection(tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_learners_that_were_away_are_sent_the_log(tmp_path: Path) -> None:
-    """A follower and an observer come back while writes go on; the leader keeps ten transactions in memory."""
+def test_lagging_learners_are_synced_from_disk(tmp_path: Path) -> None:
+    """A follower and an observer rejoin during writes; the leader keeps only ten transactions in memory."""
 
     async def run() -> None:
-        group = Group(tmp_path, ensemble(3, observers=1, window=10), tick=0.5)
+        group = PeerGroup(tmp_path, ensemble(3, observers=1, window=10), tick=0.5)
         group.start()
-        leader = await group.settle()
+        leader = await group.wait_for_leader()
         group.write(leader, 20)
-        await group.until(lambda: all(len(group.machine(sid).nodes) == 20 for sid in group.tasks))
-        away = next(sid for sid in (1, 2, 3) if sid != leader), 4
-        await group.stop(*away)
+        await group.wait_until(lambda: all(len(group.machine(sid).nodes) == 20 for sid in group.tasks))
+        lagging = next(sid for sid in (1, 2, 3) if sid != leader), 4
+        await group.stop(*lagging)
         for _ in range(10):
             group.write(leader, 100)
             await asyncio.sleep(0.01)
-        await group.until(lambda: len(group.machine(leader).nodes) == 1020)
-        group.start(*away)
-        while not all(group.peers[sid].is_serving() for sid in away):
+        await group.wait_until(lambda: len(group.machine(leader).nodes) == 1020)
+        group.start(*lagging)
+        while not all(group.peers[sid].is_serving() for sid in lagging):
             group.write(leader, 2)
             await asyncio.sleep(0.01)
-        await group.until(lambda: len(group.machine(leader).nodes) == group.cxid)
-        await group.agree()
-        assert [received(tmp_path, sid)[-1] for sid in away] == ["diff", "diff"]
+        await group.wait_until(lambda: len(group.machine(leader).nodes) == group.cxid)
+        await group.wait_until_converged()
+        assert [read_sync_modes(tmp_path, sid)[-1] for sid in lagging] == ["diff", "diff"]
         await group.stop()
 
     asyncio.run(run())
-    conforms(tmp_path)
+    assert_conforms(tmp_path)
     recording = b"".join(path.read_bytes() for path in tmp_path.glob("s*/recording/*"))
     assert recording.count(b'"source":"disk"') == 2

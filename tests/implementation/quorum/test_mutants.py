@@ -1,4 +1,4 @@
-"""Breaking one function of the model breaks a running ensemble, and the validator finds it in what was recorded."""
+"""Breaking one of the model's functions breaks a running ensemble, and the validator detects it in the recording."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.implementation.group import Group, ensemble
+from tests.implementation.group import PeerGroup, ensemble
 from tests.implementation.quorum.test_peers import validated
 from zabcheck.model.zookeeper.protocol import commit, election, leader, learner, threads
 from zabcheck.model.zookeeper.protocol.synchronization import Plan
@@ -26,37 +26,38 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.servers
 
-ORIGINAL_BEATS, ORIGINAL_PROPOSE = election.is_better_vote, leader.propose
+ORIGINAL_IS_BETTER_VOTE, ORIGINAL_PROPOSE = election.is_better_vote, leader.propose
 ORIGINAL_ESTABLISH = leader.establish_epoch
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """A function of the model, broken."""
+    """A replacement for one function of the model."""
 
     name: str
+    # At least one of these must be violated.
     properties: frozenset[str]
-    """one of these is violated"""
+    # (module, function name, replacement).
     replaced: tuple[Any, str, object]
     voters: int = 3
+    # The servers to start; all if empty.
     started: tuple[int, ...] = ()
-    """only these run"""
 
     def __str__(self) -> str:
         return self.name
 
 
 def _skip_zxid(me: Server, value: Any, out: Outbox) -> None:
-    """Leave a number out."""
+    """Skip one zxid."""
     if me.last_proposed.counter == 3:
         me.last_proposed = type(me.last_proposed)(me.last_proposed.epoch, 4)
     ORIGINAL_PROPOSE(me, value, out)
 
 
 def _commit_at_once(me: Server, sid: int, zxid: Any, out: Outbox) -> None:
-    """Commit what nobody but oneself has."""
-    if (found := me.outstanding.find(zxid)) is not None:
-        commit.commit_proposal(me, found, out)
+    """Commit on the first acknowledgement, without a quorum."""
+    if (proposal := me.outstanding.find(zxid)) is not None:
+        commit.commit_proposal(me, proposal, out)
 
 
 def _establish_alone(me: Server, out: Outbox) -> None:
@@ -65,7 +66,7 @@ def _establish_alone(me: Server, out: Outbox) -> None:
 
 
 def _acknowledge_only(me: Server, leader_: int, packet: Proposal, out: Outbox) -> None:
-    """Acknowledge a proposal and do not log it."""
+    """Acknowledge a proposal without logging it."""
     if me.phase is Phase.BROADCAST:
         me.pending.add(packet.txn)
         out.send(leader_, Ack(packet.txn.zxid))
@@ -74,7 +75,7 @@ def _acknowledge_only(me: Server, leader_: int, packet: Proposal, out: Outbox) -
 
 
 @pytest.fixture(autouse=True)
-def _nothing_is_left_for_later_tests() -> Iterator[None]:
+def _collect_garbage() -> Iterator[None]:
     yield
     gc.collect()
 
@@ -83,7 +84,11 @@ MUTANTS = [
     Mutant(
         "the worst vote wins",
         frozenset({"VoteOrder"}),
-        (election, "beats", lambda scope, new, current, *by: ORIGINAL_BEATS(scope, current, new, *by)),
+        (
+            election,
+            "is_better_vote",
+            lambda scope, new, current, *by: ORIGINAL_IS_BETTER_VOTE(scope, current, new, *by),
+        ),
     ),
     Mutant(
         "one vote is a quorum of votes",
@@ -93,20 +98,20 @@ MUTANTS = [
         started=(1, 2),
     ),
     Mutant(
-        "every learner is taken to have everything",
+        "every learner gets an empty DIFF",
         frozenset({"SyncDecision"}),
-        (leader, "plan", lambda me, peer: Plan((Diff(peer),), peer)),
+        (leader, "plan_sync", lambda me, peer: Plan((Diff(peer),), peer)),
     ),
-    Mutant("a proposal leaves a number out", frozenset({"ProposalOrder"}), (leader, "propose", _skip_zxid)),
+    Mutant("a proposal skips a zxid", frozenset({"ProposalOrder"}), (leader, "propose", _skip_zxid)),
     Mutant(
-        "a leader commits what only it has",
+        "the leader commits without a quorum",
         frozenset({"CommitSupport"}),
         (threads, "process_ack", _commit_at_once),
     ),
     Mutant(
         "an epoch that only its leader supports",
         frozenset({"ActivationSupport"}),
-        (leader, "establish", _establish_alone),
+        (leader, "establish_epoch", _establish_alone),
     ),
     Mutant(
         "a proposal is acknowledged and not logged",
@@ -116,25 +121,25 @@ MUTANTS = [
     Mutant(
         "the current epoch is not written",
         frozenset({"EpochFiles", "EpochsMonotone"}),
-        (learner, "_epoch", lambda me, out: None),
+        (learner, "_write_current_epoch", lambda me, out: None),
     ),
     Mutant(
         "the wrong transaction is logged",
         frozenset({"SameZxid"}),
-        (learner, "enqueue", lambda me, txn: threads.log_request(me, _other(txn))),
+        (learner, "log_request", lambda me, txn: threads.log_request(me, _change_time(txn))),
     ),
 ]
 
 
-def _other(txn: Any) -> Any:
-    """A transaction with the same zxid and another time."""
+def _change_time(txn: Any) -> Any:
+    """Return a transaction with the same zxid and a different time."""
     entry = txn.value
     return type(txn)(txn.zxid, type(entry)(entry.session, entry.cxid, entry.time + 1, entry.type, entry.body))
 
 
-async def scenario(folder: Path, voters: int, started: tuple[int, ...] = ()) -> None:
-    """Elect, write, lose the leader, write, take it back."""
-    group = Group(folder, ensemble(voters))
+async def run_scenario(folder: Path, voters: int, started: tuple[int, ...] = ()) -> None:
+    """Elect a leader, write, stop the leader, write, restart it and write again."""
+    group = PeerGroup(folder, ensemble(voters))
 
     def is_applied():
         return all(b"/n%d" % group.cxid in group.machine(sid).nodes for sid in group.tasks)
@@ -142,19 +147,21 @@ async def scenario(folder: Path, voters: int, started: tuple[int, ...] = ()) -> 
     group.start(*started)
     try:
         with suppress(TimeoutError):
-            old = await group.settle(2 if started else 6)
+            old = await group.wait_for_leader(2 if started else 6)
             for sid in group.tasks:
                 group.write(sid, 10)
-            await group.until(lambda: any(len(group.machine(s).nodes) >= 10 * voters for s in group.tasks), 3)
+            await group.wait_until(
+                lambda: any(len(group.machine(s).nodes) >= 10 * voters for s in group.tasks), 3
+            )
             await group.stop(old)
-            new = await group.settle(6)
+            new = await group.wait_for_leader(6)
             group.write(new, 5)
             with suppress(TimeoutError):  # a mutant may never commit
-                await group.until(is_applied, 3)
+                await group.wait_until(is_applied, 3)
             group.start(old)
-            await group.settle(4)
+            await group.wait_for_leader(4)
             group.write(new, 5)
-            await group.until(is_applied, 3)
+            await group.wait_until(is_applied, 3)
     finally:
         await group.stop()
 
@@ -170,13 +177,13 @@ def test_validation_fails_when_a_function_is_broken(mutant: Mutant, tmp_path: Pa
                 if function is original:
                     patch.setitem(table, key, broken)
         patch.setattr(module, name, broken)
-        asyncio.run(scenario(tmp_path, mutant.voters, mutant.started))
+        asyncio.run(run_scenario(tmp_path, mutant.voters, mutant.started))
     outcome = validated(tmp_path)
-    violated = {judged.property.name for judged in outcome.properties if judged.verdict == "violated"}
+    violated = {result.property.name for result in outcome.properties if result.verdict == "violated"}
     assert violated & mutant.properties, (outcome.verdict, outcome.reason, violated)
 
 
-def test_the_same_run_conforms_when_nothing_is_broken(tmp_path: Path) -> None:
-    asyncio.run(scenario(tmp_path, 3))
+def test_unmodified_servers_conform(tmp_path: Path) -> None:
+    asyncio.run(run_scenario(tmp_path, 3))
     outcome = validated(tmp_path)
     assert outcome.verdict == "conforms", [outcome.reason, *map(str, outcome.findings)]

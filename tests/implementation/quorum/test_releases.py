@@ -1,4 +1,4 @@
-"""Servers that do as a release with bugs: a failing check of the model is recorded, and they go on as the code does."""
+"""Servers that emulate a release with bugs trace a failed model assertion and continue, as that release does."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.implementation.group import Group, ensemble
+from tests.implementation.group import PeerGroup, ensemble
 from zabcheck.cli.main import main
 from zabcheck.model.zookeeper import model
 
@@ -20,24 +20,24 @@ pytestmark = pytest.mark.servers
 
 
 async def rejoin(folder: Path, scope: RecordedEnsemble) -> None:
-    """Let a follower come back to a leader that has written meanwhile, and all have the same in the end."""
-    group = Group(folder, scope)
+    """Let a follower rejoin after missing writes, and wait until all servers have converged."""
+    group = PeerGroup(folder, scope)
     group.start()
-    leader = await group.settle()
+    leader = await group.wait_for_leader()
     group.write(leader, 5)
-    await group.until(lambda: all(len(group.machine(sid).nodes) == 5 for sid in group.tasks))
+    await group.wait_until(lambda: all(len(group.machine(sid).nodes) == 5 for sid in group.tasks))
     absent = next(sid for sid in group.tasks if sid != leader)
     await group.stop(absent)
     group.write(leader, 5)
-    await group.until(lambda: len(group.machine(leader).nodes) == 10)
+    await group.wait_until(lambda: len(group.machine(leader).nodes) == 10)
     group.start(absent)
-    await group.settle()
+    await group.wait_for_leader()
     group.write(absent, 5)
-    await group.until(lambda: all(len(group.machine(sid).nodes) == 15 for sid in group.tasks))
+    await group.wait_until(lambda: all(len(group.machine(sid).nodes) == 15 for sid in group.tasks))
     await group.stop()
 
 
-def alarms(folder: Path) -> int:
+def count_ack_durability_alarms(folder: Path) -> int:
     return sum(
         path.read_text().count('"what":"failed check","text":"AckDurability"')
         for path in folder.glob("s*/recording/events-*.jsonl")
@@ -45,23 +45,23 @@ def alarms(folder: Path) -> int:
 
 
 @pytest.mark.parametrize("release", ["3.4.10", "3.6.1", "3.8.0"])
-def test_a_release_acknowledges_too_early_and_goes_on(tmp_path: Path, release: str) -> None:
+def test_buggy_release_acknowledges_early_and_continues(tmp_path: Path, release: str) -> None:
     asyncio.run(rejoin(tmp_path, ensemble(3, release=release)))
-    assert alarms(tmp_path)
+    assert count_ack_durability_alarms(tmp_path)
 
 
-def test_so_does_a_single_bug(tmp_path: Path) -> None:
+def test_single_bug_variant_acknowledges_early_and_continues(tmp_path: Path) -> None:
     asyncio.run(rejoin(tmp_path, model.variants["ZOOKEEPER-4646"].apply(ensemble(3))))
-    assert alarms(tmp_path)
+    assert count_ack_durability_alarms(tmp_path)
 
 
-def test_no_check_fails_without_a_bug(tmp_path: Path) -> None:
+def test_no_assertion_fails_without_bugs(tmp_path: Path) -> None:
     asyncio.run(rejoin(tmp_path, ensemble(3)))
-    assert not alarms(tmp_path)
+    assert not count_ack_durability_alarms(tmp_path)
 
 
 @pytest.mark.parametrize("command", [["run", "--data", "nowhere"], ["server", "ZOO_CFG"]])
-def test_a_bug_that_nobody_knows_is_refused(
+def test_unknown_bug_is_rejected(
     tmp_path: Path, command: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "zoo.cfg"

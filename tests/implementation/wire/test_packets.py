@@ -1,4 +1,4 @@
-"""Packets that we write: the readers of captures and our servers read the same."""
+"""Messages encoded by the server decode to the same values, in both the server and the capture reader."""
 
 from __future__ import annotations
 
@@ -60,31 +60,31 @@ FROM_LEARNER: list[QuorumMessage] = [
 zxids = st.builds(Zxid, st.integers(0, 2**31 - 1), st.integers(0, 2**32 - 2))
 
 
-def parsed(data: bytes, size: int) -> list[QuorumPacket]:
-    """The packets in some bytes that arrive in pieces."""
-    stream = QuorumDecoder(keep_payloads=True)
-    return [raw for at in range(0, len(data), size) for raw in stream.feed(data[at : at + size])]
+def decode_in_chunks(data: bytes, size: int) -> list[QuorumPacket]:
+    """Decode ``data``, feeding it to the decoder in chunks of ``size`` bytes."""
+    decoder = QuorumDecoder(keep_payloads=True)
+    return [raw for offset in range(0, len(data), size) for raw in decoder.feed(data[offset : offset + size])]
 
 
 @pytest.mark.parametrize("size", [1, 7, 10_000])
-def test_packets_of_a_leader_come_back(size: int) -> None:
+def test_leader_messages_round_trip(size: int) -> None:
     data = b"".join(encode_message(packet) for packet in FROM_LEADER)
-    assert [decode_from_leader(raw) for raw in parsed(data, size)] == FROM_LEADER
+    assert [decode_from_leader(raw) for raw in decode_in_chunks(data, size)] == FROM_LEADER
 
 
 @pytest.mark.parametrize("size", [1, 7, 10_000])
-def test_packets_of_a_learner_come_back(size: int) -> None:
+def test_learner_messages_round_trip(size: int) -> None:
     data = b"".join(encode_message(packet) for packet in FROM_LEARNER)
-    assert [decode_from_learner(raw) for raw in parsed(data, size)] == FROM_LEARNER
+    assert [decode_from_learner(raw) for raw in decode_in_chunks(data, size)] == FROM_LEARNER
 
 
 @pytest.mark.parametrize("observer", [False, True])
-def test_a_learner_says_who_it_is(observer: bool) -> None:  # noqa: FBT001 - a column
-    (raw,) = parsed(encode_message(messages.FollowerInfo(4), sid=3, observer=observer), 100)
+def test_learner_info_round_trips(observer: bool) -> None:  # noqa: FBT001 - test parameter
+    (raw,) = decode_in_chunks(encode_message(messages.FollowerInfo(4), sid=3, observer=observer), 100)
     assert decode_from_learner(raw) == LearnerInfo(3, observer, messages.FollowerInfo(4))
 
 
-def test_a_reader_of_captures_reads_them_all() -> None:
+def test_capture_decoder_reads_every_message() -> None:
     data = b"".join(encode_message(packet, config="version=0") for packet in FROM_LEADER + FROM_LEARNER)
     seen = QuorumDecoder(keep_payloads=False).feed(data)
     assert [packet.type for packet in seen] == [
@@ -98,12 +98,12 @@ def test_a_reader_of_captures_reads_them_all() -> None:
 
 
 @pytest.mark.parametrize("size", [1, 7, 10_000])
-def test_a_database_comes_whole_behind_its_packet(size: int) -> None:
+def test_snap_carries_complete_snapshot(size: int) -> None:
     node = b"\0\0\0\0" + b"\0\0\0\1x" + bytes(68)
     body = b"\0\0\0\1" + bytes(12) + b"\0\0\0\0" + node + b"\0\0\0\1/"
     snap = messages.Snap(ReceivedSnapshot(zxid=Zxid(3, 0)))
     data = encode_message(snap) + b"".join(append_signature([body])) + encode_message(messages.NewLeader(4))
-    first, second = map(decode_from_leader, parsed(data, size))
+    first, second = map(decode_from_leader, decode_in_chunks(data, size))
     assert isinstance(first, messages.Snap)
     assert isinstance(first.tree, ReceivedSnapshot)
     assert first.tree.zxid == Zxid(3, 0)
@@ -113,7 +113,7 @@ def test_a_database_comes_whole_behind_its_packet(size: int) -> None:
 
 
 @given(st.binary(max_size=200))
-def test_any_bytes_are_packets_or_refused(data: bytes) -> None:
+def test_arbitrary_bytes_decode_or_raise_decode_error(data: bytes) -> None:
     try:
         for raw in QuorumDecoder(keep_payloads=True).feed(data):
             for read in (decode_from_leader, decode_from_learner):
@@ -133,19 +133,19 @@ def test_any_bytes_are_packets_or_refused(data: bytes) -> None:
         st.sampled_from([Role.LOOKING, Role.FOLLOWING, Role.LEADING, Role.OBSERVING]),
     )
 )
-def test_notifications_come_back(notification: Notification) -> None:
+def test_notification_round_trips(notification: Notification) -> None:
     data = notifications.encode_notification(notification, "server.1=127.0.0.1:1:2:participant\nversion=0")
     (seen,) = ElectionDecoder(from_initiator=False).feed(data)
     assert isinstance(seen, VoteMessage)
     assert notifications.decode_notification(seen) == notification
 
 
-def test_a_server_says_hello() -> None:
+def test_handshake_brackets_ipv6_address() -> None:
     (seen,) = ElectionDecoder(from_initiator=True).feed(encode_initial_message(3, "::1", 3888))
     assert seen == InitialMessage(3, "[::1]:3888")
 
 
-def test_a_vote_of_a_server_whose_database_was_lost_is_none() -> None:
+def test_vote_with_zxid_minus_one_is_ignored() -> None:
     lost = Notification(Vote(1, Zxid(2**32 - 1, 2**32 - 1), 0), 1, Role.LOOKING)
     (seen,) = ElectionDecoder(from_initiator=False).feed(notifications.encode_notification(lost, ""))
     assert isinstance(seen, VoteMessage)

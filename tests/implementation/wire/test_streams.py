@@ -1,4 +1,4 @@
-"""Streams: sent no faster than the other side reads them, with everything else behind them."""
+"""Streamed sends respect the receiver's pace, and keep their order relative to plain sends."""
 
 from __future__ import annotations
 
@@ -15,27 +15,29 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
 
 pytestmark = pytest.mark.servers
-PIECES = 4000
-PIECE = bytes(range(250)) * 40
+CHUNK_COUNT = 4000
+CHUNK = bytes(range(250)) * 40
 
 
 class Source:
-    """Forty megabytes, of which it is known how many were taken."""
+    """A 40 MB stream that counts how many chunks were taken from it."""
 
-    def __init__(self, fails_at: int = PIECES) -> None:
+    def __init__(self, fails_at: int = CHUNK_COUNT) -> None:
         self.taken = 0
         self._fails_at = fails_at
 
     def __iter__(self) -> Iterator[bytes]:
-        for self.taken in range(1, PIECES + 1):
+        for self.taken in range(1, CHUNK_COUNT + 1):
             if self.taken > self._fails_at:
                 raise ServerError("the file is gone")
-            yield PIECE
+            yield CHUNK
 
 
 @asynccontextmanager
-async def ends(source: Source) -> AsyncIterator[tuple[QuorumConnection, asyncio.StreamReader]]:
-    """A connection that sends a word, the source and another word, and its other end."""
+async def open_streaming_connection(
+    source: Source,
+) -> AsyncIterator[tuple[QuorumConnection, asyncio.StreamReader]]:
+    """Yield a connection that sends ``first``, then ``source``, then ``last``, and a reader for its other end."""
     accepted: asyncio.Queue[QuorumConnection] = asyncio.Queue()
     server = await asyncio.start_server(
         lambda *streams: accepted.put_nowait(QuorumConnection(*streams)), "127.0.0.1", 0
@@ -53,21 +55,20 @@ async def ends(source: Source) -> AsyncIterator[tuple[QuorumConnection, asyncio.
             await writer.wait_closed()
 
 
-def test_a_slow_reader_is_waited_for() -> None:
+def test_stream_pauses_for_slow_reader() -> None:
     async def run() -> None:
         source = Source()
-        async with ends(source) as (connection, reader):
+        async with open_streaming_connection(source) as (connection, reader):
             stopped = -1
-            while (
-                stopped != source.taken
-            ):  # an unblocked stream advances in every iteration of the event loop
+            # An unblocked stream advances in every iteration of the event loop.
+            while stopped != source.taken:
                 stopped = source.taken
                 for _ in range(100):
                     await asyncio.sleep(0)
-            assert 0 < stopped < PIECES, "nothing is taken that the other side does not read"
+            assert 0 < stopped < CHUNK_COUNT, "the stream pauses while the receiver does not read"
             assert await reader.readexactly(5) == b"first"
-            for _ in range(PIECES):
-                assert await reader.readexactly(len(PIECE)) == PIECE
+            for _ in range(CHUNK_COUNT):
+                assert await reader.readexactly(len(CHUNK)) == CHUNK
             assert await reader.readexactly(4) == b"last"
             connection.send(b"more")
             assert await reader.readexactly(4) == b"more"
@@ -75,13 +76,13 @@ def test_a_slow_reader_is_waited_for() -> None:
     asyncio.run(run())
 
 
-def test_a_source_that_fails_ends_the_connection() -> None:
+def test_failing_stream_aborts_connection() -> None:
     async def run() -> None:
         received = bytearray()
-        async with ends(Source(fails_at=2000)) as (_, reader):
+        async with open_streaming_connection(Source(fails_at=2000)) as (_, reader):
             with suppress(ConnectionError):
                 while data := await reader.read(1 << 20):
                     received += data
-        assert received == (b"first" + 2000 * PIECE)[: len(received)]
+        assert received == (b"first" + 2000 * CHUNK)[: len(received)]
 
     asyncio.run(run())

@@ -1,6 +1,6 @@
 // Recipes of Apache Curator: java Recipes.java HOSTS, with Curator in CLASSPATH.
 //
-// Every recipe is a line, which says "ok" or what went wrong.
+// Prints one line per recipe: "ok" or the failure.
 
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -37,7 +37,7 @@ import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.KeeperException;
 
 public class Recipes {
-    static final int PATIENCE = 60; // seconds
+    static final int TIMEOUT = 60; // seconds
     static final ExecutorService threads = Executors.newCachedThreadPool();
     static CuratorFramework one, other;
 
@@ -51,7 +51,7 @@ public class Recipes {
             return null;
         });
         try {
-            running.get(2 * PATIENCE, TimeUnit.SECONDS);
+            running.get(2 * TIMEOUT, TimeUnit.SECONDS);
             System.out.println(name + ": ok");
         } catch (Exception wrong) {
             System.out.println(name + ": " + (wrong.getCause() == null ? wrong : wrong.getCause()));
@@ -63,18 +63,18 @@ public class Recipes {
     }
 
     static void comes(Callable<Boolean> truth, String sentence) throws Exception {
-        for (int tenths = 0; tenths < 10 * PATIENCE && !truth.call(); tenths++) Thread.sleep(100);
+        for (int tenths = 0; tenths < 10 * TIMEOUT && !truth.call(); tenths++) Thread.sleep(100);
         check(truth.call(), sentence);
     }
 
     static CuratorFramework client(String hosts) throws Exception {
         CuratorFramework client = CuratorFrameworkFactory.newClient(hosts, 10000, 10000, new ExponentialBackoffRetry(200, 7));
         client.start();
-        check(client.blockUntilConnected(PATIENCE, TimeUnit.SECONDS), "it connects");
+        check(client.blockUntilConnected(TIMEOUT, TimeUnit.SECONDS), "it connects");
         return client;
     }
 
-    // Each of four has the lock ten times, and goes on until the end has come.
+    // Each of four clients acquires the lock at least ten times, and continues until told to stop.
     static void locks(String path, CountDownLatch end) throws Exception {
         AtomicInteger inside = new AtomicInteger(), most = new AtomicInteger(), times = new AtomicInteger();
         List<Future<?>> users = new ArrayList<>();
@@ -97,11 +97,11 @@ public class Recipes {
     static void readWriteLocks(String path) throws Exception {
         InterProcessReadWriteLock mine = new InterProcessReadWriteLock(one, path), yours = new InterProcessReadWriteLock(other, path);
         mine.readLock().acquire();
-        check(yours.readLock().acquire(PATIENCE, TimeUnit.SECONDS), "two read");
+        check(yours.readLock().acquire(TIMEOUT, TimeUnit.SECONDS), "two read");
         check(!yours.writeLock().acquire(1, TimeUnit.SECONDS), "a writer waits");
         yours.readLock().release();
         mine.readLock().release();
-        check(yours.writeLock().acquire(PATIENCE, TimeUnit.SECONDS), "a writer comes in");
+        check(yours.writeLock().acquire(TIMEOUT, TimeUnit.SECONDS), "a writer comes in");
         yours.writeLock().release();
     }
 
@@ -111,7 +111,7 @@ public class Recipes {
         check(yours.acquire(1, TimeUnit.SECONDS) == null, "a third waits");
         mine.returnLease(first);
         yours.returnLease(second);
-        yours.returnLease(yours.acquire(PATIENCE, TimeUnit.SECONDS));
+        yours.returnLease(yours.acquire(TIMEOUT, TimeUnit.SECONDS));
     }
 
     static void latches(String path) throws Exception {
@@ -122,7 +122,7 @@ public class Recipes {
         comes(() -> second.getParticipants().size() == 2, "both take part");
         check(!second.hasLeadership(), "one leads");
         first.close();
-        check(second.await(PATIENCE, TimeUnit.SECONDS), "the other one leads then");
+        check(second.await(TIMEOUT, TimeUnit.SECONDS), "the other one leads then");
         second.close();
     }
 
@@ -135,7 +135,7 @@ public class Recipes {
         });
         selector.autoRequeue();
         selector.start();
-        check(turns.await(PATIENCE, TimeUnit.SECONDS), "it leads three times");
+        check(turns.await(TIMEOUT, TimeUnit.SECONDS), "it leads three times");
         selector.close();
     }
 
@@ -175,7 +175,7 @@ public class Recipes {
         CountDownLatch set = new CountDownLatch(1);
         watcher.getResetListenable().addListener(set::countDown);
         watcher.start();
-        check(set.await(PATIENCE, TimeUnit.SECONDS), "the watch is set");
+        check(set.await(TIMEOUT, TimeUnit.SECONDS), "the watch is set");
         one.create().forPath(path);
         one.create().forPath(path + "/child");
         one.setData().forPath(path + "/child", new byte[1]);
@@ -195,11 +195,11 @@ public class Recipes {
     static void barriers(String path) throws Exception {
         DistributedDoubleBarrier mine = new DistributedDoubleBarrier(one, path + "/double", 2);
         DistributedDoubleBarrier yours = new DistributedDoubleBarrier(other, path + "/double", 2);
-        Future<Boolean> through = threads.submit(() -> yours.enter(PATIENCE, TimeUnit.SECONDS) && yours.leave(PATIENCE, TimeUnit.SECONDS));
-        check(mine.enter(PATIENCE, TimeUnit.SECONDS) && mine.leave(PATIENCE, TimeUnit.SECONDS) && through.get(), "both pass");
+        Future<Boolean> through = threads.submit(() -> yours.enter(TIMEOUT, TimeUnit.SECONDS) && yours.leave(PATIENCE, TimeUnit.SECONDS));
+        check(mine.enter(TIMEOUT, TimeUnit.SECONDS) && mine.leave(PATIENCE, TimeUnit.SECONDS) && through.get(), "both pass");
         DistributedBarrier barrier = new DistributedBarrier(one, path + "/single");
         barrier.setBarrier();
-        Future<Boolean> waiting = threads.submit(() -> new DistributedBarrier(other, path + "/single").waitOnBarrier(PATIENCE, TimeUnit.SECONDS));
+        Future<Boolean> waiting = threads.submit(() -> new DistributedBarrier(other, path + "/single").waitOnBarrier(TIMEOUT, TimeUnit.SECONDS));
         barrier.removeBarrier();
         check(waiting.get(), "who waits passes");
     }
@@ -227,7 +227,7 @@ public class Recipes {
             one.sync().inBackground((client, event) -> answers.countDown()).forPath(path);
             one.create().inBackground((client, event) -> answers.countDown()).forPath(path + "/b" + i);
         }
-        check(answers.await(PATIENCE, TimeUnit.SECONDS), "all are answered");
+        check(answers.await(TIMEOUT, TimeUnit.SECONDS), "all are answered");
         check(one.getChildren().forPath(path).size() == 600, "all are done");
     }
 
@@ -257,7 +257,7 @@ public class Recipes {
 
         PersistentNode node = new PersistentNode(one, CreateMode.EPHEMERAL, false, "/node", new byte[0]);
         node.start();
-        node.waitForInitialCreate(PATIENCE, TimeUnit.SECONDS);
+        node.waitForInitialCreate(TIMEOUT, TimeUnit.SECONDS);
         InterProcessMutex held = new InterProcessMutex(one, "/held");
         held.acquire();
         CountDownLatch end = new CountDownLatch(1);

@@ -1,6 +1,6 @@
-/* Requests of ZooKeeper's C client: client HOSTS.
+/* Exercises ZooKeeper's C client: client HOSTS.
  *
- * Every answer is a line. Ids and times are left out: what is printed is the same with any ensemble. */
+ * Prints one line per response. Ids and times are omitted, so the output is the same for any ensemble. */
 
 #define THREADED
 
@@ -12,12 +12,12 @@
 #include <zookeeper/zookeeper.h>
 
 #define LENGTH 1024
-#define ANSWERED 60 /* seconds that an ensemble has for answers and events */
+#define TIMEOUT 60 /* seconds to wait for responses and events */
 
 static zhandle_t *client;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static int events, answers, wrong;
-static char event[LENGTH]; /* the last one */
+static char event[LENGTH]; /* the most recent */
 
 static void session_changed(zhandle_t *handle, int type, int state, const char *path, void *context) {}
 
@@ -39,7 +39,7 @@ static void answered(int code, const void *expected) {
 static void created(int code, const char *path, const void *expected) { answered(code, expected); }
 
 static void wait_for(const int *counter, int wanted, const char *what) {
-    for (int tenths = 0; tenths < ANSWERED * 10; tenths++) {
+    for (int tenths = 0; tenths < TIMEOUT * 10; tenths++) {
         pthread_mutex_lock(&lock);
         int reached = *counter >= wanted;
         pthread_mutex_unlock(&lock);
@@ -47,7 +47,7 @@ static void wait_for(const int *counter, int wanted, const char *what) {
             return;
         usleep(100000);
     }
-    printf("%d of %d %s in %d seconds\n", *counter, wanted, what, ANSWERED);
+    printf("%d of %d %s in %d seconds\n", *counter, wanted, what, TIMEOUT);
 }
 
 static void say(const char *request, const char *path, int code) {
@@ -154,7 +154,7 @@ int main(int count, char **arguments) {
     wait_for(&events, 3, "events");
     puts(event);
 
-    for (long i = 0; i < 300; i += 3) { /* not one of them waits for the answer of another */
+    for (long i = 0; i < 300; i += 3) { /* pipelined */
         zoo_acreate(client, "/c/made/n", "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_SEQUENCE, created, (void *)i);
         zoo_async(client, "/c", created, (void *)(i + 1));
         zoo_acreate(client, "/c/made/n", "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_SEQUENCE, created, (void *)(i + 2));

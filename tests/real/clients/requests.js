@@ -1,6 +1,6 @@
-// Requests of a client for Node: node requests.js CLIENT HOSTS, with the folder of both clients in NODE_PATH.
+// Exercises a Node client: node requests.js CLIENT HOSTS, with the folder of both clients in NODE_PATH.
 //
-// Every answer is a line. Ids and times are left out: what is printed is the same with any ensemble.
+// Prints one line per response. Ids and times are omitted, so the output is the same for any ensemble.
 
 const { once } = require("events");
 const { promisify } = require("util");
@@ -8,9 +8,9 @@ const { promisify } = require("util");
 const EPHEMERAL = 1;
 const SEQUENTIAL = 2;
 
-// Each client with the same methods, which return promises.
+// Adapters that give both clients the same promise-based interface.
 const clients = {
-    // ZooKeeper's C client inside
+    // Wraps the C client
     zookeeper: async (hosts) => {
         const { Promise: ZooKeeper } = require("zookeeper");
         const client = new ZooKeeper({ connect: hosts, timeout: 10000, debug_level: 0, host_order_deterministic: false });
@@ -29,7 +29,7 @@ const clients = {
             close: () => client.close(),
         };
     },
-    // JavaScript only
+    // Pure JavaScript
     "node-zookeeper-client": async (hosts) => {
         const { createClient, CreateMode } = require("node-zookeeper-client");
         const client = createClient(hosts, { sessionTimeout: 10000, retries: 0 });

@@ -1,4 +1,4 @@
-"""ZooKeeper's own shell with the commands in ``zkcli.txt``: `python zkcli.py HOSTS`, with its jars in CLASSPATH."""
+"""Runs the commands in ``zkcli.txt`` in ZooKeeper's shell: `python zkcli.py HOSTS`, with CLASSPATH set."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ if TYPE_CHECKING:
     from typing import IO
 
 KILL = "kill the leader\n"
+# Zxids, session ids, times of day and server ports.
 VARYING = re.compile(r"0x[1-9a-f][0-9a-f]*|\d\d:\d\d:\d\d .*|(?<=127\.0\.0\.1)(:\d+)+")
-"""Ids of transactions and sessions, times of day, and the ports of a server"""
 
 
-def answers(output: IO[str], last: str) -> Iterator[str]:
-    """The answers up to that which begins with these words, then the events, which zkCli prints at any time."""
+def read_output(output: IO[str], last: str) -> Iterator[str]:
+    """Yield normalized output up to the line that starts with ``last``, then the watch events, whose timing varies."""
     events = []
     for line in output:
         if line.startswith("WatchedEvent"):
-            events += [line] if "type:None" not in line else []  # the other ones tell about the connection
+            events += [line] if "type:None" not in line else []  # type None is a connection event
         elif line.strip() not in ("", "WATCHER::"):
-            nodes = sorted(line.strip("[]\n").split(", "))  # in any order
+            nodes = sorted(line.strip("[]\n").split(", "))  # the order is unspecified
             yield f"{nodes}\n" if line.startswith("[") else VARYING.sub("...", line)
         if line.startswith(last):
             break
@@ -32,7 +32,7 @@ def answers(output: IO[str], last: str) -> Iterator[str]:
 
 
 def main(hosts: str) -> int:
-    """Print the answers to all commands."""
+    """Run all commands and print their normalized output."""
     options = ["-waitforconnection", "-timeout", "10000", "-server", hosts]
     shell = subprocess.Popen(
         ["java", "-XX:TieredStopAtLevel=1", "org.apache.zookeeper.ZooKeeperMain", *options],
@@ -46,17 +46,17 @@ def main(hosts: str) -> int:
     assert shell.stdout is not None
     shell.stdin.write(before)
     shell.stdin.flush()
-    print(*answers(shell.stdout, "Command not found"), sep="", end="")
+    print(*read_output(shell.stdout, "Command not found"), sep="", end="")
     print(KILL, end="", flush=True)
     sys.stdin.readline()
-    answer = ""
-    while "OK" not in answer:
+    sync_line = ""
+    while "OK" not in sync_line:
         shell.stdin.write("sync /\n")
         shell.stdin.flush()
-        *_, answer = (line for line in answers(shell.stdout, "Sync ") if line.startswith("Sync "))
+        *_, sync_line = (line for line in read_output(shell.stdout, "Sync ") if line.startswith("Sync "))
     shell.stdin.write(after)
     shell.stdin.flush()
-    print(*answers(shell.stdout, "never"), sep="", end="")
+    print(*read_output(shell.stdout, "never"), sep="", end="")
     return shell.wait()
 
 
