@@ -96,8 +96,8 @@ class NativeSearch:
                 self.problem.poll_now()
                 self.builder.recheck_samples()
                 raise
-            except StopSearch as reason:
-                self.reason = reason.reason
+            except StopSearch as stop:
+                self.reason = stop.reason
                 self._collect_hits(len(self.level_sizes))
             stats = self._build_stats()
             check_liveness(self.problem, stats, lambda: NativeGraph(self))
@@ -158,6 +158,7 @@ class NativeSearch:
         self._start_from_initial_states(journal, states)
 
     def _resume(self, path: Path) -> None:
+        """Load the search from a checkpoint and resolve the misses that were pending when it was saved."""
         self.phase = "loading the checkpoint"
         try:
             session, progress = load_search(self.problem, path)
@@ -240,12 +241,13 @@ class NativeSearch:
         """
         for name, ids in self.session.take_hits():
             depth = expanded + (self.problem.model.properties[name].kind is not PropertyKind.FINAL)
-            previous = self.hits.get(name)
-            if previous is None or (depth, self._fingerprint(ids)) < (
-                previous[0],
-                self._fingerprint(previous[1]),
-            ):
-                self.hits[name] = (depth, ids)
+            hit = depth, ids
+            if name not in self.hits or self._rank_hit(*hit) < self._rank_hit(*self.hits[name]):
+                self.hits[name] = hit
+
+    def _rank_hit(self, depth: int, ids: StateIds) -> tuple[int, int]:
+        """Return the sort key of a hit; the hit with the least key is reported."""
+        return depth, self._fingerprint(ids)
 
     def _fingerprint(self, ids: StateIds) -> int:
         return self.builder.fingerprint(ids)
@@ -339,6 +341,7 @@ class NativeSearch:
         )
 
     def _build_stats(self) -> SearchStats:
+        """Summarize the finished or stopped search: counts, hits, the collision bound and notes."""
         statistics, options = self.core.statistics(), self.problem.options
         states, partial = statistics["states"], statistics["next_level_states"] if self.reason else 0
         self.peak_allocated = max(self.peak_allocated, statistics["allocated"])
@@ -347,7 +350,7 @@ class NativeSearch:
             workers=max(1, options.workers),
             store=options.store,
             states_by_depth=[*self.level_sizes, partial] if partial else self.level_sizes,
-            hits={name: self._build_witness(name) for name in self.hits},
+            hits={name: self._build_hit(name) for name in self.hits},
             reason=self.reason,
             bytes_per_state=self.peak_allocated / max(1, states),
             collision_bound=0.0 if options.store == "exact" else self._bound_collision_probability(states),
@@ -391,15 +394,14 @@ class NativeSearch:
 
         An orbit's fingerprint is the least of several hashes, which makes a collision up to that many times likelier.
         """
-        ranks = (
-            self.session.distributed.ranks if self.session.distributed else 1
-        )  # only states on one rank can collide
+        # Only states on the same rank can collide.
+        ranks = self.session.distributed.ranks if self.session.distributed else 1
         pair_probability = max(
             len(self.session.mappings) / 2.0**128, 0.5 ** self.core.statistics()["key_bits"] / ranks
         )
         return pair_probability * states * (states - 1) / 2
 
-    def _build_witness(self, name: str) -> PropertyHit:
+    def _build_hit(self, name: str) -> PropertyHit:
         """Return the hit of a property, with a callback that rebuilds the path on demand."""
         depth, ids = self.hits[name]
         return PropertyHit(depth, self._fingerprint(ids), lambda: self.rebuild_path(depth, ids))

@@ -57,6 +57,7 @@ class NativeGraph:
 
     @property
     def _too_large_stop(self) -> StopSearch:
+        """The exception to raise when the graph exceeds the memory limit or the 32-bit state numbers."""
         limit = self._search.problem.options.limits.memory
         capacity = f"the limit of {limit:,} bytes of memory" if limit else "32-bit numbers"
         return StopSearch(f"the graph that liveness is decided on does not fit into {capacity}")

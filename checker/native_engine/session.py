@@ -58,14 +58,14 @@ class NativeSession:
         selection = problem.selection
         world = None if problem.is_simulation else MpiWorld.current
         make_core: Any = partial(DistributedCore, world) if world else _core.Core
+        kinds = [
+            CORE_PROPERTY_KINDS[prop.kind] for prop, _ in selection.predicates + selection.step_properties
+        ]
         try:
             core = make_core(
                 block_of,
                 len(selection.transitions),
-                [
-                    CORE_PROPERTY_KINDS[prop.kind]
-                    for prop, _ in selection.predicates + selection.step_properties
-                ],
+                kinds,
                 len(self.mappings),
                 options.workers,
                 options.store == "exact",
@@ -78,7 +78,7 @@ class NativeSession:
         # The same object as `core` under MPI, otherwise None.
         self.distributed: DistributedCore | None = core if world else None
         # The part of `core` that runs in this process.
-        self.local_core: _core.Core = core.own if world else core
+        self.local_core: _core.Core = core.local_shard if world else core
         self.builder = TableBuilder(problem.evaluator, schema, self.core, self.mappings, block_of, layout)
         self._budget = budget or MemoryBudget(options.limits.memory)
 
@@ -101,7 +101,7 @@ class NativeSession:
         journal, states = load_tables(self.problem, self.table_key)
         return NativeSession(self.problem, journal[0][1]) if journal else self, journal, states
 
-    def propose_blocks(self, levels: list[int]) -> Layout | None:
+    def propose_blocks(self, level_sizes: list[int]) -> Layout | None:
         """Return a layout whose grouping into blocks is worth a restart, or ``None``. Call between levels."""
         layout, unmerged = self.builder.layout, tuple(range(max(self._record_of) + 1))
         statistics = self.core.statistics()
@@ -112,8 +112,8 @@ class NativeSession:
             )
             return replace(layout, blocks=unmerged) if should_undo else None
         if not (
-            states - levels[-1] < block_selection.SELECT_AFTER_STATES <= states
-            and levels[-1] > block_selection.MIN_LEVEL_GROWTH * levels[-2]
+            states - level_sizes[-1] < block_selection.SELECT_AFTER_STATES <= states
+            and level_sizes[-1] > block_selection.MIN_LEVEL_GROWTH * level_sizes[-2]
         ):
             return None
         sample = memoryview(self.core.sample_rows(block_selection.SAMPLE_SIZE)).cast("I")

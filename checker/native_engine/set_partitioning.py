@@ -107,11 +107,11 @@ class PartitionedSchema(StateSchema):
 
     def permute_fields(self, mapping: Mapping[Id, Id]) -> list[int]:
         """Return the index to which each field, parts included, moves when ``mapping`` renames the ids."""
-        permutations = super().permute_fields(mapping)
+        targets = super().permute_fields(mapping)
         for index, slots in self.slots.items():
-            for slot, target in zip(slots, self.slots[permutations[index]], strict=True):
-                permutations[slot] = target
-        return permutations
+            for slot, target in zip(slots, self.slots[targets[index]], strict=True):
+                targets[slot] = target
+        return targets
 
     def hash_value(self, key: bytes, slot: int, value: Any, mapping: Mapping[Id, Id]) -> int:
         """Return the 128-bit hash of a field's value, permuted by ``mapping``, at the position named by ``key``.

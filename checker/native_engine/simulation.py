@@ -16,6 +16,7 @@ class NativeSimulation(RandomSimulation):
     engine = "native"
 
     def _run_walks(self) -> None:
+        """Run the simulation, restarting it whenever the table builder requires a new layout."""
         session, journal, states = NativeSession(self.problem).load_cache()
         while self._run_with_session(session, journal, states):
             session, journal = session.with_layout(session.builder.required_layout()), []

@@ -50,6 +50,7 @@ def _list_installation_folders() -> tuple[str, ...]:
 
 
 def _may_be_model_code(name: str, file: str | None, roots: set[str]) -> bool:
+    """Return false for the standard library, the checker, and installed packages that contain no root."""
     top = name.partition(".")[0]
     if top in sys.stdlib_module_names or f"{name}.".startswith("zabcheck.checker."):
         return False

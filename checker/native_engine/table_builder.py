@@ -91,7 +91,7 @@ class TableBuilder(ValueInterner):
         schema: PartitionedSchema,
         core: Core,
         mappings: list[dict[Id, Id]],
-        blocks: list[int],
+        block_of: list[int],
         layout: Layout,
     ) -> None:
         super().__init__(schema)
@@ -122,7 +122,7 @@ class TableBuilder(ValueInterner):
         self._forced_reads: list[FieldRead] = []
         # For each enabled branch of the last evaluation: the (field, new value id) pairs that it changed.
         self._last_changes: set[frozenset[tuple[int, int]]] = set()
-        self._block_of = blocks
+        self._block_of = block_of
         self._permuted_keys = [
             [self.schema.fields[i].key for i in self.schema.permute_fields(mapping)] for mapping in mappings
         ]
@@ -150,11 +150,8 @@ class TableBuilder(ValueInterner):
         a set needs more parts, unless the set has had few values in the ``states`` states found so far.
         """
         values = max((len(self.values[slots[-1]]) for slots in self.partitions.slots.values()), default=0)
-        parts = (
-            self.partitions.required_parts
-            if (values + EXPECTED_SET_VALUES) * STATES_PER_VALUE > states
-            else {}
-        )
+        splitting_pays = (values + EXPECTED_SET_VALUES) * STATES_PER_VALUE > states
+        parts = self.partitions.required_parts if splitting_pays else {}
         if not parts and self._observed_reads == self._watched:
             return None
         return replace(self.layout, parts=parts or self.layout.parts, watched=self._observed_reads, blocks=())
@@ -168,11 +165,9 @@ class TableBuilder(ValueInterner):
 
     def inherit_counters(self, previous_builder: TableBuilder) -> None:
         """Take over the counters and recheck samples of the builder whose journal this one replays."""
-        self.evaluations, self.miss_count, self._recheck_samples = (
-            previous_builder.evaluations,
-            previous_builder.miss_count,
-            previous_builder._recheck_samples,
-        )
+        self.evaluations = previous_builder.evaluations
+        self.miss_count = previous_builder.miss_count
+        self._recheck_samples = previous_builder._recheck_samples
 
     def intern_state(self, state: Exact) -> StateIds:
         """Return the value ids of a state, with its sets split into parts."""
@@ -358,10 +353,8 @@ class TableBuilder(ValueInterner):
                 where=prop.where,
                 remedy="a step property must allow stuttering: answer true when nothing changed",
             )
-        known, read = (
-            self._observed_reads.get(number, frozenset()),
-            set(map(self._field_of, self._tracker.path[::2])),
-        )
+        known = self._observed_reads.get(number, frozenset())
+        read = set(map(self._field_of, self._tracker.path[::2]))
         if not read <= known:
             self._add_watched(number, known | read)
         return [(tuple(self._tracker.path), TRUE)]
@@ -404,6 +397,7 @@ class TableBuilder(ValueInterner):
         return table
 
     def _evaluate_predicate(self, number: int, ids: StateIds) -> list[tuple[Path, int]]:
+        """Return the single path of a state predicate, with the outcome `TRUE` or `FALSE`."""
         prop, instance = self.selection.predicates[number]
         self._start_tracking(ids)
         holds = evaluate_property(prop, instance, self._read_only_proxy)
@@ -487,6 +481,7 @@ class TableBuilder(ValueInterner):
         return image_changes
 
     def _recheck(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
+        """Repeat an evaluation and raise `ContractError` unless it yields the same ``outcomes``."""
         if self._evaluate(tree, ids) != outcomes:
             raise self._make_nondeterminism_error(tree)
 
@@ -497,6 +492,7 @@ class TableBuilder(ValueInterner):
             self._recheck(tree, ids, outcomes)
 
     def _declaration_of(self, tree: int) -> Declaration:
+        """Return the transition or property to which a decision tree belongs."""
         transitions = self.selection.transitions
         if tree < len(transitions):
             return self.evaluator.model.transitions[transitions[tree].name]

@@ -184,6 +184,7 @@ def compile_update(update: Update, parameters: tuple[Variable, ...]) -> Callable
 
 
 def _compile_lambda(body: str, parameters: tuple[Variable, ...]) -> Callable[..., Any]:
+    """Turn the expression ``body`` into a function of ``R``, ``F``, ``D`` and the parameters."""
     names = "".join(f", {v.name}" for v in parameters)
     function: Callable[..., Any] = eval(f"lambda R, F, D{names}: {body}")  # noqa: S307 - generated above
     return function

@@ -146,6 +146,7 @@ class _Prover:
     def _solve(
         self, obligation: Obligation, share: float, seed: int, bounds: Mapping[Sort, int]
     ) -> SolverResult:
+        """Make one solver call with the fraction ``share`` of the budget."""
         return solve(self._encoder, obligation, self._budget.scale(share), seed, bounds)
 
     def _small_bounds(self) -> dict[Sort, int]:

@@ -326,6 +326,7 @@ class _RefinementChecker:
         return tuple(structure.relations.values())
 
     def _intern_structure(self, structure: Structure) -> int:
+        """Return the id of a theory state, assigning the next id if the state is new."""
         structure_id = self._structure_ids.setdefault(self._structure_key(structure), len(self._structures))
         if structure_id == len(self._structures):
             self._structures.append(structure)

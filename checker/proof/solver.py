@@ -69,6 +69,7 @@ class Z3Encoder:
         return z3.Const(variable.name, self.sorts[variable.sort])
 
     def _declare_bound(self, variable: Variable) -> Any:
+        """Return a uniquely numbered z3 constant for a quantified variable."""
         # The numbering of z3.FreshConst cannot be reset, and names influence z3's search order.
         self._bound_variables += 1
         return z3.Const(f"{variable.name}!{self._bound_variables}", self.sorts[variable.sort])

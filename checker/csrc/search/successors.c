@@ -221,7 +221,7 @@ u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count
     if (successors <= 2 * BATCH_WORK_LIMIT || worker->exclusive) {
         fire_enabled(worker, worker->transition_cursors.selected, end);
     } else {
-        /* So many successors could exceed the headroom of the visited set. Leave them to the exclusive worker. */
+        /* This many successors could exceed the headroom of the visited set. Defer them to the exclusive worker. */
         for (TreeCursor **cursor = worker->transition_cursors.selected; cursor < end; cursor++)
             record_miss(worker, MISS_TRANSITION, (*cursor)->instance, (*cursor)->rows);
         atomic_store_explicit(&core->stop_reason, STOP_MISSES, memory_order_relaxed);

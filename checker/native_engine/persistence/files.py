@@ -90,6 +90,7 @@ def _find_modules(model: Model[Any]) -> set[str]:
 
 
 def _is_value_class(cls: object, module: str) -> bool:
+    """Return whether ``cls`` is defined in ``module`` and is a kind of class that a state can hold."""
     return (
         isinstance(cls, type)
         and cls.__module__ == module

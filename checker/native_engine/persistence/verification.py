@@ -191,8 +191,10 @@ class TableVerifier:
 
 
 def _iterate_reads(path: Path) -> Iterator[tuple[int, int]]:
+    """Split a flattened path into (slot, value id) pairs; a negative slot is a choice."""
     return zip(path[::2], path[1::2], strict=True)
 
 
 def _list_choices(path: Path) -> list[tuple[int, int]]:
+    """Return the (-option count, option) steps of a path, without its reads."""
     return [(slot, option) for slot, option in _iterate_reads(path) if slot < 0]
