@@ -64,7 +64,8 @@ def measure_rejoin(ensemble: LocalEnsemble, lagging: int, leader: int) -> str:
     return (
         f"{mode[:4].decode().upper()} {seconds:6.1f} s; processor time: leader "
         f"{read_cpu_time(serving) - cpu_before:.1f} s, learner {read_cpu_time(returned):.1f} s; "
-        f"memory: leader {before:.0f} and at most {read_peak_memory(serving):.0f} MiB, learner at most {read_peak_memory(returned):.0f} MiB"
+        f"memory: leader {before:.0f} and at most {read_peak_memory(serving):.0f} MiB, "
+        f"learner at most {read_peak_memory(returned):.0f} MiB"
     )
 
 

@@ -21,3 +21,11 @@ def test_every_folder_is_in_the_table() -> None:
     packages = [init.parent.name for init in PAGE.parents[1].glob("*/__init__.py")]
     assert packages
     assert [name for name in packages if f"| `{name}/` |" not in text] == []
+
+
+def test_every_path_exists() -> None:
+    paths = re.findall(
+        r"`((?:model|checker|traces|reports|implementation|src|tests)/[\w/.]*)`", PAGE.read_text("utf-8")
+    )
+    assert len(paths) > 20
+    assert [path for path in paths if not (PAGE.parents[1] / path).exists()] == []

@@ -22,7 +22,7 @@ HARMLESS = [m for m in MUTANTS.values() if not m.refutes]
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 11])
 def test_every_obligation_is_proved(seed: int) -> None:
-    result = prove(THEORY, effort=SolverLimits(seed=seed))
+    result = prove(THEORY, (), SolverLimits(seed=seed))
     assert [f"{j.stage}/{j.claim}: {j.verdict}" for j in result.judged if j.verdict != "proved"] == []
     assert (result.verdict, result.counts["proved"]) == ("proved", 810)
     assert not result.is_subset
