@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 from typing import TYPE_CHECKING
 
 import pytest
@@ -149,7 +150,7 @@ def test_inconsistent_epochs_prevent_startup(tmp_path: Path, accepted: int, curr
         peer = QuorumPeer(configuration, TinyStateMachine())
         with pytest.raises(ServerError) as error:
             await peer.run()
-        golden(error.value)
+        golden(re.sub(r"\d+\.\d+$", "<zxid>", str(error.value)))  # a busy machine may need a second election
 
     asyncio.run(run())
 
