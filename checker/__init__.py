@@ -1,11 +1,14 @@
-"""A model checker for protocols written as ordinary Python functions. It knows nothing of Zab.
+"""An explicit-state model checker for protocols written as Python functions. It is independent of Zab.
 
-A *model* (`Model`) registers functions: initial states, transitions, properties. A *state* is a tree of mutable
-dataclasses, dicts and cells, whose leaves are immutable values. A *problem* is a model in a scope. An *engine*
-answers it: `interpreted` runs the functions in plain Python and defines what they mean; `native` runs each
-function once for every local situation, remembers the outcome, and explores in C.
+A *model* (`Model`) registers functions: initial states, transitions and properties. A *state* is a tree of mutable
+dataclasses, dicts and cells whose leaves are immutable values. A *scope* bounds the model, and a *problem* is a model
+in one scope. An *engine* explores the problem: `interpreted` calls the functions on every state and is the reference
+semantics; `native` memoizes each function by the values that it reads and explores in C. Models use only the names
+in ``__all__``.
 
-Rule of the house: nothing here imports a protocol, and a model imports only the names listed here.
+May import: the standard library, networkx, z3, mpi4py and Hypothesis, but no protocol. The layers, lowest first, are
+`errors`, `suggestions`, `diagnostics`, `dsl`, `result`, `evaluation`, `counterexample`, `exploration`,
+`native_engine`, `run`, `stepping` and `proof`.
 """
 
 from __future__ import annotations
@@ -91,6 +94,7 @@ __all__ = [
     "state_machine",
 ]
 
+# The modules that define the public names, cheapest import first.
 _DEFINING_MODULES = (
     "errors",
     "dsl.scope",
@@ -108,13 +112,12 @@ _DEFINING_MODULES = (
     "run",
     "stepping.hypothesis_machine",
 )
-"""The modules that define these names, the quickest to import first."""
 
 
 def __getattr__(name: str) -> object:
-    """A public name, imported when it is first used: the engines take longer than many a command."""
+    """Import a public name on first use: loading the engines takes longer than many commands run."""
     if name in __all__:
-        for home in _DEFINING_MODULES:
-            if hasattr(module := import_module(f"{__name__}.{home}"), name):
+        for module_name in _DEFINING_MODULES:
+            if hasattr(module := import_module(f"{__name__}.{module_name}"), name):
                 return getattr(module, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,7 +1,7 @@
-"""Mistakes: the three ways in which things go wrong before there is a verdict, and the lines at fault.
+"""The checker's exceptions, and helpers that locate the offending source line.
 
-A verdict (holds, violated, incomplete) is a result, never an exception. What is raised is a mistake of
-the caller or of the model, and each message says what, where and what to do.
+A verdict (holds, violated, incomplete) is a result, never an exception. Exceptions report an error of the caller or
+of the model; each message gives the problem, its location and a remedy.
 """
 
 from __future__ import annotations
@@ -13,24 +13,24 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any
 
+# Frames below this directory are skipped when an error is attributed to a source line.
 CHECKER_DIR = os.path.dirname(__file__)  # noqa: PTH120 - pathlib takes longer to load than a short command
-"""The folder of this package, whose own lines are never at fault."""
 
 
 class CheckerError(Exception):
-    """Base of everything that this package raises on purpose."""
+    """The base class of all exceptions that the checker raises deliberately."""
 
 
 class UsageError(CheckerError):
-    """A question without sense: an unknown name, an impossible scope, a file that cannot be read or written."""
+    """An invalid request: an unknown name, an impossible scope, or a file that cannot be read or written."""
 
 
 class ContractError(CheckerError):
-    """A model broke the rules that make exploring it meaningful.
+    """A violation of the modelling rules, such as a nondeterministic transition or a mutable field value.
 
     Attributes:
-        where: ``file:line`` of the function or value at fault, or the model's name when there is no line.
-        remedy: what the model's author should do, one sentence.
+        where: ``file:line`` of the offending function or value, or the model's name if there is no line.
+        remedy: one sentence that tells the model's author how to fix the error.
     """
 
     def __init__(self, what: str, *, where: str, remedy: str) -> None:
@@ -56,7 +56,7 @@ class TableMismatchError(StaleCheckpointError):
 
 
 def locate_function(function: Callable[..., Any]) -> str:
-    """``file:line`` of a function, or its name when it is not written in Python."""
+    """Return ``file:line`` of a function's definition, or its qualified name if it is not written in Python."""
     code = getattr(function, "__code__", None)
     return (
         f"{code.co_filename}:{code.co_firstlineno}"
@@ -66,8 +66,8 @@ def locate_function(function: Callable[..., Any]) -> str:
 
 
 def locate_caller() -> str:
-    """``file:line`` of the innermost caller outside this package."""
-    import traceback  # noqa: PLC0415 - only where something is at fault
+    """Return ``file:line`` of the innermost caller outside the checker."""
+    import traceback  # noqa: PLC0415 - needed only on errors
 
     for frame in reversed(traceback.extract_stack()):
         if not frame.filename.startswith(CHECKER_DIR):

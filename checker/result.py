@@ -1,4 +1,7 @@
-"""Results of the checker as plain data: for the terminal, JSON, reports and tests alike."""
+"""The checker's results as plain data, shared by the terminal output, JSON, reports and tests.
+
+Field names are JSON keys. A *lane* is an actor's column in a sequence diagram.
+"""
 
 from __future__ import annotations
 
@@ -13,14 +16,14 @@ if TYPE_CHECKING:
     from zabcheck.checker.counterexample.lifecycle import Lifecycle
 
 Verdict = Literal["holds", "violated", "incomplete"]
-"""``holds``: in the whole bounded space. ``incomplete``: a limit was reached first; never a success."""
+"""``holds`` covers the whole bounded state space. ``incomplete`` means undecided, and is never a success."""
 
 PropertyVerdict = Literal["holds", "violated", "incomplete", "reached", "unreached", "not checked"]
 
 
 @dataclass(frozen=True)
 class FieldChange:
-    """A field that a step changed, as shown to people."""
+    """A state field that a step changed, with its rendered values."""
 
     field: str
     before: str
@@ -28,9 +31,9 @@ class FieldChange:
 
 
 def format_step_name(transition: str, arguments: Iterable[str], choices: Sequence[int] = ()) -> str:
-    """The name of a step: ``deliver(s1, s2)``, and ``deliver(s1, s2) #0,1`` where it chose among options.
+    """Return a step's name: ``deliver(s1, s2)``, or ``deliver(s1, s2) #0,1`` if the step made choices.
 
-    It outlives a run, so that a path can be kept as text.
+    Names are stable across processes, so a path can be stored as text.
     """
     suffix = f" #{','.join(map(str, choices))}" if choices else ""
     return f"{transition}({', '.join(arguments)}){suffix}"
@@ -38,81 +41,80 @@ def format_step_name(transition: str, arguments: Iterable[str], choices: Sequenc
 
 @dataclass(frozen=True)
 class Step:
-    """One step of a run: which transition with which arguments, and what it changed."""
+    """One step of a trace: the transition, its arguments and the fields that it changed."""
 
     transition: str
     arguments: dict[str, str]
     changes: tuple[FieldChange, ...]
     choices: tuple[int, ...] = ()
     sentence: str = ""
-    """the effect that every step of this transition has"""
+    """The description of the transition."""
     story: str = ""
-    """the effect of this one, where the model tells it"""
+    """The model's narration of this particular step, if any."""
     lanes: tuple[str, ...] = ()
-    """the one that takes it; of a step of the environment, those to which it happens"""
+    """The actor that takes the step; for an environment step, the actors that it affects."""
     environment: bool = False
     fault: bool = False
     durable: tuple[str, ...] = ()
-    """the changed fields that outlive a crash"""
+    """The changed fields that survive a crash."""
     down: tuple[str, ...] = ()
-    """those that do not run after it"""
+    """The actors that are not running after the step."""
 
     @property
     def name(self) -> str:
-        """The step's name, as `step_name` makes it."""
+        """The stable name of the step; see `format_step_name`."""
         return format_step_name(self.transition, self.arguments.values(), self.choices)
 
     @property
     def words(self) -> str:
-        """The step in words, or at least its name."""
-        by = ", ".join(self.arguments.values())
-        return self.story or self.transition.replace("_", " ") + (f" ({by})" if by else "")
+        """The narration of the step, or else its transition and arguments in readable form."""
+        arguments = ", ".join(self.arguments.values())
+        return self.story or self.transition.replace("_", " ") + (f" ({arguments})" if arguments else "")
 
 
 @dataclass(frozen=True)
 class Message:
-    """A message of a run, from the step that sent it to the step that took it off its channel.
+    """A message in a trace, from the step that sent it to the step that removed it from its channel.
 
-    Steps are counted from 1; ``sent`` is 0 for what is in transit in the initial state.
+    Steps are numbered from 1; ``sent`` is 0 for a message that is in transit in the initial state.
     """
 
     sender: str
     receiver: str
     text: str
     channel: str
-    """the field that it was in"""
+    """The label of the state field that held the message."""
     sent: int
     ended: int | None = None
-    """``None`` while it is in transit after the last step"""
+    """The step that removed the message; ``None`` if it is still in transit after the last step."""
     received: bool = False
-    """true if the step that took it off the channel looked at it; otherwise it was lost"""
+    """True if the removing step read the message; otherwise the message was lost."""
 
 
 @dataclass(frozen=True)
 class BaselineComparison:
-    """The same steps, taken by the model without the bug, as far as it goes along."""
+    """A counterexample's steps replayed on the model without the bug, up to the first disabled step."""
 
     title: str
-    """the other model, in words"""
+    """The name of the baseline model, for display."""
     steps: tuple[Step, ...]
     parted: int | None
-    """the first step that does something else there; ``None`` if all that were taken do the same"""
+    """The number of the first step that behaves differently in the baseline; ``None`` if there is none."""
     refused: str
-    """the reason why the step after the last of them is not possible there; empty if all were taken"""
+    """Why the next step is disabled in the baseline; empty if all steps were replayed."""
     instead: str
-    """the step that it can take there in place of that one, in words"""
+    """A step that the same actor can take instead of the disabled one."""
 
 
 @dataclass(frozen=True)
 class Trace:
-    """A run from an initial state, replayed in plain Python.
+    """A run from an initial state, replayed by the interpreter: a counterexample, a witness or a plain path.
 
-    ``property`` is violated (or, for a goal, reached) in its last state, for ``arguments``. ``clause`` is what the
-    property said about it, ``evidence`` the values it looked at. All are empty where the run shows nothing but itself.
+    ``property`` is violated (or, for a goal, reached) in the last state, for ``arguments``. ``clause`` is the reason
+    that the property returned, and ``evidence`` lists the fields that it read. All four are empty for a plain path.
 
-    For liveness, ``since`` says after how many steps ``property`` is demanded, because ``when`` is true there; it is
-    false from there on. After ``cycle_from`` steps begins what is repeated for ever; after the last step, where the run
-    may stop there.
+    In a liveness counterexample, the trigger ``when`` is true after ``since`` steps, and ``property`` is false from
+    there on. The cycle of the lasso starts after ``cycle_from`` steps; it is empty if the run may stop at its end.
     """
 
     property: str
@@ -124,43 +126,41 @@ class Trace:
     since: int | None = None
     cycle_from: int | None = None
     when: str = ""
-    """the name of the predicate that leads to ``property``, if it has one"""
+    """The name of the predicate that must lead to ``property``, if it has one."""
     lanes: tuple[str, ...] = ()
-    """all who act in the model, in its order"""
+    """All actors, in the model's order."""
     messages: tuple[Message, ...] = ()
-    """in the order in which they were sent"""
+    """The messages, in the order in which they were sent."""
     followed: Lifecycle | None = None
-    """the course of the thing that it is about, where the model says what can be followed"""
+    """The lifecycle of the transaction or lock concerned, if the model declares `Model.follow`."""
     compared: BaselineComparison | None = None
-    """the same steps without the bug, where it is known what that is"""
+    """The same steps on the model without the bug, if such a baseline is known."""
 
 
 @dataclass(frozen=True)
 class ReplayResult:
-    """A run that was written down, and taken again."""
+    """The result of replaying a stored counterexample or witness on the current model."""
 
     model: str
     property: str
     sentence: str
-    """of the property"""
+    """The description of the property."""
     stored_steps: int
-    """that were written down"""
     replayed_steps: int
-    """that could be taken"""
     trace: Trace | None
-    """the violation as it is now, if there is one at the end"""
+    """The replayed trace, if it still ends in a violation."""
     first_difference: str
-    """the first difference from the run that was written down; empty if there is none"""
+    """The first difference from the stored trace; empty if there is none."""
     reason: str
-    """why the stored trace shows no violation; empty if it shows one"""
+    """Why the stored trace shows no violation; empty if it shows one."""
     fault: str = ""
-    """as in a `PropertyResult`"""
+    """See `PropertyResult.fault`."""
     known_bugs: tuple[KnownBug, ...] = ()
-    """the bugs that the violation shows"""
+    """The known bugs that explain the violation."""
     search: CheckResult | None = None
-    """the result of re-running the stored query, if the stored trace shows no violation"""
+    """The result of re-running the stored query, if the stored trace shows no violation."""
     is_witness: bool = False
-    """true if ``property`` is a goal; ``trace`` then reaches it"""
+    """True if ``property`` is a goal; ``trace`` then reaches it."""
 
 
 @dataclass(frozen=True)
@@ -171,12 +171,12 @@ class CoverageGoal:
     sentence: str
     reached: bool
     unmet: dict[str, int | str]
-    """the bounds, beyond those of the search, that are known to reach it"""
+    """Bounds that are known to reach the goal and that the search's scope does not meet."""
 
 
 @dataclass(frozen=True)
 class PropertyResult:
-    """The verdict on one property. ``depth`` is the level at which it was violated or the goal first reached."""
+    """The verdict on one property. ``depth`` is the BFS level at which it was first violated or reached."""
 
     verdict: PropertyVerdict
     kind: str
@@ -184,36 +184,37 @@ class PropertyResult:
     depth: int | None = None
     note: str = ""
     where: str = ""
-    """``file:line`` of its declaration"""
+    """``file:line`` of the declaration."""
     fault: str = ""
-    """the harm of a violation, in words that go on after ``can``; empty where nobody has said it"""
+    """The consequence of a violation, phrased to follow "can"; empty if the model gives none."""
     vacuous: bool = False
-    """true if it holds without having been exercised; ``note`` says why"""
+    """True if the property holds without having been exercised; ``note`` gives the reason."""
     coverage_goal: CoverageGoal | None = None
-    """of a property that holds and declares such a goal"""
+    """Set only if the property holds and declares a coverage goal."""
 
 
 @dataclass(frozen=True)
 class TransitionCoverage:
-    """The number of times that a transition fired, and of the evaluations that it cost to learn (native engine)."""
+    """How often a transition fired, and how often the native engine evaluated it in Python."""
 
     fired: int
     evaluations: int = 0
     sentence: str = ""
     advice: str = ""
+    """Why memoizing the transition is ineffective, if it is."""
     where: str = ""
-    """``file:line`` of its function"""
+    """``file:line`` of the transition's function."""
 
 
 @dataclass(frozen=True)
 class KnownBug:
-    """A bug that is known by a name, and makes the violating run possible all by itself."""
+    """A reported bug that is sufficient on its own to make a counterexample possible."""
 
     name: str
     history: str
-    """the versions that have it and those that fix it, in words"""
+    """A sentence that names the affected and the fixed releases."""
     url: str = ""
-    """the page where it was reported"""
+    """The address of the bug report."""
 
     def __str__(self) -> str:
         return f"known bug {self.name}: {self.history}"
@@ -239,7 +240,7 @@ class CheckResult:
     store: str
     verdict: Verdict
     reason: str
-    """the reason why the verdict is ``incomplete``; empty otherwise"""
+    """Why the verdict is ``incomplete``; empty otherwise."""
     distinct_states: int
     generated_states: int
     depth: int
@@ -247,7 +248,7 @@ class CheckResult:
     transitions: dict[str, TransitionCoverage]
     properties: dict[str, PropertyResult]
     counterexample: Trace | None
-    """the shortest run to a violation"""
+    """The shortest trace to a violation."""
     witness: Trace | None
     terminal_states: int
     deadlocks: int
@@ -255,41 +256,41 @@ class CheckResult:
     peak_memory_bytes: int
     bytes_per_state: float
     collision_bound: float
-    """an upper bound on the probability that two states were taken for one; 0 for an exact store"""
+    """An upper bound on the probability of a fingerprint collision; 0 for an exact store."""
     evaluations: int = 0
     symmetric_states: int | None = None
-    """with symmetry: how many states the orbits that were stored stand for"""
+    """With symmetry reduction, the number of states that the stored orbits represent."""
     notes: tuple[str, ...] = ()
-    """remarks on the search itself, such as the engine that it had to do with"""
+    """Notes on how the search ran, such as a fallback to another engine."""
     remarks: tuple[str, ...] = ()
-    """sentences without which the verdict misleads: properties not asked, bounds widened, things the bounds hide"""
+    """Caveats on the verdict: unchecked properties, widened bounds, and bugs that the bounds hide."""
     known_bugs: tuple[KnownBug, ...] = ()
-    """those that the counterexample may be due to; ``remarks`` have them as sentences"""
+    """The known bugs that may explain the counterexample; ``remarks`` includes them as sentences."""
     subject: str = ""
-    """its subject, within a sentence: ``ZooKeeper 3.9.4 with --crashes 2``"""
+    """The checked system as a noun phrase: ``ZooKeeper 3.9.4 with --crashes 2``."""
     cut_states: int = 0
-    """the states that were judged, but not gone on from, since a constraint is false there"""
+    """The number of states that were checked but not expanded, because they violate a constraint."""
     other_violations: tuple[Trace, ...] = ()
-    """shortest runs to the other violated properties, where the search went on to find them"""
+    """With ``all_violations``, the shortest traces to the other violated properties."""
     chosen: dict[str, Any] | None = None
-    """the part of the scope that was asked for, where the rest is as by default"""
+    """The scope options that the caller set."""
     bounds: dict[str, Any] = field(default_factory=dict)
-    """``scope`` without the minor options that have their default"""
+    """``scope`` without the minor options that have their default."""
     guarantees: dict[str, str] = field(default_factory=dict)
-    """the model's main properties that hold, each with its claim in words"""
+    """The model's main properties that hold, each with its claim."""
     vacuous: tuple[str, ...] = ()
-    """of a pass: the vacuous properties that were selected, are guarantees, or are limited by the caller's bounds"""
+    """For a pass, the vacuous properties that were selected, are guarantees, or are limited by the caller's bounds."""
     suggestions: tuple[Suggestion, ...] = ()
 
     @property
     def title(self) -> str:
-        """The question as one types it."""
+        """The query in command-line form."""
         return format_title(self.model, self.scope if self.chosen is None else self.chosen, self.variants)
 
 
 @dataclass(frozen=True)
 class ActResult:
-    """An act of a script as it was played: a remark, and the steps that were taken."""
+    """One act of a scenario: its remark and the steps that it took."""
 
     remark: str
     steps: tuple[Step, ...]
@@ -297,7 +298,7 @@ class ActResult:
 
 @dataclass(frozen=True)
 class ClaimResult:
-    """A claim of a script, and its truth at the end."""
+    """A claim of a scenario, and whether it holds in the final state."""
 
     sentence: str
     holds: bool
@@ -305,42 +306,42 @@ class ClaimResult:
 
 @dataclass(frozen=True)
 class ScenarioResult:
-    """A script as it was played."""
+    """The result of running a scenario (a `Script`)."""
 
     name: str
     sentence: str
     initial: tuple[tuple[str, str], ...]
     acts: tuple[ActResult, ...]
     stopped: str
-    """the reason why it was not played to the end; empty otherwise"""
+    """Why the scenario did not run to its end; empty otherwise."""
     claims: tuple[ClaimResult, ...]
     lanes: tuple[str, ...] = ()
     messages: tuple[Message, ...] = ()
-    """as in a `Trace`; steps are counted through all acts"""
+    """As in `Trace`; steps are numbered across all acts."""
     followed: Lifecycle | None = None
 
     @property
     def holds(self) -> bool:
-        """True if the script was played to the end and every claim is true."""
+        """True if the scenario ran to its end and every claim holds."""
         return not self.stopped and all(claim.holds for claim in self.claims)
 
 
 @dataclass(frozen=True)
 class GraphNode:
-    """A state of a graph, or several that agree in the fields that are shown."""
+    """A node of a state graph: one state, or all states that agree in the selected fields."""
 
     level: int
-    """of the first of them"""
+    """The lowest BFS level among these states."""
     fields: tuple[tuple[str, str], ...]
     states: int
-    """the number of them"""
+    """The number of states merged into this node."""
     false: tuple[str, ...]
-    """properties that are false in one of them"""
+    """The properties that are false in at least one of these states."""
 
 
 @dataclass(frozen=True)
 class GraphEdge:
-    """A step from one node to another, by their places."""
+    """A step in a state graph; ``source`` and ``target`` are node indices."""
 
     source: int
     target: int
@@ -350,7 +351,7 @@ class GraphEdge:
 
 @dataclass(frozen=True)
 class StateGraph:
-    """All reachable states of a scope, and the steps between them; the initial ones have level 1."""
+    """All reachable states of a scope and the steps between them. Initial states have level 1."""
 
     model: str
     nodes: tuple[GraphNode, ...]
@@ -359,7 +360,7 @@ class StateGraph:
 
 @dataclass
 class Progress:
-    """The progress of a search; handed to the caller several times a second."""
+    """A snapshot of a running search, passed to `Options.on_progress` several times a second."""
 
     seconds: float = 0.0
     distinct_states: int = 0
@@ -370,24 +371,24 @@ class Progress:
     evaluations: int = 0
     states_by_depth: list[int] = field(default_factory=list)
     phase: str = ""
-    """of the work after the search, in a word or two"""
+    """A short label of the work that follows the search, such as building the liveness graph."""
     remarks: tuple[str, ...] = ()
-    """sentences that are to be read while it runs, such as the reason why it is slow"""
+    """Sentences to show while the search runs, such as the reason why it is slow."""
 
 
 @dataclass(frozen=True)
 class QuorumAnalysis:
-    """The analysis of a quorum system: ``holds`` when any two quorums intersect, and there is one."""
+    """The analysis of a quorum system. The verdict is ``holds`` if a quorum exists and any two quorums intersect."""
 
     verdict: Verdict
     reason: str = ""
-    """the reason why something is not decided; the verdict may be all the same"""
+    """Why part of the analysis is undecided; the verdict may still be definite."""
     disjoint: tuple[frozenset[int], frozenset[int]] | None = None
-    """two quorums without a common member"""
+    """Two quorums without a common member."""
     smallest: frozenset[int] | None = None
-    """a quorum that is as small as any; none where there is no quorum"""
+    """A quorum of minimum size; ``None`` if there is no quorum."""
     losses: tuple[frozenset[int], ...] = ()
-    """sets whose loss leaves no quorum, and no smaller part of each does; smaller ones first"""
+    """Minimal sets of servers whose loss leaves no quorum, smallest first."""
     losses_complete: bool = False
-    """true if there are no others"""
+    """True if ``losses`` lists all such sets."""
     seconds: float = 0.0

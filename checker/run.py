@@ -1,4 +1,4 @@
-"""The answer to a question: a search by the engine that is there, and the `CheckResult` that follows from it."""
+"""Entry points of the checker: select an engine, run a query, and return its `CheckResult`."""
 
 from __future__ import annotations
 
@@ -36,9 +36,9 @@ EARLIER_QUERY = (
 
 
 def native_available() -> bool:
-    """True if the compiled core can be imported."""
+    """Return whether the compiled core can be imported."""
     try:
-        from zabcheck.checker import _core  # noqa: F401, PLC0415 - whether this works is the question
+        from zabcheck.checker import _core  # noqa: F401, PLC0415 - the import is the test
     except ImportError:
         return False
     return True
@@ -54,18 +54,18 @@ def check(
 ) -> CheckResult:
     """Explore ``model`` in ``scope`` and decide its properties.
 
-    Bounds that the caller left open are widened where a variant or a property needs it; a remark of the result says so.
+    Bounds that the caller did not set are widened if a variant or a property needs it; the result's remarks say so.
 
     Args:
-        model: what to check.
-        scope: the bounds, as `question` takes them.
-        options: which properties, limits, workers, store, symmetry, checkpoint.
-        engine: ``"native"``, ``"interpreted"``, or ``None`` for native where it was built.
-        variant: the name of a variant of the model, or several, applied to ``scope`` in turn.
+        model: the model to check.
+        scope: a mapping of scope options, an instance of ``model.scope``, or ``None`` for the defaults.
+        options: the properties, limits, workers, store, symmetry and checkpoint.
+        engine: ``"native"``, ``"interpreted"``, or ``None`` to use the native engine if it was built.
+        variant: the name of a variant of the model, or several, applied to ``scope`` in order.
 
     Raises:
-        UsageError: unknown name, impossible scope, or options that exclude each other.
-        ContractError: the model broke its contract.
+        UsageError: an unknown name, an impossible scope, or conflicting options.
+        ContractError: the model broke the modelling rules.
     """
     return run_query(build_query(model, scope, options, variant), engine)
 
@@ -79,16 +79,16 @@ def simulate(
     engine: str | None = None,
     variant: str | Sequence[str] | None = None,
 ) -> CheckResult:
-    """Walk at random through ``model`` in ``scope``; the verdict is ``violated`` or ``incomplete``, never ``holds``.
+    """Run random walks through ``model`` in ``scope``. The verdict is ``violated`` or ``incomplete``, never ``holds``.
 
-    The arguments, and what is raised, are those of `check`.
+    The other arguments and the exceptions are those of `check`.
     """
     return run_query(build_query(model, scope, options, variant), engine, simulation)
 
 
-def run_query(asked: Query, engine: str | None = None, simulation: Simulation | None = None) -> CheckResult:
-    """The answer to a question, by exploring everything, or by the random walks of a ``simulation``."""
-    options = asked.options
+def run_query(query: Query, engine: str | None = None, simulation: Simulation | None = None) -> CheckResult:
+    """Run a query as an exhaustive search or, given a ``simulation``, as random walks."""
+    options = query.options
     if engine not in (None, "native", "interpreted"):
         raise UsageError(f"unknown engine {engine}: choose native or interpreted")
     if simulation and options.all_violations:
@@ -102,41 +102,45 @@ def run_query(asked: Query, engine: str | None = None, simulation: Simulation | 
             if getattr(options, name):
                 raise UsageError(f"--{name} needs the native engine")
     try:
-        return _run_once(asked, engine, simulation)
+        return _run_once(query, engine, simulation)
     except OtherQueryError:
         # A checkpoint of an earlier release resumes with the bounds and goals that it was written with.
-        for earlier in asked.earlier:
+        for earlier in query.earlier:
             with suppress(OtherQueryError):
-                result = _run_once(replace(earlier, options=options, files=asked.files), engine, simulation)
+                result = _run_once(replace(earlier, options=options, files=query.files), engine, simulation)
                 return replace(result, remarks=(*result.remarks, EARLIER_QUERY))
         raise
 
 
-def _run_once(asked: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
+def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
+    """Run the search and add the query's own details (subject, explicit bounds, remarks) to the result."""
     walking = simulation is not None
     problem = Problem(
-        asked.model,
-        asked.varied_scope,
-        asked.options,
-        asked.variants,
+        query.model,
+        query.varied_scope,
+        query.options,
+        query.variants,
         walking=walking,
-        coverage=asked.coverage,
+        coverage=query.coverage,
     )
     result = build_result(problem, run_search(problem, engine, simulation))
     return replace(
         result,
-        vacuous=select_prominent(result, asked.options.properties, asked.given),
-        scope=result.scope | dict(asked.files),
-        chosen=asked.chosen,
-        subject=asked.subject,
-        remarks=(*result.remarks, *asked.remarks),
+        vacuous=select_prominent(result, query.options.properties, query.given),
+        scope=result.scope | dict(query.files),
+        chosen=query.chosen,
+        subject=query.subject,
+        remarks=(*result.remarks, *query.remarks),
     )
 
 
 def run_search(
     problem: Problem, engine: str | None = None, simulation: Simulation | None = None
 ) -> SearchStats:
-    """The numbers of a search, or of random walks, through a problem that was put together already."""
+    """Run an engine on a prepared problem and return its statistics.
+
+    Without an explicit ``engine``, the search falls back to the interpreter if memoization does not pay off.
+    """
     if engine != "interpreted" and native_available():
         from zabcheck.checker.native_engine.bfs import FallBackToInterpreter, NativeSearch  # noqa: PLC0415 - needs the compiled core
         from zabcheck.checker.native_engine.simulation import NativeSimulation  # noqa: PLC0415
@@ -147,11 +151,11 @@ def run_search(
         with suppress(FallBackToInterpreter):
             return native.run()
         advice = native.fallback_monitor.advice
-        del native  # and its memory
-        tally = InterpretedSearch(problem).run()
-        tally.advice, tally.notes = advice, (TOO_NEW, *tally.notes)
-        return tally
-    tally = (RandomSimulation(problem, simulation) if simulation else InterpretedSearch(problem)).run()
+        del native  # frees its tables before the second search
+        stats = InterpretedSearch(problem).run()
+        stats.advice, stats.notes = advice, (TOO_NEW, *stats.notes)
+        return stats
+    stats = (RandomSimulation(problem, simulation) if simulation else InterpretedSearch(problem)).run()
     if engine is None:
-        tally.notes = (NO_CORE, *tally.notes)
-    return tally
+        stats.notes = (NO_CORE, *stats.notes)
+    return stats

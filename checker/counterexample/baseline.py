@@ -1,4 +1,4 @@
-"""The steps of a run taken by a model without the bug: up to where it does something else, and to where it refuses."""
+"""Replays a counterexample on the model without the bug, to show where the two diverge."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Step, Trace
 
 
-def compare_with_baseline(model: Model[Any], scope: Any, run: Trace, title: str) -> BaselineComparison:
-    """The steps of ``run`` as ``model`` takes them in ``scope``, which is without the bug, as ``title`` says."""
-    again = replay_trace(model, scope, run)
-    steps = build_trace(again.evaluator, again.states, again.path).steps
-    pairs = enumerate(zip(run.steps, steps, strict=False), 1)
-    parted = next((number for number, (one, other) in pairs if one.words != other.words), None)
-    refused = again.result.reason if len(steps) < len(run.steps) else ""
+def compare_with_baseline(model: Model[Any], scope: Any, trace: Trace, title: str) -> BaselineComparison:
+    """Replay ``trace`` in the bug-free ``scope``; report the first step that differs and the first that is disabled."""
+    replayed = replay_trace(model, scope, trace)
+    steps = build_trace(replayed.evaluator, replayed.states, replayed.path).steps
+    pairs = enumerate(zip(trace.steps, steps, strict=False), 1)
+    first_difference = next((number for number, (original, baseline) in pairs if original.words != baseline.words), None)
+    disabled_reason = replayed.result.reason if len(steps) < len(trace.steps) else ""
     return BaselineComparison(
         title,
         steps,
-        parted,
-        refused,
-        _describe_alternative_step(again, run.steps[len(steps)]) if refused else "",
+        first_difference,
+        disabled_reason,
+        _describe_alternative_step(replayed, trace.steps[len(steps)]) if disabled_reason else "",
     )
 
 
-def _describe_alternative_step(again: ReplayedRun, refused: Step) -> str:
-    """The step that its actor can take in place of the refused one, in words; empty if there is none."""
-    evaluator, state = again.evaluator, again.states[-1]
+def _describe_alternative_step(replayed: ReplayedRun, disabled: Step) -> str:
+    """Describe a non-fault step that the same actor can take instead of the disabled one; ``""`` if there is none."""
+    evaluator, state = replayed.evaluator, replayed.states[-1]
     for instance in evaluator.selection.transitions:
-        declared = evaluator.model.transitions[instance.name]
-        who = declared.get_actor(instance)
-        if declared.fault or who is None or evaluator.render_value(who) not in refused.lanes[:1]:
+        transition = evaluator.model.transitions[instance.name]
+        actor = transition.get_actor(instance)
+        if transition.fault or actor is None or evaluator.render_value(actor) not in disabled.lanes[:1]:
             continue
         for choices, after in evaluator.successors(state, instance):
             return build_step(evaluator, PathStep(instance, choices), state, after).words

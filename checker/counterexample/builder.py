@@ -1,7 +1,7 @@
-"""From a path of steps to a trace that people can read, by replaying it in plain Python.
+"""Builds a readable `Trace` from a path by replaying the path in the interpreter.
 
-An engine hands over which instance was taken at each step; the replay runs exactly those, so that what is shown was
-produced by the model's own functions and by nothing else.
+An engine supplies only the instance and choices of each step. Everything shown is therefore produced by the model's
+own functions, and an engine defect cannot yield a false counterexample.
 """
 
 from __future__ import annotations
@@ -29,27 +29,26 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LivenessViolation:
-    """The fault of a run in which a goal is demanded after step ``since``, and never true from there on."""
+    """A liveness instance that is triggered after ``since`` steps of a path, and whose goal stays false from there."""
 
     liveness: LivenessInstance
     since: int
-    cycle_from: int | None = None
-    """for "eventually": after how many steps the cycle begins"""
+    cycle_from: int | None = None  # for "eventually": the number of steps before the cycle
+    # Weakly fair steps that are enabled somewhere in the cycle and never taken; strong fairness would exclude the run.
     starved_steps: tuple[str, ...] = ()
-    """steps that are possible in the cycle, and are fair, but not strongly, so that it may leave them out"""
 
 
 class ReplayError(CheckerError):
-    """A path that the plain functions do not follow: a defect of the engine, never shown as a counterexample."""
+    """A path that the interpreter cannot reproduce. For a path from an engine, this indicates an engine defect."""
 
 
 def replay_path(evaluator: Evaluator, root: State, path: Sequence[PathStep]) -> list[State]:
-    """All the states of the run that starts in ``root`` and takes ``path``."""
+    """Return the states along ``path``, starting with ``root``; raise `ReplayError` if a step is disabled."""
     states = [root]
-    for taken in path:
-        after = evaluator.take_step(states[-1], taken)
+    for path_step in path:
+        after = evaluator.take_step(states[-1], path_step)
         if after is None:
-            raise ReplayError(f"{taken.instance} is not enabled at step {len(states)} of the replayed path")
+            raise ReplayError(f"{path_step.instance} is not enabled at step {len(states)} of the replayed path")
         states.append(after)
     return states
 
@@ -59,16 +58,16 @@ def build_counterexample(
     prop: Property,
     root: State,
     path: Sequence[PathStep],
-    unfulfilled: LivenessViolation | None = None,
+    violation: LivenessViolation | None = None,
 ) -> Trace:
-    """The trace that shows ``prop`` false (a goal: true) at the end of ``path``, after replaying it.
+    """Replay ``path`` and return the trace that shows ``prop`` violated (for a goal, reached) at its end.
 
-    For liveness, ``unfulfilled`` says what the path shows instead.
+    For a liveness property, ``violation`` describes the lasso. Raise `ReplayError` if the path does not show the claim.
     """
     states = replay_path(evaluator, root, path)
-    if unfulfilled and (wrong := explain_invalid_lasso(evaluator, unfulfilled, states, path)):
-        raise ReplayError(f"the run does not show that {prop.name} is violated: {wrong}")
-    arguments, clause, evidence = _explain_verdict(evaluator, prop, states, unfulfilled)
+    if violation and (problem := explain_invalid_lasso(evaluator, violation, states, path)):
+        raise ReplayError(f"the run does not show that {prop.name} is violated: {problem}")
+    arguments, clause, evidence = _explain_verdict(evaluator, prop, states, violation)
     if prop.kind is PropertyKind.ASSERTION:
         clause = capture_assertion_detail(prop.name, lambda: evaluator.take_step(states[-2], path[-1]))
     trace = dataclasses.replace(
@@ -77,9 +76,9 @@ def build_counterexample(
         arguments=arguments,
         clause=clause,
         evidence=evidence,
-        since=unfulfilled.since if unfulfilled else None,
-        when=_get_function_name(prop.when) if unfulfilled and prop.when else "",
-        cycle_from=unfulfilled.cycle_from if unfulfilled else None,
+        since=violation.since if violation else None,
+        when=_get_function_name(prop.when) if violation and prop.when else "",
+        cycle_from=violation.cycle_from if violation else None,
     )
     return dataclasses.replace(
         trace, followed=build_lifecycle(*_replay_with_ignored_fields(evaluator, states, path), trace)
@@ -89,7 +88,7 @@ def build_counterexample(
 def _replay_with_ignored_fields(
     evaluator: Evaluator, states: Sequence[State], path: Sequence[PathStep]
 ) -> tuple[Evaluator, Sequence[State]]:
-    """The run with the values of the fields that a search ignores, and an evaluator that has them."""
+    """Return an evaluator that tracks the ignored fields, and the states of ``path`` with their true values."""
     if not evaluator.schema.ignored:
         return evaluator, states
     full = Evaluator(evaluator.model, evaluator.scope, evaluator.selection, ignores=False)
@@ -97,7 +96,7 @@ def _replay_with_ignored_fields(
 
 
 def build_trace(evaluator: Evaluator, states: Sequence[State], path: Sequence[PathStep]) -> Trace:
-    """The run through ``states`` as a trace that is about no property."""
+    """Return the trace of a path, without reference to any property."""
     evaluator, states = _replay_with_ignored_fields(evaluator, states, path)
     return Trace(
         property="",
@@ -106,55 +105,54 @@ def build_trace(evaluator: Evaluator, states: Sequence[State], path: Sequence[Pa
         evidence=(),
         initial=render_state(evaluator, states[0]),
         steps=tuple(
-            build_step(evaluator, taken, before, after)
-            for taken, before, after in zip(path, states, states[1:], strict=False)
+            build_step(evaluator, path_step, before, after)
+            for path_step, before, after in zip(path, states, states[1:], strict=False)
         ),
         lanes=tuple(map(evaluator.render_value, list_actors(evaluator))),
         messages=infer_messages(evaluator, states, path),
     )
 
 
-def build_step(evaluator: Evaluator, taken: PathStep, before: State, after: State) -> Step:
-    """A step for people: what it is, who takes it, and what it changes."""
-    instance, fields = taken.instance, evaluator.schema.fields
-    declared = evaluator.model.transitions[instance.name]
-    everybody = {evaluator.render_value(one): one for one in list_actors(evaluator)}
-    actor = declared.get_actor(instance)
+def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: State) -> Step:
+    """Describe one step for display: its transition, actors, narration and changed fields."""
+    instance, fields = path_step.instance, evaluator.schema.fields
+    transition = evaluator.model.transitions[instance.name]
+    actors_by_name = {evaluator.render_value(candidate): candidate for candidate in list_actors(evaluator)}
+    actor = transition.get_actor(instance)
     concerned = instance.arguments if actor is None else (actor,)
     return Step(
         transition=instance.name,
         arguments=evaluator.render_arguments(instance),
         changes=diff_states(evaluator, before, after),
-        choices=taken.choices,
-        sentence=declared.sentence,
-        story=capture_narration(lambda: evaluator.take_step(before, taken)),
-        lanes=tuple(name for name in map(evaluator.render_value, concerned) if name in everybody),
+        choices=path_step.choices,
+        sentence=transition.sentence,
+        story=capture_narration(lambda: evaluator.take_step(before, path_step)),
+        lanes=tuple(name for name in map(evaluator.render_value, concerned) if name in actors_by_name),
         environment=actor is None,
-        fault=declared.fault,
+        fault=transition.fault,
         durable=tuple(
             field.label
             for field, old, new in zip(fields, before, after, strict=True)
             if field.durable and not is_same_value(old, new)
         ),
-        down=tuple(name for name, one in everybody.items() if not evaluator.is_running(after, one)),
+        down=tuple(name for name, candidate in actors_by_name.items() if not evaluator.is_running(after, candidate)),
     )
 
 
-def render_state(evaluator: Evaluator, root: State) -> tuple[tuple[str, str], ...]:
-    """All fields of an initial state, by their labels."""
+def render_state(evaluator: Evaluator, state: State) -> tuple[tuple[str, str], ...]:
+    """Return ``(label, rendered value)`` for each field of a state, except the failed assertions."""
     return tuple(
         (field.label, evaluator.render_value(value))
-        for field, value in zip(evaluator.schema.fields[:-1], root, strict=False)
+        for field, value in zip(evaluator.schema.fields[:-1], state, strict=False)
     )
 
 
 def render_named_values(arguments: dict[str, Any]) -> dict[str, str]:
-    """Arguments as people see them."""
     return {name: render(value) for name, value in arguments.items()}
 
 
 def diff_states(evaluator: Evaluator, before: State, after: State) -> tuple[FieldChange, ...]:
-    """The fields that differ between two states."""
+    """Return the fields that differ between two states, with their rendered values."""
     return tuple(
         FieldChange(field.label, *_render_distinctly(old, new))
         for field, old, new in zip(evaluator.schema.fields[:-1], before, after, strict=False)
@@ -163,44 +161,46 @@ def diff_states(evaluator: Evaluator, before: State, after: State) -> tuple[Fiel
 
 
 def _render_distinctly(old: object, new: object) -> tuple[str, str]:
-    """Two different values as people see them; with their types, where they would look alike."""
-    one, other = render(old), render(new)
-    return (one, other) if one != other else (repr(old), repr(new))
+    """Render two different values, falling back to ``repr`` if they would look the same."""
+    old_text, new_text = render(old), render(new)
+    return (old_text, new_text) if old_text != new_text else (repr(old), repr(new))
 
 
 def _explain_verdict(
-    evaluator: Evaluator, prop: Property, states: list[State], unfulfilled: LivenessViolation | None
+    evaluator: Evaluator, prop: Property, states: list[State], violation: LivenessViolation | None
 ) -> tuple[dict[str, str], str, tuple[tuple[str, str], ...]]:
+    """Return the arguments, reason and fields read of the instance that decides ``prop`` in the last state."""
     last = states[-1]
     if prop.kind is PropertyKind.STEP or prop.kind is PropertyKind.ASSERTION:
         if prop.name not in last[evaluator.schema.failed_index]:
             raise ReplayError(f"{prop.name} did not fail in the replayed path")
-        found = (
+        failure = (
             evaluator.find_false_step_instance(states[-2], last, prop)
             if prop.kind is PropertyKind.STEP
             else None
         )
-        if found is None:
+        if failure is None:
             return {}, "", ()
-        instance, answer = found
-        return evaluator.render_arguments(instance), _get_clause(answer), ()
+        instance, result = failure
+        return evaluator.render_arguments(instance), _get_clause(result), ()
     for candidate, instance in evaluator.selection.predicates:
-        if unfulfilled.liveness.instance is instance if unfulfilled else candidate is prop:
-            answer = evaluator.evaluate(last, prop, instance)
-            if bool(answer) == (prop.kind is PropertyKind.GOAL):
+        if violation.liveness.instance is instance if violation else candidate is prop:
+            result = evaluator.evaluate(last, prop, instance)
+            if bool(result) == (prop.kind is PropertyKind.GOAL):
                 evidence = tuple(
                     (evaluator.schema.fields[i].label, render(last[i]))
                     for i in evaluator.list_fields_read(last, prop, instance)
                 )
-                return evaluator.render_arguments(instance), _get_clause(answer), evidence
+                return evaluator.render_arguments(instance), _get_clause(result), evidence
     raise ReplayError(f"{prop.name} does not have the reported verdict at the end of the replayed path")
 
 
 def _get_function_name(function: Callable[..., Any]) -> str:
-    """The name that a person has given a function; empty if nobody has."""
+    """Return a function's name, or ``""`` for a lambda or another anonymous callable."""
     name: str = getattr(function, "__name__", "")
     return name if name.isidentifier() else ""
 
 
-def _get_clause(answer: object) -> str:
-    return str(answer) if isinstance(answer, str) else ""
+def _get_clause(result: object) -> str:
+    """Return the reason that a property gave through `because`, or ``""``."""
+    return str(result) if isinstance(result, str) else ""

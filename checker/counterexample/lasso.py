@@ -1,8 +1,8 @@
-"""Lassos: runs that end in a cycle, or in a state in which nothing more has to happen. What refutes "eventually".
+"""Lassos: the counterexamples to "eventually". A lasso ends in a fair cycle, or in a state in which a run may stop.
 
-The cycle is fair when each fair instance is taken in it, or is not enabled in some state of it; for one that is
-strongly fair, in any state of it. In a strongly connected component that allows this, a closed walk that visits a
-witness for each instance is such a cycle.
+A cycle is fair if it takes each weakly fair instance or disables it in some state, and takes each strongly fair
+instance or disables it in every state. In a strongly connected component that admits a fair cycle, any closed walk
+that visits a witness for each instance is one.
 """
 
 from __future__ import annotations
@@ -21,132 +21,135 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.selection import Selection
     from zabcheck.checker.exploration.liveness import LivenessGraph
 
+# (index of the transition instance, target state) for each step.
 GraphPath = list[tuple[int, int]]
-"""For each step the instance that is taken, and the state that it leads to."""
 
 
 @dataclass(frozen=True)
 class Fairness:
-    """The numbers of the instances that a fair run does not leave out, and which of them are strongly fair."""
+    """The indices of the fair transition instances; ``strong`` is the strongly fair subset."""
 
     fair: frozenset[int]
     strong: frozenset[int]
 
     def find_starved(self, enabled: Iterable[set[int]], taken: set[int]) -> set[int]:
-        """The instances to which it is unfair to go through states for ever, given what is enabled in each of them."""
+        """Return the instances whose fairness a cycle violates, given the enabled set of each of its states."""
         always, ever = set(self.fair), set[int]()
-        for here in enabled:
-            always &= here
-            ever |= here & self.strong
+        for enabled_here in enabled:
+            always &= enabled_here
+            ever |= enabled_here & self.strong
         return (always | ever) - taken
 
 
 def collect_fairness(model: Model[Any], selection: Selection) -> Fairness:
-    """The fairness that ``model`` declares. Faults have none: the graph is without them."""
-    declared = [model.transitions[instance.name] for instance in selection.transitions]
-    fair = {number: each.fair for number, each in enumerate(declared) if each.fair and not each.fault}
+    """Return the fairness that ``model`` declares. Faults are never fair: the liveness graph omits them."""
+    transitions = [model.transitions[instance.name] for instance in selection.transitions]
+    fair = {number: transition.fair for number, transition in enumerate(transitions) if transition.fair and not transition.fault}
     return Fairness(frozenset(fair), frozenset(number for number in fair if fair[number] == "strongly"))
 
 
 @dataclass(frozen=True)
 class Lasso:
-    """Steps from a state, and how many of them come before the cycle. The cycle may be empty: the run stops there."""
+    """A path whose steps from index ``cycle_from`` on repeat forever. An empty cycle means that the run stops."""
 
     steps: GraphPath
     cycle_from: int
 
 
 def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Lasso:
-    """A short fair lasso from ``start`` that avoids the goals of the demand that the graph was asked last."""
+    """Return a short fair lasso from ``start`` that avoids the goal of the graph's last `find_violation` call.
 
-    def walk(state: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]) -> GraphPath:
-        """The shortest way through allowed states whose last step, given as instance and state, is wanted."""
-        came: dict[int, tuple[int, int]] = {}
+    The cycle is built greedily: walk to the nearest witness for a starved instance until none is left, then return.
+    """
+
+    def find_path(state: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]) -> GraphPath:
+        """Return the shortest path through ``allowed`` states whose last ``(instance, target)`` is ``wanted``."""
+        parents: dict[int, tuple[int, int]] = {}
         frontier = [state]
         while frontier:
-            following = []
+            next_frontier = []
             for source in frontier:
                 for instance, target in graph.list_edges(source):
                     if not allowed(target):
                         continue
                     if wanted(instance, target):
-                        return [*_trace_back(came, state, source), (instance, target)]
-                    if target not in came and target != state:
-                        came[target] = (source, instance)
-                        following.append(target)
-            frontier = following
+                        return [*_trace_back(parents, state, source), (instance, target)]
+                    if target not in parents and target != state:
+                        parents[target] = (source, instance)
+                        next_frontier.append(target)
+            frontier = next_frontier
         raise AssertionError("a component that is said to be fair is not")
 
-    def enabled(state: int) -> set[int]:
+    def list_enabled(state: int) -> set[int]:
         return {instance for instance, _ in graph.list_edges(state)} & fairness.fair
 
     def in_component(state: int) -> bool:
         return graph.get_fair_component(state) == component
 
-    def serving(neglected: set[int]) -> Callable[[int, int], bool]:
-        weak = neglected - fairness.strong
-        return lambda instance, state: instance in neglected or not weak <= enabled(state)
+    def make_witness_test(starved: set[int]) -> Callable[[int, int], bool]:
+        weak = starved - fairness.strong
+        return lambda instance, state: instance in starved or not weak <= list_enabled(state)
 
     steps: GraphPath = []
     entry = start
     if graph.get_fair_component(start) is None:
-        steps = walk(
+        steps = find_path(
             start, graph.can_avoid_goal, lambda _, state: graph.get_fair_component(state) is not None
         )
         entry = steps[-1][1]
     component = graph.get_fair_component(entry)
-    at, cycle = entry, GraphPath()
+    current, cycle = entry, GraphPath()
     while (
-        neglected := fairness.find_starved(
-            map(enabled, (entry, *(state for _, state in cycle))), {instance for instance, _ in cycle}
+        starved := fairness.find_starved(
+            map(list_enabled, (entry, *(state for _, state in cycle))), {instance for instance, _ in cycle}
         )
-    ) or at != entry:
-        wanted = serving(neglected) if neglected else lambda _, state: state == entry
-        cycle += walk(at, in_component, wanted)
-        at = cycle[-1][1]
-        if not enabled(at):  # a run may stop here, which is simpler than going round
+    ) or current != entry:
+        wanted = make_witness_test(starved) if starved else lambda _, state: state == entry
+        cycle += find_path(current, in_component, wanted)
+        current = cycle[-1][1]
+        if not list_enabled(current):  # stopping here is a simpler counterexample than a cycle
             return Lasso(steps + cycle, len(steps) + len(cycle))
     return Lasso(steps + cycle, len(steps))
 
 
-def _trace_back(came: dict[int, tuple[int, int]], start: int, state: int) -> GraphPath:
-    """The steps from ``start`` to a state that a walk came to."""
+def _trace_back(parents: dict[int, tuple[int, int]], start: int, state: int) -> GraphPath:
+    """Return the steps from ``start`` to ``state`` by following the parent pointers of a search."""
     steps = []
     while state != start:
-        source, instance = came[state]
+        source, instance = parents[state]
         steps.append((instance, state))
         state = source
     return steps[::-1]
 
 
 def explain_invalid_lasso(
-    evaluator: Evaluator, unfulfilled: LivenessViolation, states: Sequence[State], path: Sequence[PathStep]
+    evaluator: Evaluator, violation: LivenessViolation, states: Sequence[State], path: Sequence[PathStep]
 ) -> str:
-    """The reason why a run does not show a demand unfulfilled, judged by plain Python; empty if it does."""
-    demand, since = unfulfilled.liveness, unfulfilled.since
+    """Check a liveness counterexample with the interpreter; return why it is invalid, or ``""`` if it is valid."""
+    liveness, since = violation.liveness, violation.since
     predicates = evaluator.selection.predicates
-    if demand.when is not None and not evaluator.evaluate(states[since], *predicates[demand.when]):
+    if liveness.when is not None and not evaluator.evaluate(states[since], *predicates[liveness.when]):
         return f"it is not demanded after step {since}"
-    if any(evaluator.evaluate(state, *predicates[demand.goal]) for state in states[since:]):
+    if any(evaluator.evaluate(state, *predicates[liveness.goal]) for state in states[since:]):
         return "it becomes true"
     if any(map(evaluator.is_at_bound, states[since:])):
         return "the run reaches a bound"
-    if demand.prop.kind is PropertyKind.RECOVERY:
+    if liveness.prop.kind is PropertyKind.RECOVERY:
         return ""
     transitions = evaluator.model.transitions
-    if any(transitions[taken.instance.name].fault for taken in path[since:]):
+    if any(transitions[step.instance.name].fault for step in path[since:]):
         return f"there is a fault after step {since}"
-    assert unfulfilled.cycle_from is not None  # noqa: S101 - so it is for this kind
-    cycle, taken = states[unfulfilled.cycle_from :], {t.instance for t in path[unfulfilled.cycle_from :]}
+    assert violation.cycle_from is not None  # noqa: S101 - always set for "eventually"
+    cycle, taken = states[violation.cycle_from :], {t.instance for t in path[violation.cycle_from :]}
     if cycle[0] != cycle[-1]:
         return "the cycle does not close"
     for instance in evaluator.selection.transitions:
-        declared = transitions[instance.name]
-        if declared.fault or not declared.fair or instance in taken:
+        transition = transitions[instance.name]
+        if transition.fault or not transition.fair or instance in taken:
             continue
-        enabled = [any(after != one for _, after in evaluator.successors(one, instance)) for one in cycle]
+        enabled = [any(after != state for _, after in evaluator.successors(state, instance)) for state in cycle]
         if all(enabled):
             return f"{instance} is always enabled and never taken"
-        if declared.fair == "strongly" and any(enabled):
+        if transition.fair == "strongly" and any(enabled):
             return f"{instance} is enabled again and again and never taken"
     return ""

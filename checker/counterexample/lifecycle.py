@@ -1,7 +1,7 @@
-"""The course of the thing that a run is about, such as a transaction or a lock: the story that is told of it first.
+"""Summarizes a trace as the lifecycle of one subject, such as a transaction or a lock.
 
-A run has many steps, and few of them matter to one transaction. `Followed` has only those after which something is
-another: who leads or follows, and who has the transaction where.
+Few steps of a trace matter to one transaction. A `Lifecycle` keeps only the faults and the steps that change an
+actor's role, the subject's location or its status.
 """
 
 from __future__ import annotations
@@ -21,124 +21,124 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Standing:
-    """The part of one who acts, at one moment, and the place where it has the thing that is followed."""
+    """An actor's role in one state, and where that actor holds the followed subject."""
 
     role: str = ""
-    """such as ``leads epoch 3``; the name of who acts is put in front of it"""
+    """A phrase such as ``leads epoch 3``, shown after the actor's name."""
     place: str = ""
-    """such as ``on disk``; empty where it does not have the thing"""
+    """A phrase such as ``on disk``; empty if the actor does not have the subject."""
     active: bool = False
-    """it leads, or holds what others wait for: drawn strongly"""
+    """True if the actor leads, or holds a resource that others wait for. Drawn emphasized."""
     idle: bool = False
-    """it belongs to nobody yet, as who looks for a leader: drawn faintly"""
+    """True if the actor has no role yet, as while it looks for a leader. Drawn faint."""
     durable: bool = False
-    """``place`` outlives a crash"""
+    """True if ``place`` survives a crash."""
     down: bool = False
-    """it does not run; found out by `zabcheck.checker.Model.runs`"""
+    """True if the actor is not running. The checker sets this from `zabcheck.checker.Model.runs`."""
 
 
 @dataclass(frozen=True)
 class LifecycleEvent:
-    """A step, or an event of a recording, after which something is another than before."""
+    """A step of a trace, or an event of a recording, that changed an actor's standing or the subject's status."""
 
     number: int
-    """of the step, from 1; 0 is what was there before"""
+    """The step's number, from 1; 0 is the initial state."""
     happening: str
-    """the step or event itself, in words"""
+    """The description of the step or event."""
     standings: tuple[Standing, ...]
-    """afterwards, in the order of the lanes"""
+    """Each actor's standing afterwards, in lane order."""
     status: str = ""
-    """the state of the thing for everybody afterwards, such as ``committed``; a comma begins what is wrong with that"""
+    """The subject's global status afterwards, such as ``committed``. Text after a comma describes a problem."""
     time: str = ""
-    """on the clock, in a recording"""
+    """The wall-clock time, in a recording."""
 
 
 @dataclass(frozen=True)
 class Lifecycle:
-    """The course of one thing through a run, or only the parts that everybody plays where ``subject`` is empty."""
+    """The history of one subject through a run. If ``subject`` is empty, only the actors' roles are listed."""
 
     subject: str
-    """such as ``transaction 2.1``"""
+    """A name such as ``transaction 2.1``."""
     lanes: tuple[str, ...]
     moments: tuple[LifecycleEvent, ...]
-    """the first is how it began"""
+    """The events in order; the first describes the initial state."""
     meaning: str = ""
-    """the subject explained to who meets its name for the first time"""
+    """An explanation of the subject's name."""
     turning_point: int | None = None
-    """the step that is the mistake: what comes later follows from it"""
+    """The number of the first faulty step, which is the root cause of the violation."""
     reason: str = ""
-    """the reason why that step is one, in a sentence"""
+    """Why that step is faulty."""
     expected: str = ""
-    """the right step in place of it, in a sentence"""
+    """The correct behaviour at that step."""
     clock: str = ""
-    """the date and the zone of the times, in a recording, such as ``2026-11-22, UTC``"""
+    """The date and time zone of a recording's times, such as ``2026-11-22, UTC``."""
 
     def with_turning_point(self, number: int, happening: str, reason: str, expected: str) -> Lifecycle:
-        """The same course with its turning point, at which often nothing is lost yet: then it is one more moment."""
+        """Return a copy with step ``number`` as the root cause, adding an event if that step changed no standing."""
         moments = list(self.moments)
-        place = next((i for i, moment in enumerate(moments) if moment.number >= number), len(moments))
-        if moments and (place == len(moments) or moments[place].number != number):
-            before = moments[place - 1]
-            moments.insert(place, LifecycleEvent(number, happening, before.standings, before.status))
+        position = next((i for i, moment in enumerate(moments) if moment.number >= number), len(moments))
+        if moments and (position == len(moments) or moments[position].number != number):
+            before = moments[position - 1]
+            moments.insert(position, LifecycleEvent(number, happening, before.standings, before.status))
         return dataclasses.replace(
             self, moments=tuple(moments), turning_point=number, reason=reason, expected=expected
         )
 
 
 def build_lifecycle(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> Lifecycle | None:
-    """The course of what ``trace`` is about through ``states``; ``None`` if its model does not say what to follow.
+    """Return the lifecycle of the subject that ``trace`` concerns, or ``None`` if the model lacks `Model.follow`.
 
-    A thing that is where it was in every state has no course: then it is told who did what.
+    If the subject's location and status never change, the lifecycle lists only the actors' roles.
     """
-    declared = evaluator.model.lifecycle_spec
-    if declared is None:
+    spec = evaluator.model.lifecycle_spec
+    if spec is None:
         return None
-    name, thing = _choose_subject(declared.list_subjects, evaluator, states, trace)
-    moments = _collect_events(evaluator, declared, states, trace, () if name is None else (thing,))
-    if name is None or len({(tuple(s.place for s in m.standings), m.status) for m in moments}) == 1:
-        return Lifecycle("", trace.lanes, _collect_events(evaluator, declared, states, trace, ()))
-    meaning = declared.explain_subject(thing) if declared.explain_subject else ""
-    return Lifecycle(f"{declared.subject_kind} {name}".strip(), trace.lanes, moments, meaning)
+    name, subject = _choose_subject(spec.list_subjects, evaluator, states, trace)
+    events = _collect_events(evaluator, spec, states, trace, () if name is None else (subject,))
+    if name is None or len({(tuple(s.place for s in m.standings), m.status) for m in events}) == 1:
+        return Lifecycle("", trace.lanes, _collect_events(evaluator, spec, states, trace, ()))
+    meaning = spec.explain_subject(subject) if spec.explain_subject else ""
+    return Lifecycle(f"{spec.subject_kind} {name}".strip(), trace.lanes, events, meaning)
 
 
 def _collect_events(
     evaluator: Evaluator,
-    declared: LifecycleSpec,
+    spec: LifecycleSpec,
     states: Sequence[State],
     trace: Trace,
-    given: tuple[Any, ...],
+    subject_args: tuple[Any, ...],
 ) -> tuple[LifecycleEvent, ...]:
-    """The states in which somebody stands otherwise than before; ``given`` has the thing, if one is followed."""
+    """Return an event for each fault and each change of standing or status. ``subject_args`` is the subject, or empty."""
     from zabcheck.checker.counterexample.message_flow import list_actors  # noqa: PLC0415 - models import this module, and it needs theirs
 
-    everybody = list_actors(evaluator)
-    moments: list[LifecycleEvent] = []
+    all_actors = list_actors(evaluator)
+    events: list[LifecycleEvent] = []
     for number, state in enumerate(states):
-        view = evaluator.load_proxy(state)
+        proxy = evaluator.load_proxy(state)
         standings = tuple(
             dataclasses.replace(
-                declared.get_standing(view, one, *given), down=not evaluator.is_running(state, one)
+                spec.get_standing(proxy, actor, *subject_args), down=not evaluator.is_running(state, actor)
             )
-            for one in everybody
+            for actor in all_actors
         )
-        status = declared.get_status(view, *given) if given and declared.get_status else ""
+        status = spec.get_status(proxy, *subject_args) if subject_args and spec.get_status else ""
         step = trace.steps[number - 1] if number else None
-        same = moments and (standings, status) == (moments[-1].standings, moments[-1].status)
-        if not same or (step and step.fault):
-            moments.append(LifecycleEvent(number, step.words if step else "", standings, status))
-    return tuple(moments)
+        is_unchanged = events and (standings, status) == (events[-1].standings, events[-1].status)
+        if not is_unchanged or (step and step.fault):
+            events.append(LifecycleEvent(number, step.words if step else "", standings, status))
+    return tuple(events)
 
 
 def _choose_subject(
-    among: Any, evaluator: Evaluator, states: Sequence[State], trace: Trace
+    list_subjects: Any, evaluator: Evaluator, states: Sequence[State], trace: Trace
 ) -> tuple[str | None, Any]:
-    """The thing that the verdict names, else the one that came last, with its name; no name if there is none."""
-    known: dict[str, Any] = {}
-    for state in states if among else ():
-        for name, thing in among(evaluator.load_proxy(state)).items():
-            known.setdefault(name, thing)
-    said = " ".join((trace.clause, *trace.arguments.values()))
-    named = [name for name in known if re.search(rf"(?<![\w.]){re.escape(name)}(?![\w.])", said)]
-    for chosen in reversed(named or list(known)):
-        return chosen, known[chosen]
+    """Return ``(name, subject)``: the newest subject that the violation mentions, else the newest, else two ``None``."""
+    subjects: dict[str, Any] = {}
+    for state in states if list_subjects else ():
+        for name, subject in list_subjects(evaluator.load_proxy(state)).items():
+            subjects.setdefault(name, subject)
+    violation_text = " ".join((trace.clause, *trace.arguments.values()))
+    mentioned = [name for name in subjects if re.search(rf"(?<![\w.]){re.escape(name)}(?![\w.])", violation_text)]
+    for chosen in reversed(mentioned or list(subjects)):
+        return chosen, subjects[chosen]
     return None, None

@@ -1,7 +1,7 @@
-"""The messages of a run: who sent each to whom, in which step, and which step received or lost it.
+"""Infers the messages of a trace: the sender and receiver of each, and the steps that sent and received or lost it.
 
-No transition says so. It is seen: the steps are run once more on a state that notes what they look at in the cells
-that hold messages in transit (`Cell.in_transit`), and what comes and goes there.
+Transitions do not declare their messages. Each step is run again through an accessor that observes the reads and
+writes of the cells that hold in-flight messages (`Cell.in_transit`).
 """
 
 from __future__ import annotations
@@ -21,29 +21,29 @@ if TYPE_CHECKING:
 
 
 def list_actors(evaluator: Evaluator) -> tuple[Any, ...]:
-    """All who take steps, in the order in which the model names them."""
+    """Return the distinct actors of all transition instances, in declaration order."""
     transitions = evaluator.model.transitions
-    named = (transitions[i.name].get_actor(i) for i in evaluator.selection.transitions)
-    return tuple(actor for (actor,) in dict.fromkeys(Exact((one,)) for one in named if one is not None))
+    candidates = (transitions[i.name].get_actor(i) for i in evaluator.selection.transitions)
+    return tuple(actor for (actor,) in dict.fromkeys(Exact((candidate,)) for candidate in candidates if candidate is not None))
 
 
 def infer_messages(
     evaluator: Evaluator, states: Sequence[State], path: Sequence[PathStep]
 ) -> tuple[Message, ...]:
-    """The messages of the run through ``states``, whose steps are ``path``, in the order in which they were sent."""
-    traffic = _MessageTracker(evaluator, states[0])
-    for number, (taken, before) in enumerate(zip(path, states, strict=False), 1):
-        traffic.replay_step(number, taken, before)
-    return traffic.list_messages()
+    """Return the messages that the steps of ``path`` send, receive or lose, in the order in which they were sent."""
+    tracker = _MessageTracker(evaluator, states[0])
+    for number, (step, before) in enumerate(zip(path, states, strict=False), 1):
+        tracker.replay_step(number, step, before)
+    return tracker.list_messages()
 
 
+# Called with a channel's field index, its messages before and after a write, and the values that the step read from it.
 _ChannelCallback = Callable[[int, Any, Any, Sequence[Any]], None]
-"""Told that a cell holds other messages than before, and what the step has seen of it."""
 
 
 @dataclass
 class _TrackedMessage:
-    """A message, who acted when it was sent, and what became of it."""
+    """A message in a channel, with the step numbers and actors that sent it and removed it."""
 
     field: int
     content: Any
@@ -55,17 +55,17 @@ class _TrackedMessage:
 
 
 class _ChannelObserver(DirectAccessor):
-    """A state that may be changed, and that notes what is seen, and what comes and goes, in the cells of messages."""
+    """An accessor that records the values read from each channel, and reports every change of a channel's content."""
 
-    def __init__(self, evaluator: Evaluator, notice: _ChannelCallback) -> None:
+    def __init__(self, evaluator: Evaluator, on_change: _ChannelCallback) -> None:
         super().__init__(evaluator.schema)
         self.proxy = evaluator.schema.build_proxy(self)
         self._fields = evaluator.schema.fields
-        self._on_change = notice
+        self._on_change = on_change
         self._values_read: dict[int, list[Any]] = {}
 
     def begin(self, state: State) -> None:
-        """Be ``state``, of which nothing is seen yet."""
+        """Load ``state`` and forget the previous step's reads."""
         self.values = list(state)
         self._values_read.clear()
 
@@ -88,7 +88,7 @@ class _ChannelObserver(DirectAccessor):
 
 
 class _MessageTracker:
-    """All messages so far, and those that are in each cell."""
+    """Follows all messages through a trace, step by step."""
 
     def __init__(self, evaluator: Evaluator, root: State) -> None:
         self._evaluator = evaluator
@@ -101,38 +101,40 @@ class _MessageTracker:
             if content := field.cell.in_transit(value):
                 self._on_channel_change(index, (), content, ())
 
-    def replay_step(self, number: int, taken: PathStep, before: State) -> None:
-        """Run a step again, and see what it sends and receives."""
-        transition = self._evaluator.model.transitions[taken.instance.name]
-        self._step_number, self._actor = number, transition.get_actor(taken.instance)
+    def replay_step(self, number: int, step: PathStep, before: State) -> None:
+        """Run step ``number`` again and record the messages that it sends and removes."""
+        transition = self._evaluator.model.transitions[step.instance.name]
+        self._step_number, self._actor = number, transition.get_actor(step.instance)
         self._observer.begin(before)
-        previous = set_step_context(ChoiceEnumerator(taken=taken.choices))
+        previous = set_step_context(ChoiceEnumerator(taken=step.choices))
         try:
-            taken.instance.function(self._observer.proxy, *taken.instance.arguments)
+            step.instance.function(self._observer.proxy, *step.instance.arguments)
         finally:
             set_step_context(previous)
 
-    def _on_channel_change(self, index: int, before: Any, after: Any, seen: Sequence[Any]) -> None:
+    def _on_channel_change(self, index: int, before: Any, after: Any, values_read: Sequence[Any]) -> None:
+        """End the messages that left a channel, as received or lost, and start tracking the new ones."""
         queue = self._queues.setdefault(index, [])
-        kept = _find_remaining(before, after)
-        for place, message in enumerate(queue):
-            if place not in kept:
+        remaining = _find_remaining(before, after)
+        for position, message in enumerate(queue):
+            if position not in remaining:
                 message.ended, message.ended_by = self._step_number, self._actor
-                message.received = any(is_same_value(message.content, one) for one in seen)
-        come = [
-            _TrackedMessage(index, content, self._step_number, self._actor) for content in after[len(kept) :]
+                message.received = any(is_same_value(message.content, value) for value in values_read)
+        added = [
+            _TrackedMessage(index, content, self._step_number, self._actor) for content in after[len(remaining) :]
         ]
-        self._queues[index] = [queue[place] for place in kept] + come
-        self._messages += come
+        self._queues[index] = [queue[position] for position in remaining] + added
+        self._messages += added
 
     def list_messages(self) -> tuple[Message, ...]:
-        """All messages, each with its sender and receiver."""
+        """Return all tracked messages, each with its sender and receiver."""
         swapped = self._find_sender_first_fields()
         return tuple(
             self._build_message(m, swapped=self._get_root_field(m) in swapped) for m in self._messages
         )
 
     def _find_endpoints(self, message: _TrackedMessage) -> tuple[Any, ...]:
+        """Return the last two actors among the keys on the path of the message's channel."""
         path = self._evaluator.schema.fields[message.field].path
         return tuple(key for key in path if key in self._actors)[-2:]
 
@@ -140,20 +142,20 @@ class _MessageTracker:
         return self._evaluator.schema.fields[message.field].path[0]
 
     def _find_sender_first_fields(self) -> set[Any]:
-        """Families of cells whose path says the sender before the receiver: who acts when they are filled tells."""
-        first: Counter[Any] = Counter()
+        """Return the root fields whose channels are indexed sender first, by a majority vote of their senders."""
+        balance: Counter[Any] = Counter()
         for message in self._messages:
-            ends = self._find_endpoints(message)
-            if len(ends) == 2 and message.actor in ends:
-                first[self._get_root_field(message)] += 1 if message.actor == ends[0] else -1
-        return {family for family, votes in first.items() if votes > 0}
+            endpoints = self._find_endpoints(message)
+            if len(endpoints) == 2 and message.actor in endpoints:
+                balance[self._get_root_field(message)] += 1 if message.actor == endpoints[0] else -1
+        return {root_field for root_field, votes in balance.items() if votes > 0}
 
     def _build_message(self, message: _TrackedMessage, *, swapped: bool) -> Message:
-        ends = self._find_endpoints(message)
-        if len(ends) < 2:
-            receiver = ends[0] if ends else message.ended_by if message.received else None
-            ends = (receiver, message.actor)
-        receiver, sender = ends[::-1] if swapped else ends
+        endpoints = self._find_endpoints(message)
+        if len(endpoints) < 2:
+            receiver = endpoints[0] if endpoints else message.ended_by if message.received else None
+            endpoints = (receiver, message.actor)
+        receiver, sender = endpoints[::-1] if swapped else endpoints
         return Message(
             sender="" if sender is None else self._evaluator.render_value(sender),
             receiver="" if receiver is None else self._evaluator.render_value(receiver),
@@ -166,12 +168,15 @@ class _MessageTracker:
 
 
 def _find_remaining(before: Sequence[Any], after: Sequence[Any]) -> list[int]:
-    """The places of the messages that stay: all but the oldest ones if that can be, else those found in order."""
-    for gone in range(len(before)):
-        if Exact(after[: len(before) - gone]) == Exact(before[gone:]):
-            return list(range(gone, len(before)))
-    kept: list[int] = []
-    for place, message in enumerate(before):
-        if len(kept) < len(after) and is_same_value(message, after[len(kept)]):
-            kept.append(place)
-    return kept
+    """Return the positions in ``before`` of the messages that remain in ``after``.
+
+    Prefer the FIFO explanation, in which only the oldest messages left; otherwise match a subsequence greedily.
+    """
+    for removed in range(len(before)):
+        if Exact(after[: len(before) - removed]) == Exact(before[removed:]):
+            return list(range(removed, len(before)))
+    remaining: list[int] = []
+    for position, message in enumerate(before):
+        if len(remaining) < len(after) and is_same_value(message, after[len(remaining)]):
+            remaining.append(position)
+    return remaining

@@ -33,35 +33,34 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ReplayedRun:
-    """A run that was taken again, for who wants to take it elsewhere too."""
+    """A replayed trace with its evaluator, path and states, for callers that also run it on another implementation."""
 
     evaluator: Evaluator
     path: tuple[PathStep, ...]
-    states: tuple[State, ...]
-    """the initial state, and the one after each step"""
+    states: tuple[State, ...]  # the initial state, then the state after each step
     result: ReplayResult
 
 
-def replay_trace(model: Model[Any], scope: Any, written: Trace) -> ReplayedRun:
-    """Take the steps of ``written`` in ``model``, as far as that can be done, and decide its property.
+def replay_trace(model: Model[Any], scope: Any, stored: Trace) -> ReplayedRun:
+    """Replay ``stored`` in ``model`` up to the first disabled step, and evaluate its property at the end.
 
     Raises:
-        UsageError: the model does not have the property, or the scope makes no sense.
+        UsageError: the model lacks the property, or the scope is invalid.
     """
     validate_scope(scope)
-    evaluator = Evaluator(model, scope, build_selection(model, scope, (written.property,)))
-    path, states, parted, reason = replay_steps(evaluator, written)
-    prop, trace = model.properties[model.property_name(written.property)], None
+    evaluator = Evaluator(model, scope, build_selection(model, scope, (stored.property,)))
+    path, states, difference, reason = replay_steps(evaluator, stored)
+    prop, trace = model.properties[model.property_name(stored.property)], None
     if not reason:
-        trace, reason = _check_violation(evaluator, prop, written, path, states)
+        trace, reason = _check_violation(evaluator, prop, stored, path, states)
     result = ReplayResult(
         model.name,
         prop.name,
         prop.sentence,
-        len(written.steps),
+        len(stored.steps),
         len(path),
         trace,
-        parted or reason,
+        difference or reason,
         reason,
         model.glossary.entries.get(prop.name, NO_ENTRY).fault,
         is_witness=prop.kind is PropertyKind.GOAL,
@@ -91,87 +90,88 @@ def require_known_steps(evaluator: Evaluator, trace: Trace, source: str) -> None
 
 
 def build_violation_context(
-    model: Model[Any], run: Trace, variants: tuple[str, ...]
+    model: Model[Any], trace: Trace, variants: tuple[str, ...]
 ) -> ViolationContext[Any]:
-    """The property that ``run`` violates, for the remarks of its model, which try it in other scopes."""
+    """Return the violation shown by ``trace``, with a callback that replays the trace in other scopes."""
     return ViolationContext(
-        run.property, lambda scope: replay_trace(model, scope, run).result.trace is not None, variants
+        trace.property, lambda scope: replay_trace(model, scope, trace).result.trace is not None, variants
     )
 
 
-def replay_steps(evaluator: Evaluator, written: Trace) -> tuple[list[PathStep], list[State], str, str]:
-    """The steps of ``written`` with the states between, the first difference, and why it could not go on."""
-    root, parted = _match_initial_state(evaluator, written)
+def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], list[State], str, str]:
+    """Replay the steps of ``stored``; return the path, its states, the first difference, and why replay stopped early."""
+    root, difference = _match_initial_state(evaluator, stored)
     path: list[PathStep] = []
     states = [root]
-    for number, step in enumerate(written.steps, 1):
-        way = _match_step(evaluator, states[-1], step)
-        if isinstance(way, str):
-            return path, states, parted, f"step {number}, {_format_call(step)}, {way}"
-        taken, after = way
-        if not parted and diff_states(evaluator, states[-1], after) != step.changes:
-            parted = f"step {number}, {_format_call(step)}, has another effect"
-        path.append(taken)
+    for number, step in enumerate(stored.steps, 1):
+        match = _match_step(evaluator, states[-1], step)
+        if isinstance(match, str):
+            return path, states, difference, f"step {number}, {_format_call(step)}, {match}"
+        path_step, after = match
+        if not difference and diff_states(evaluator, states[-1], after) != step.changes:
+            difference = f"step {number}, {_format_call(step)}, has another effect"
+        path.append(path_step)
         states.append(after)
-    return path, states, parted, ""
+    return path, states, difference, ""
 
 
-def _match_initial_state(evaluator: Evaluator, written: Trace) -> tuple[State, str]:
-    """The initial state in which the run began; the first one if there is none like it."""
+def _match_initial_state(evaluator: Evaluator, stored: Trace) -> tuple[State, str]:
+    """Return the initial state that ``stored`` starts in and ``""``; else the first initial state and the difference."""
     for root in evaluator.initial:
-        if render_state(evaluator, root) == written.initial:
+        if render_state(evaluator, root) == stored.initial:
             return root, ""
     return evaluator.initial[0], "the initial state is another one"
 
 
 def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathStep, State] | str:
-    """The step in the model as it is now, with the state that it leads to, or why there is none.
+    """Return the current model's step for a stored one, with its successor, or why there is no such step.
 
-    Several instances may look the same to people; the one is meant that has the effect that was written down.
+    Several instances may render identically; prefer the one that has the stored effect.
     """
-    known = [
+    candidates = [
         PathStep(instance, step.choices)
         for instance in evaluator.selection.transitions
         if instance.name == step.transition and evaluator.render_arguments(instance) == step.arguments
     ]
-    ways = [(taken, after) for taken in known if (after := evaluator.take_step(state, taken)) is not None]
-    if not ways:
-        return "is not possible there" if known else "is none that the model has"
-    return max(ways, key=lambda way: diff_states(evaluator, state, way[1]) == step.changes)
+    enabled = [(candidate, after) for candidate in candidates if (after := evaluator.take_step(state, candidate)) is not None]
+    if not enabled:
+        return "is not possible there" if candidates else "is none that the model has"
+    return max(enabled, key=lambda match: diff_states(evaluator, state, match[1]) == step.changes)
 
 
 def _check_violation(
-    evaluator: Evaluator, prop: Property, written: Trace, path: list[PathStep], states: list[State]
+    evaluator: Evaluator, prop: Property, stored: Trace, path: list[PathStep], states: list[State]
 ) -> tuple[Trace | None, str]:
-    """The violation at the end of the run, or why there is none."""
-    unfulfilled = None
+    """Return ``(trace, "")`` if the replayed path violates ``prop``, else ``(None, reason)``."""
+    violation = None
     if prop.kind in LIVENESS_KINDS:
-        unfulfilled = _match_liveness_violation(evaluator, prop, written)
-        if unfulfilled is None or unfulfilled.since >= len(states):
+        violation = _match_liveness_violation(evaluator, prop, stored)
+        if violation is None or violation.since >= len(states):
             return None, f"{prop.name} is not demanded there"
     try:
-        trace = build_counterexample(evaluator, prop, states[0], path, unfulfilled)
+        trace = build_counterexample(evaluator, prop, states[0], path, violation)
     except ReplayError:
         return (
             None,
             f"{prop.name} is not {'reached' if prop.kind is PropertyKind.GOAL else 'violated'} at the end",
         )
     if prop.kind is PropertyKind.FINAL and any(
-        True for each in evaluator.selection.transitions for _ in evaluator.successors(states[-1], each)
+        True for instance in evaluator.selection.transitions for _ in evaluator.successors(states[-1], instance)
     ):
         return None, "the run can go on from its end"
     return trace, ""
 
 
 def _match_liveness_violation(
-    evaluator: Evaluator, prop: Property, written: Trace
+    evaluator: Evaluator, prop: Property, stored: Trace
 ) -> LivenessViolation | None:
-    for demand in evaluator.selection.liveness_instances:
-        if demand.prop is prop and evaluator.render_arguments(demand.instance) == written.arguments:
-            cycle = written.cycle_from if prop.kind is PropertyKind.EVENTUALLY else None
-            if prop.kind is PropertyKind.EVENTUALLY and (cycle is None or cycle > len(written.steps)):
+    """Rebuild the liveness violation that ``stored`` describes; ``None`` if its instance or cycle is missing."""
+    for liveness in evaluator.selection.liveness_instances:
+        if liveness.prop is prop and evaluator.render_arguments(liveness.instance) == stored.arguments:
+            cycle = stored.cycle_from if prop.kind is PropertyKind.EVENTUALLY else None
+            if prop.kind is PropertyKind.EVENTUALLY and (cycle is None or cycle > len(stored.steps)):
                 return None
-            return LivenessViolation(demand, written.since or 0, cycle)
+            return LivenessViolation(liveness, stored.since or 0, cycle)
     return None
 
 

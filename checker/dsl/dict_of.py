@@ -1,4 +1,4 @@
-"""A dict that grows: a field of the state whose keys are not known in the beginning."""
+"""`DictOf`: a state field that holds a dict whose keys are not fixed by the initial state."""
 
 from __future__ import annotations
 
@@ -14,32 +14,31 @@ from zabcheck.checker.dsl.values import encode_canonical, get_field_names
 K = TypeVar("K")
 V = TypeVar("V")
 
+# The immutable form of a dict: its (key, value) pairs.
 Items = frozenset[tuple[Any, Any]]
-"""A dict as a value: its keys, each with what is kept under it."""
 
 
 @dataclass(frozen=True)
 class Kept:
-    """A record under a key, as a value."""
+    """The immutable form of a record in a `DictOf`. Fingerprints include this class's name."""
 
-    kind: str
-    """module and name of its class"""
-    parts: tuple[tuple[str, Any], ...]
+    kind: str  # "module:qualname" of the record's class
+    parts: tuple[tuple[str, Any], ...]  # (field name, value)
 
     def __str__(self) -> str:
         return f"{self.kind.rpartition(':')[2]}({', '.join(f'{name}={value}' for name, value in self.parts)})"
 
 
 def _get_record_class_name(items: Items, key: Any) -> str | None:
-    """The class of the record under a key, "" if there is another value, and ``None`` if there is nothing."""
-    for known, value in items:
-        if known == key:
+    """Return the class name of the record at ``key``, ``""`` for any other value, or ``None`` for a missing key."""
+    for item_key, value in items:
+        if item_key == key:
             return value.kind if isinstance(value, Kept) else ""
     return None
 
 
 def _get(items: Items, key: Any) -> Any:
-    return next((value for known, value in items if known == key), None)
+    return next((value for item_key, value in items if item_key == key), None)
 
 
 def _remove(items: Items, key: Any) -> Items:
@@ -51,24 +50,26 @@ def _put(items: Items, key: Any, value: Any) -> Items:
 
 
 def _get_field(items: Items, key: Any, name: str) -> Any:
+    """Return the field ``name`` of the record at ``key``."""
     return dict(_get(items, key).parts)[name]
 
 
 def _put_field(items: Items, key: Any, name: str, value: Any) -> Items:
-    kept = _get(items, key)
-    return _put(items, key, Kept(kept.kind, tuple((n, value if n == name else v) for n, v in kept.parts)))
+    """Return ``items`` with the field ``name`` of the record at ``key`` set to ``value``."""
+    record = _get(items, key)
+    return _put(items, key, Kept(record.kind, tuple((n, value if n == name else v) for n, v in record.parts)))
 
 
 def _list_keys(items: Items) -> frozenset[Any]:
     return frozenset(key for key, _ in items)
 
 
+# The classes of the stored records, by "module:qualname".
 _record_classes: dict[str, type] = {}
-"""The classes of records that were put under a key, by their names."""
 
 
 def _freeze(value: Any) -> Any:
-    """A value as it is kept: an ordinary dataclass by its fields."""
+    """Convert a mutable dataclass to a `Kept`; return any other value unchanged."""
     parameters = getattr(type(value), "__dataclass_params__", None)
     if parameters is None or parameters.frozen:
         return value
@@ -79,12 +80,12 @@ def _freeze(value: Any) -> Any:
 
 @cache
 def _make_proxy_factory(kind: str) -> Callable[[DictOf[Any, Any], Any], Any]:
-    """A function that makes an object with the attributes of a record, which are those under a key of a dict."""
+    """Return a function ``(cell, key)`` that builds a proxy for the record of class ``kind`` stored at that key."""
     module, _, name = kind.partition(":")
-    cls: Any = _record_classes.get(kind)  # it may have been put there by another run, whose tables are used
+    cls: Any = _record_classes.get(kind)  # missing if the record comes from an earlier run's cached tables
     cls = cls or reduce(getattr, name.split("."), sys.modules[module])
 
-    def attribute(name: str) -> property:
+    def make_property(name: str) -> property:
         return property(
             lambda self: vars(self)["cell"].view(_get_field, vars(self)["key"], name),
             lambda self, value: vars(self)["cell"].apply(_put_field, vars(self)["key"], name, value),
@@ -95,23 +96,23 @@ def _make_proxy_factory(kind: str) -> Callable[[DictOf[Any, Any], Any], Any]:
     def equal(self: Any, other: object) -> bool:
         return isinstance(other, cls) and all(getattr(self, n) == getattr(other, n) for n in names)
 
-    namespace: dict[str, Any] = {name: attribute(name) for name in names}
+    namespace: dict[str, Any] = {name: make_property(name) for name in names}
     namespace |= {"__class__": property(lambda _: cls), "__eq__": equal, "__hash__": None}
-    view = type(cls.__name__, (cls,), namespace)
+    proxy_class = type(cls.__name__, (cls,), namespace)
 
-    def make(cell: DictOf[Any, Any], key: Any) -> Any:
-        made: Any = object.__new__(view)
-        vars(made).update(cell=cell, key=key)
-        return made
+    def make_proxy(cell: DictOf[Any, Any], key: Any) -> Any:
+        proxy: Any = object.__new__(proxy_class)
+        vars(proxy).update(cell=cell, key=key)
+        return proxy
 
-    return make
+    return make_proxy
 
 
 class DictOf(Cell[Items], MutableMapping[K, V]):
-    """A dict to which keys are added. Whatever concerns one key depends on nothing else.
+    """A dict with a variable set of keys. An operation on one key does not depend on the other keys.
 
-    A plain dict that is empty in the initial state is one. Values are immutable, or records with such fields: these are
-    kept field by field, and can be changed in place.
+    An ordinary dict that is empty in the initial state becomes a `DictOf`. Values are immutable, or are records with
+    immutable fields. Records are stored field by field and can be modified in place.
     """
 
     by_member = frozenset({_get_record_class_name, _get, _put, _remove, _get_field, _put_field})
@@ -123,15 +124,15 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
 
     @staticmethod
     def member_of(item: Any) -> Any:
-        """The key."""
+        """Return the key of a ``(key, value)`` pair."""
         return item[0]
 
     def __getitem__(self, key: K) -> V:
         kind = self.view(_get_record_class_name, key)
         if kind is None:
             raise KeyError(key)
-        found: V = _make_proxy_factory(kind)(self, key) if kind else self.view(_get, key)
-        return found
+        value: V = _make_proxy_factory(kind)(self, key) if kind else self.view(_get, key)
+        return value
 
     def __contains__(self, key: object) -> bool:
         return self.view(_get_record_class_name, key) is not None
@@ -145,12 +146,12 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
         self.apply(_remove, key)
 
     def __iter__(self) -> Iterator[K]:
-        """The keys, in the same order whenever they are the same."""
+        """Iterate over the keys in canonical order."""
         return iter(sorted(self.view(_list_keys), key=encode_canonical))
 
     def __len__(self) -> int:
         return len(self.view(_list_keys))
 
     def clear(self) -> None:
-        """Take all keys out."""
+        """Remove all keys."""
         self.value = frozenset()

@@ -1,6 +1,7 @@
-"""The variables of a function that are read again after an instruction, before they are given a new value.
+"""Live-variable analysis of CPython bytecode.
 
-Two processes that wait at one place and differ only in other variables have the same future.
+Two processes that are suspended at the same instruction and differ only in dead variables behave identically, so
+their states can be merged.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from types import CodeType
 
+# Opname prefixes of instructions that never continue with the next instruction.
 NO_FALLTHROUGH_OPS = (
     "RETURN_VALUE",
     "RETURN_CONST",
@@ -20,43 +22,46 @@ NO_FALLTHROUGH_OPS = (
     "JUMP_FORWARD",
     "JUMP_BACKWARD",
 )
-"""Instructions after which the next one is not run, unless something jumps there; these, and what begins like them."""
 
+# Opname substrings of instructions that read a variable. Superinstructions that also store count as loads, which
+# can only enlarge the live set.
 LOAD_OPS = ("LOAD_FAST", "DEREF", "LOAD_CLOSURE")
-"""Parts of the names of instructions that read variables; some read one and write another."""
 
 STORE_OPS = ("STORE_FAST", "DELETE_FAST", "STORE_DEREF")
 
 
 @cache
 def compute_live_variables(code: CodeType) -> dict[int, frozenset[str]]:
-    """For each instruction, by its offset, the names that may be read after it (liveness analysis, backwards)."""
+    """Map each instruction offset to the variables that may be read afterwards before they are reassigned.
+
+    This is the standard backward dataflow analysis, iterated to a fixed point. Exception handlers count as successors.
+    """
     instructions = list(dis.get_instructions(code))
-    places = {instruction.offset: n for n, instruction in enumerate(instructions)}
-    nexts: list[list[int]] = []
-    for n, one in enumerate(instructions):
-        falls = n + 1 < len(instructions) and not one.opname.startswith(NO_FALLTHROUGH_OPS)
-        jumps = one.opcode in dis.hasjrel or one.opcode in dis.hasjabs
-        nexts.append([*([n + 1] if falls else []), *([places[one.argval]] if jumps else [])])
+    index_by_offset = {instruction.offset: n for n, instruction in enumerate(instructions)}
+    successors: list[list[int]] = []
+    for n, instruction in enumerate(instructions):
+        falls_through = n + 1 < len(instructions) and not instruction.opname.startswith(NO_FALLTHROUGH_OPS)
+        jumps = instruction.opcode in dis.hasjrel or instruction.opcode in dis.hasjabs
+        successors.append([*([n + 1] if falls_through else []), *([index_by_offset[instruction.argval]] if jumps else [])])
     for entry in dis.Bytecode(code).exception_entries:  # type: ignore[attr-defined]
-        for offset, n in places.items():
+        for offset, n in index_by_offset.items():
             if entry.start <= offset < entry.end:
-                nexts[n].append(places[entry.target])
-    before = [frozenset[str]()] * len(instructions)
-    after = list(before)
+                successors[n].append(index_by_offset[entry.target])
+    live_in = [frozenset[str]()] * len(instructions)
+    live_out = list(live_in)
     changed = True
     while changed:
         changed = False
         for n in reversed(range(len(instructions))):
-            after[n] = frozenset[str]().union(*(before[k] for k in nexts[n]))
+            live_out[n] = frozenset[str]().union(*(live_in[k] for k in successors[n]))
             names = instructions[n].argval
             touched = frozenset(names if isinstance(names, tuple) else (names,))
             if instructions[n].opname in STORE_OPS:
-                live = after[n] - touched
+                live = live_out[n] - touched
             elif any(word in instructions[n].opname for word in LOAD_OPS):
-                live = after[n] | touched
+                live = live_out[n] | touched
             else:
-                live = after[n]
-            changed |= live != before[n]
-            before[n] = live
-    return {instruction.offset: after[n] for n, instruction in enumerate(instructions)}
+                live = live_out[n]
+            changed |= live != live_in[n]
+            live_in[n] = live
+    return {instruction.offset: live_out[n] for n, instruction in enumerate(instructions)}

@@ -1,7 +1,7 @@
-"""Models: a state, transitions and properties, registered by decorators on ordinary functions.
+"""`Model`: the registry of a protocol's initial states, transitions and properties.
 
-A model knows nothing of engines. An engine asks it for the initial states of a scope and for the instances of its
-transitions and properties, that is, the functions with their parameters filled in.
+A model is independent of the engines. An engine requests the initial states of a scope and the instances of the
+transitions and properties, that is, the functions with their arguments bound.
 """
 
 from __future__ import annotations
@@ -33,36 +33,29 @@ P = TypeVar("P")
 F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
 
+# True is weak fairness, "strongly" is strong fairness, and False is none.
 FairnessSetting: TypeAlias = bool | Literal["strongly"]
-"""Weak fairness, none, or strong fairness."""
 
 
 class PropertyKind(Enum):
-    """The kinds of properties, by the states, steps or runs in which they must be true."""
+    """The kind of a property, which determines the states, steps or runs that must satisfy it."""
 
-    INVARIANT = "invariant"
-    """true in every reachable state"""
-    STEP = "step property"
-    """true of every step from one reachable state to another"""
-    ASSERTION = "assertion"
-    """never false where a step checks it"""
-    GOAL = "goal"
-    """true in some reachable state: guards against a model in which nothing happens"""
-    FINAL = "final"
-    """true in every state without successors: what is left is a deadlock"""
-    RECOVERY = "recovery"
-    """from every reachable state, a state in which it is true can be reached without faults"""
-    EVENTUALLY = "eventually"
-    """becomes true on every fair run without faults, from every reachable state"""
+    INVARIANT = "invariant"  # true in every reachable state
+    STEP = "step property"  # true of every step (an action property in TLA+)
+    ASSERTION = "assertion"  # true wherever a transition checks it
+    GOAL = "goal"  # true in some reachable state; guards against vacuous models
+    FINAL = "final"  # true in every state without successors; any other such state is a deadlock
+    RECOVERY = "recovery"  # can become true from every reachable state without faults (AG EF)
+    EVENTUALLY = "eventually"  # becomes true on every fair, fault-free run from every reachable state
 
 
+# The kinds that are decided on the complete state graph, after the search.
 LIVENESS_KINDS = (PropertyKind.RECOVERY, PropertyKind.EVENTUALLY)
-"""The kinds that are about whole runs, decided on the graph of all states once the search is over."""
 
 
 @dataclass(frozen=True)
 class Instance:
-    """A transition or property with its parameters filled in."""
+    """A transition or property with its arguments bound."""
 
     name: str
     function: Callable[..., Any]
@@ -73,7 +66,7 @@ class Instance:
 
     @property
     def named_arguments(self) -> dict[str, Any]:
-        """The parameters' names and values."""
+        """The bound arguments by parameter name, without the leading state parameters."""
         skipped = len(inspect.signature(self.function).parameters) - len(self.arguments)
         names = list(inspect.signature(self.function).parameters)[skipped:]
         return dict(zip(names, self.arguments, strict=True))
@@ -81,7 +74,7 @@ class Instance:
 
 @dataclass(frozen=True)
 class Declaration:
-    """A function registered with a model, with the domain of its parameters."""
+    """A function registered with a model. ``over`` maps a scope to the domain of the function's arguments."""
 
     name: str
     function: Callable[..., Any]
@@ -89,7 +82,7 @@ class Declaration:
 
     @property
     def sentence(self) -> str:
-        """The first paragraph of the docstring, on one line."""
+        """The description shown to users: the first paragraph of the function's docstring, on one line."""
         text = (inspect.getdoc(self.function) or "").split("\n\n")[0]
         return " ".join(text.split())
 
@@ -99,7 +92,7 @@ class Declaration:
         return locate_function(inspect.unwrap(self.function))
 
     def instantiate(self, scope: object) -> list[Instance]:
-        """The function for each member of its domain; a member that is not a tuple is the only argument."""
+        """Return one instance per member of the domain. A member that is not a tuple is the only argument."""
         domain = [()] if self.over is None else self.over(scope)
         return [
             Instance(self.name, self.function, Exact(item if isinstance(item, tuple) else (item,)))
@@ -109,28 +102,27 @@ class Declaration:
 
 @dataclass(frozen=True)
 class Transition(Declaration):
-    """A transition: whether it is a fault, and whether a run that leaves it out for ever is unfair to it (`Fair`).
+    """A declared transition, with its fairness and whether it is a fault.
 
-    Its first argument takes the step, unless it belongs to the ``environment``.
+    The first argument is the actor that takes the step, unless the step belongs to the ``environment``.
     """
 
     fault: bool = False
     fair: FairnessSetting = True
     environment: bool = False
-    is_constraint: bool = False
-    """true if it is the end of the search in states in which its function is false"""
+    is_constraint: bool = False  # a state constraint, encoded as a transition; see Model.constraint
 
     def get_actor(self, instance: Instance) -> Any:
-        """The argument that takes the step, the first one; ``None`` if nobody in particular does."""
+        """Return the instance's first argument, or ``None`` for an environment step or one without arguments."""
         return None if self.environment or not instance.arguments else instance.arguments[0]
 
 
 @dataclass(frozen=True)
 class Property(Declaration):
-    """A property: what it says, of what kind it is, and where it comes from.
+    """A declared property: its predicate, kind and source.
 
-    ``needs`` are scope options (name and value) without which it cannot be evaluated, such as the one that adds
-    ghost variables. ``when`` says in which states liveness is demanded; in all where it is missing.
+    ``needs`` are scope options without which the property cannot be evaluated, such as one that adds ghost variables.
+    ``when`` is the trigger of a liveness property; without a trigger, the goal is required from every state.
     """
 
     kind: PropertyKind
@@ -138,16 +130,12 @@ class Property(Declaration):
     needs: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
     explicit_sentence: str = ""
     when: Callable[..., Any] | None = None
-    declared_at: str = ""
-    """``file:line`` of what was declared without a function of its own"""
-    unreachable: bool = False
-    """of an assertion: it is checked only where it is false"""
-    idle: str = ""
-    """the reason why it is undecided, not true, if no step changes what it reads"""
-    exercised_by: str = ""
-    """the coverage goal: if no state reaches it, the property holds vacuously"""
+    declared_at: str = ""  # file:line of an assertion, which has no function of its own
+    unreachable: bool = False  # an assertion that is evaluated only when it fails
+    idle: str = ""  # if set, a vacuous pass is reported as undecided, with this reason
+    exercised_by: str = ""  # the coverage goal; the property is vacuous if no state reaches that goal
+    # For a goal: bounds that are known to reach it.
     reached_with: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
-    """of a goal: bounds that are known to reach it"""
 
     @property
     def where(self) -> str:
@@ -156,21 +144,21 @@ class Property(Declaration):
 
     @property
     def sentence(self) -> str:
-        """One sentence a person can read."""
+        """The description shown to users: the explicit one, or else the docstring's first paragraph."""
         return self.explicit_sentence or super().sentence
 
     def is_applicable(self, scope: object) -> bool:
-        """True if ``scope`` has the options that the property needs."""
+        """Return whether ``scope`` has the options that the property needs."""
         return not find_unmet(scope, self.needs)
 
 
 @dataclass(frozen=True)
 class Variant:
-    """A deliberate change of a model: a known ambiguity, a bug, or a mutant, with the property that catches it.
+    """A deliberate change to a model: another reading of a specification, a known bug, or a mutant.
 
-    ``affects`` says which releases have it, if it is a bug that was once released; ``needs`` are the scope options
-    (name and value) with which it is known to show, the rest as by default. ``harmless`` says why no property
-    catches it, if that is by design.
+    ``apply`` transforms the scope, and ``caught_by`` names the properties that the change violates. ``affects`` names
+    the releases that have the bug. ``needs`` are the scope options that are known to expose it, all others being at
+    their defaults. ``harmless`` explains why no property catches the change, if that is intended.
     """
 
     name: str
@@ -185,7 +173,7 @@ class Variant:
 
 @dataclass(frozen=True)
 class LifecycleSpec:
-    """The things that can be followed through a run of a model, as `Model.follow` declares them."""
+    """The callbacks, registered by `Model.follow`, that trace one subject (a transaction or lock) through a run."""
 
     subject_kind: str
     get_standing: Callable[..., Standing]
@@ -196,41 +184,41 @@ class LifecycleSpec:
 
 @dataclass(frozen=True)
 class ViolationContext(Generic[C]):
-    """A property that a search found violated, and whether the same run violates it in another scope too."""
+    """The argument of a model's `Model.remarks` callback: the violated property and a way to test other scopes."""
 
     property: str
+    # Replays the counterexample in another scope and returns whether it still violates the property.
     reproduces_in: Callable[[C], bool]
-    variants: tuple[str, ...] = ()
-    """the variants that were asked for"""
+    variants: tuple[str, ...] = ()  # the variants of the query
 
 
 class PropertyOptions(TypedDict, Generic[C], total=False):
-    """The arguments that every declaration of a property takes."""
+    """The keyword arguments that all property decorators accept."""
 
     over: Callable[[C], Iterable[Any]]
-    """from a scope to the arguments for which it must be true; a member that is not a tuple is the only argument"""
+    """Maps a scope to the arguments for which the property must hold; a non-tuple member is the only argument."""
     name: str
-    """by default that of the function"""
+    """The property's name; by default that of the function."""
     source: str
-    """of the statement: a paper, a page, an issue"""
+    """The origin of the statement: a paper, a page or an issue."""
     needs: Mapping[str, int | str]
-    """scope options, name and value, without which it cannot be evaluated"""
+    """Scope options without which the property cannot be evaluated."""
     idle: str
-    """the reason why it is undecided, not true, if no step changes what it reads"""
+    """If set, a vacuous pass is reported as undecided, with this reason."""
     exercised_by: str
-    """the name of the coverage goal: if no state reaches it, the property is reported as vacuous"""
+    """The name of the coverage goal. If no state reaches that goal, the property is reported as vacuous."""
     reached_with: Mapping[str, int | str]
-    """of a goal: bounds that reach it; selecting a property that it exercises raises unset bounds to these"""
+    """For a goal, bounds that reach it. Selecting a property that the goal exercises raises unset bounds to these."""
 
 
 class Model(Generic[C]):
     """A protocol: initial states, transitions and properties over a scope.
 
     Args:
-        name: what people type on the command line.
-        sentence: what it models, one sentence.
+        name: the model's name on the command line.
+        sentence: a one-sentence description.
         scope: a frozen dataclass of bounds; fields declared with `option` become command-line options.
-        glossary: the sentences and sources of properties that need no words of their own.
+        glossary: shared descriptions and sources of properties, by name.
         version: the version of the model's behaviour. Checkpoints of other versions are not resumed.
     """
 
@@ -254,9 +242,9 @@ class Model(Generic[C]):
         self._remove_bugs: Callable[[C], C] | None = None
         self.lifecycle_spec: LifecycleSpec | None = None
         self.base: Model[Any] = self
-        """the model that this one is a preset of; otherwise the model itself"""
+        """The model of which this one is a preset; otherwise the model itself."""
         self.guarantees: dict[str, str] = {}
-        """the properties that a passing result leads with, each with its claim in words"""
+        """The properties that a passing result lists first, each with its claim."""
         self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Suggestion]] | None = None
 
     def make_preset(self, name: str, sentence: str, scope: type[P]) -> Model[P]:
@@ -270,29 +258,29 @@ class Model(Generic[C]):
         return preset
 
     def initial(self, function: F) -> F:
-        """Register the function from a scope to the initial state, or to several of them."""
+        """Register the function that maps a scope to the initial state, or to several initial states."""
         self._initial = function
         return function
 
     def identities(self, function: F) -> F:
-        """Register a function from a scope to `Id` values that ``--symmetry`` may permute, those of one kind."""
+        """Register a function that maps a scope to one set of `Id` values that ``--symmetry`` may permute."""
         self._identities.append(function)
         return function
 
-    def called(self, *told: str) -> Callable[[F], F]:
-        """Register the function from a scope to what is modelled, by its name in sentences: ``ZooKeeper 3.9.4``.
+    def called(self, *option_names: str) -> Callable[[F], F]:
+        """Register the function that maps a scope to the display name of the system, such as ``ZooKeeper 3.9.4``.
 
-        The name tells these options of the scope.
+        The arguments are the scope options that this name already expresses; reports do not repeat them.
         """
 
         def register(function: F) -> F:
-            self._describe_subject, self.options_in_subject = function, frozenset(told)
+            self._describe_subject, self.options_in_subject = function, frozenset(option_names)
             return function
 
         return register
 
     def runs(self, function: F) -> F:
-        """Register the predicate of a state and of who acts that says whether that one runs, for drawings of a run."""
+        """Register the predicate ``(state, actor)`` that is true while the actor is running. Diagrams use it."""
         self._is_running = function
         return function
 
@@ -304,16 +292,16 @@ class Model(Generic[C]):
         status: Callable[[Any, Any], str] | None = None,
         meaning: Callable[[Any], str] | None = None,
     ) -> Callable[[F], F]:
-        """Register the function that says how one who acts stands in a state: what people are shown first of a run.
+        """Register the function that gives an actor's status in a state, for the summary that opens a counterexample.
 
-        It takes the state, who acts, and the thing that is followed, and returns a `Standing`. Without ``among`` there
-        is no such thing, and it takes the first two.
+        The function takes the state, the actor and the followed subject, and returns a `Standing`. Without ``among``
+        there is no subject, and the function takes only the first two arguments.
 
         Args:
-            what: the kind of thing, such as ``transaction``.
-            among: from a state to the things in it, by name; the one that a verdict names is followed.
-            status: from a state and a thing to what is true of it for everybody, such as ``committed``.
-            meaning: from a thing to a sentence that explains its name.
+            what: the kind of subject, such as ``transaction``.
+            among: maps a state to its subjects by name. The one that the violation names is followed.
+            status: maps a state and a subject to its global status, such as ``committed``.
+            meaning: maps a subject to a sentence that explains its name.
         """
 
         def register(function: F) -> F:
@@ -323,17 +311,17 @@ class Model(Generic[C]):
         return register
 
     def flawless(self, function: F) -> F:
-        """Register the function from a scope to the same without any known bug: what a violation is compared with."""
+        """Register the function that removes all known bugs from a scope: the baseline for counterexamples."""
         self._remove_bugs = function
         return function
 
     def remarks(self, function: F) -> F:
-        """Register the function from a scope, and what is violated in it, to what a reader of the verdict must know."""
+        """Register the function that maps a scope and the violation, or ``None``, to caveats on the verdict."""
         self._remarks = function
         return function
 
     def pass_remarks(self, function: F) -> F:
-        """Register the function from a scope and the selected properties (empty for all) to remarks on a pass."""
+        """Register the function that maps a scope and the selected properties (empty for all) to remarks on a pass."""
         self._pass_remarks = function
         return function
 
@@ -348,21 +336,21 @@ class Model(Generic[C]):
     ) -> Callable[[F], F]:
         """Register a transition: a function of the state and of one member of ``over(scope)``.
 
-        Liveness is demanded of runs without further ``fault`` steps, in which no instance of a ``fair`` transition
-        stays enabled for ever without being taken (weak fairness), and none of one that is fair ``"strongly"`` is
-        enabled again and again without being taken (strong fairness). A recording has a step on the track of its first
-        argument, or on that of the ``environment`` if it happens to several at once, or to what is between them.
+        Liveness is required of fair runs without further ``fault`` steps. With ``fair=True``, no instance stays enabled
+        forever without being taken (weak fairness). With ``fair="strongly"``, none is enabled infinitely often without
+        being taken (strong fairness). The first argument is the actor, on whose track a recording has the step. Set
+        ``environment`` for a step that affects several actors or the links between them.
         """
 
         def register(function: F) -> F:
-            declared = Transition(name or function.__name__, function, over, fault, fair, environment)
+            transition = Transition(name or function.__name__, function, over, fault, fair, environment)
             if fair not in (True, False, "strongly"):
                 raise ContractError(
-                    f"{declared.name} is declared with fair={fair!r}",
-                    where=declared.where,
+                    f"{transition.name} is declared with fair={fair!r}",
+                    where=transition.where,
                     remedy='use True for weak fairness, "strongly" for strong fairness, or False for none',
                 )
-            self._register(self.transitions, declared)
+            self._register(self.transitions, transition)
             return function
 
         return register
@@ -398,7 +386,7 @@ class Model(Generic[C]):
     def step_property(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate of ``(before, after)`` that must be true of every step.
 
-        It must be true of a step that changes nothing it reads (stuttering).
+        The predicate must be true of a step that changes nothing it reads (stuttering).
         """
         return self._declare_property(PropertyKind.STEP, **about)
 
@@ -409,9 +397,9 @@ class Model(Generic[C]):
     def recoverable(
         self, *, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
     ) -> Callable[[F], F]:
-        """Register a predicate that can become true again: from every reachable state, by steps that are no faults.
+        """Register a predicate that can become true from every reachable state, by steps that are not faults.
 
-        ``when``, a predicate with the same parameters, restricts from which states that is demanded.
+        ``when``, a predicate with the same parameters, restricts the states from which this is required.
         """
         return self._declare_property(PropertyKind.RECOVERY, when, **about)
 
@@ -420,31 +408,31 @@ class Model(Generic[C]):
     ) -> Callable[[F], F]:
         """Register a predicate that becomes true on every fair run without faults, from every reachable state.
 
-        ``when``, a predicate with the same parameters, restricts from which states that is demanded: see `leads_to`.
+        ``when``, a predicate with the same parameters, restricts the states from which that is required (`leads_to`).
         """
         return self._declare_property(PropertyKind.EVENTUALLY, when, **about)
 
     def leads_to(
         self, condition: Callable[..., Any], goal: Callable[..., Any], **about: Unpack[PropertyOptions[C]]
     ) -> None:
-        """Declare that ``condition`` leads to ``goal``: when it is true, ``goal`` is then or later, on every fair run.
+        """Declare that on every fair run, whenever ``condition`` is true, ``goal`` is true then or later.
 
-        The property has the name and the docstring of ``goal``, and is what `eventually` with ``when`` declares.
+        The property takes its name and docstring from ``goal``. This is equivalent to `eventually` with ``when``.
         """
         self.eventually(when=condition, **about)(goal)
 
     def refines(
         self, specification: Model[Any], *, scope: Callable[[C], Any] | None = None
     ) -> Callable[[F], F]:
-        """Register the mapping under which this model does only what ``specification`` allows; fairness is not asked.
+        """Register a refinement mapping to ``specification``. Only safety is checked, not fairness.
 
-        The mapping takes a state and the scope of the specification, and returns a state of the specification. Two
-        properties are declared: one with the mapping's name, that each step is one of the specification or changes
-        nothing there, and ``NAME_initially``.
+        The mapping takes a state and the specification's scope, and returns a state of the specification. This declares
+        two properties. The one named after the mapping requires each step to be a step of the specification, or to
+        stutter there. ``NAME_initially`` requires each initial state to be an initial state of the specification.
 
         Args:
             specification: another model.
-            scope: from a scope to that of the specification; by default, options of one name have one value.
+            scope: maps a scope to that of the specification; by default, options with the same name are copied.
         """
         from zabcheck.checker.exploration.refinement_mapping import RefinementProperty  # noqa: PLC0415 - it evaluates models
 
@@ -462,7 +450,7 @@ class Model(Generic[C]):
                 ),
             ):
                 name = mapping.__name__ + suffix
-                half = RefinementProperty(
+                prop = RefinementProperty(
                     name,
                     mapping,
                     None,
@@ -472,7 +460,7 @@ class Model(Generic[C]):
                     specification=specification,
                     map_scope=scope,
                 )
-                self._register(self.properties, half)
+                self._register(self.properties, prop)
             return mapping
 
         return register
@@ -486,7 +474,7 @@ class Model(Generic[C]):
     ) -> Assertion:
         """Declare a property that transitions check while they run, with ``assertion.check(condition)``.
 
-        One that is ``unreachable`` is checked only where it is false: it says that no step gets there.
+        An ``unreachable`` assertion is checked only where it fails, so it is not reported as vacuous if never checked.
         """
         if not sentence:
             sentence, source, _ = self.glossary.entries[name]
@@ -507,9 +495,10 @@ class Model(Generic[C]):
         return assertion
 
     def constraint(self, function: F) -> F:
-        """Register a predicate that bounds the search: states in which it is false are judged, but not gone on from.
+        """Register a state constraint: states in which the predicate is false are checked but not expanded.
 
-        It is a transition that alone can be taken there, and changes nothing: how often it fires is how many there are.
+        A constraint is encoded as a self-loop that is the only enabled transition in those states, so its firing count
+        is the number of those states.
         """
         declared = Transition(
             function.__name__, function, None, fault=True, fair=False, environment=True, is_constraint=True
@@ -528,7 +517,7 @@ class Model(Generic[C]):
         needs: Mapping[str, int | str] | None = None,
         harmless: str = "",
     ) -> Callable[[Callable[[C], C]], Callable[[C], C]]:
-        """Register a function that turns a scope into one in which the model behaves differently."""
+        """Register a named variant: a function that transforms a scope so that the model behaves differently."""
 
         def register(function: Callable[[C], C]) -> Callable[[C], C]:
             self.variants[name] = Variant(
@@ -538,53 +527,54 @@ class Model(Generic[C]):
 
         return register
 
-    def _register(self, table: dict[str, Any], declared: Declaration) -> None:
-        if declared.name in table:
+    def _register(self, table: dict[str, Any], declaration: Declaration) -> None:
+        """Add a declaration to ``table``; raise `ContractError` if its name is taken."""
+        if declaration.name in table:
             raise ContractError(
-                f"{declared.name} is declared twice",
-                where=declared.where,
+                f"{declaration.name} is declared twice",
+                where=declaration.where,
                 remedy="give one of them another name",
             )
-        table[declared.name] = declared
+        table[declaration.name] = declaration
 
     def initial_states(self, scope: C) -> Iterator[Any]:
-        """The initial states of ``scope``, at least one, each made when it is asked for."""
+        """Yield the initial states of ``scope`` lazily; raise `ContractError` without a state or a transition."""
         if self._initial is None:
             raise ContractError(
                 "there is no initial state",
                 where=f"model {self.name}",
                 remedy="decorate the function that makes it with @model.initial",
             )
-        made = self._initial(scope)
-        states = iter(made if inspect.isgenerator(made) or isinstance(made, (list, tuple)) else [made])
-        first = next(states, self)
+        result = self._initial(scope)
+        states = iter(result if inspect.isgenerator(result) or isinstance(result, (list, tuple)) else [result])
+        first = next(states, self)  # self is a sentinel
         if first is self or not self.transitions:
-            what = "there is no initial state" if first is self else "there is no transition"
-            raise ContractError(what, where=f"model {self.name}", remedy="a model needs at least one of each")
+            problem = "there is no initial state" if first is self else "there is no transition"
+            raise ContractError(problem, where=f"model {self.name}", remedy="a model needs at least one of each")
         yield first
         yield from states
 
     def varied(self, scope: C, variants: Iterable[str]) -> C:
-        """``scope`` with the named variants applied in turn."""
+        """Return ``scope`` with the named variants applied in order."""
         for name in variants:
             require_known(name, self.variants, "variant", f"model {self.name}")
             scope = self.variants[name].apply(scope)
         return scope
 
     def property_name(self, name: str) -> str:
-        """The present name of the property that is called ``name``, or ``name`` where none is or was called so."""
+        """Resolve a former property name to the current one; return any other name unchanged."""
         return self.glossary.present(name, self.properties)
 
     def identities_of(self, scope: C) -> list[tuple[Id, ...]]:
-        """The ids that may be permuted, by kind; empty when the model has no symmetry."""
+        """Return the sets of ids that may be permuted; empty if the model declares no symmetry."""
         return [identities(scope) for identities in self._identities]
 
     def subject_in(self, scope: C) -> str:
-        """The name of what is modelled within ``scope``, for sentences; by default that of the model."""
+        """Return the display name of the system in ``scope``; by default the model's name."""
         return self._describe_subject(scope) if self._describe_subject else self.name
 
     def remarks_on(self, scope: C, violated: ViolationContext[C] | None = None) -> tuple[str | KnownBug, ...]:
-        """Remarks on a verdict within ``scope``: the known bug that was found, others that its bounds hide."""
+        """Return the model's caveats on a verdict, such as the known bug found or bugs that the bounds hide."""
         return tuple(self._remarks(scope, violated)) if self._remarks else ()
 
     def remark_on_pass(self, scope: C, selected: tuple[str, ...]) -> tuple[str | Suggestion, ...]:
@@ -607,11 +597,11 @@ class Model(Generic[C]):
         return goal
 
     def without_bugs(self, scope: C) -> C:
-        """``scope`` without any known bug; as it is, where the model says nothing about it."""
+        """Return ``scope`` without known bugs, or unchanged if the model does not declare `flawless`."""
         return self._remove_bugs(scope) if self._remove_bugs else scope
 
     def is_running(self, state: Any, actor: Any) -> bool:
-        """True if ``actor`` runs in ``state``; always, where the model says nothing about it."""
+        """Return whether ``actor`` is running in ``state``; always true if the model does not declare `runs`."""
         return self._is_running is None or bool(self._is_running(state, actor))
 
     def __repr__(self) -> str:

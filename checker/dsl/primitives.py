@@ -1,8 +1,8 @@
-"""The words a transition or property is written with, besides Python itself.
+"""The primitives from which transitions and properties are written.
 
-`require` guards, `choose` is nondeterminism, an `Assertion` is a check in the middle of a step, and cells are
-fields with operations of their own. The same functions also run outside the checker, on the plain objects of a
-real server: there a cell is just a holder of its value, and an assertion that fails raises.
+`require` states a guard, `choose` makes a nondeterministic choice, an `Assertion` is checked in the middle of a step,
+and a `Cell` is a field with named operations. The same functions also run outside the checker, on the ordinary objects
+of a real server. There a cell simply holds its value, and a failed assertion raises `AssertionError`.
 """
 
 from __future__ import annotations
@@ -23,38 +23,40 @@ P = ParamSpec("P")
 
 
 def constant() -> Any:
-    """A field of a record that never changes and so is no part of the state, such as the number of a server.
+    """Declare a record field that never changes and is not part of the state, such as a server's id.
 
-    Every initial state must agree on it; a step may read it freely and cannot assign to it.
+    All initial states must agree on its value. A step may read the field but cannot assign to it.
     """
     return dataclasses.field(metadata={"constant": True})
 
 
 def optional() -> Any:
-    """A field that only some scopes have, given by keyword. Where it is ``None`` it costs nothing, and is not shown.
+    """Declare a keyword-only field that only some scopes use. While ``None``, it costs nothing and is not shown.
 
-    In a record, it stays ``None`` if it is so in the initial state.
+    In a record, the field stays ``None`` if it is ``None`` in the initial state.
     """
     return dataclasses.field(default=None, kw_only=True, metadata={"optional": True})
 
 
 def durable(*names: str) -> Callable[[type[T]], type[T]]:
-    """Of a record, declare the fields (with all below them) that outlive a crash: what a process keeps on disk.
+    """Return a class decorator that marks record fields, and everything below them, as surviving a crash.
 
-    To the checker they are fields like any other; whoever draws a run marks the steps that write them.
+    The mark does not affect the search. Diagrams use it to highlight the steps that write to disk.
     """
     return _mark_fields("durable", names)
 
 
 def ignored(*names: str) -> Callable[[type[T]], type[T]]:
-    """Of a record, declare the fields (with all below them) that do not count when states are compared.
+    """Return a class decorator that excludes record fields, and everything below them, from state comparison.
 
-    Steps may assign them and add to them, and runs show them. A guard or property that reads one is refused.
+    Steps may assign or add to these fields, and traces show them. Reading one in a guard or property is an error.
     """
     return _mark_fields("ignored", names)
 
 
 def _mark_fields(mark: str, names: tuple[str, ...]) -> Callable[[type[T]], type[T]]:
+    """Return a class decorator that stores the field ``names`` in the class attribute ``__<mark>__``."""
+
     def declare(cls: type[T]) -> type[T]:
         declared = {f.name for f in dataclasses.fields(cls)}  # type: ignore[arg-type]
         if unknown := [name for name in names if name not in declared]:
@@ -66,7 +68,7 @@ def _mark_fields(mark: str, names: tuple[str, ...]) -> Callable[[type[T]], type[
 
 
 class NotEnabled(Exception):  # noqa: N818 - not an error: the ordinary outcome of a guard
-    """Raised by `require` when a guard is false; the transition does not exist in this state."""
+    """Raised by `require` when a guard is false: the transition is disabled in this state."""
 
 
 class BoundReached(NotEnabled):
@@ -74,22 +76,22 @@ class BoundReached(NotEnabled):
 
 
 class StepContext(Protocol):
-    """The engine that is evaluating a function, as `choose` and assertions speak to it."""
+    """The evaluator of the current step, which resolves `choose` calls and records failed assertions."""
 
     def choose(self, count: int) -> int:
-        """The index, below ``count``, of the option to take."""
+        """Return the index, below ``count``, of the option to take."""
 
     def fail(self, name: str) -> None:
-        """Note that the assertion ``name`` is false in the step under way."""
+        """Record that the assertion ``name`` failed in the current step."""
 
 
 _step_context: StepContext | None = None
 
 
-def set_step_context(run: StepContext | None) -> StepContext | None:
-    """Make ``run`` the one that `choose` and assertions speak to; return the previous one."""
+def set_step_context(context: StepContext | None) -> StepContext | None:
+    """Install the context that `choose` and assertions use, and return the previous one."""
     global _step_context
-    previous, _step_context = _step_context, run
+    previous, _step_context = _step_context, context
     return previous
 
 
@@ -109,35 +111,37 @@ def require_bound(condition: object) -> None:
 
 
 def choose(options: Iterable[T]) -> T:
-    """Any one of ``options``: the checker explores each, a simulation picks one. No options, no step."""
-    listed: Sequence[T]
+    """Choose one of ``options``: a search explores each, a simulation picks one. Without options, disable the step."""
+    candidates: Sequence[T]
     if isinstance(options, (list, tuple, range)):
-        listed = options
+        candidates = options
     else:
-        listed = _sort_members(options) if isinstance(options, (set, frozenset)) else tuple(options)
-    require(listed)
+        candidates = _sort_members(options) if isinstance(options, (set, frozenset)) else tuple(options)
+    require(candidates)
     if _step_context is None:
         raise RuntimeError("choose() was called outside a run of the checker")
-    return listed[_step_context.choose(len(listed))]
+    return candidates[_step_context.choose(len(candidates))]
 
 
+# Sorted members of recently used frozensets, by id(): a step runs once per option, and would sort each time.
+# Each entry keeps its set alive, so that the id is not reused.
 _sorted_sets: dict[int, tuple[frozenset[Any], list[Any]]] = {}
-"""Sets that were chosen from lately, by identity, with their members in order: a step is run once for each."""
 
 
 def _sort_members(options: set[T] | frozenset[T]) -> Sequence[T]:
+    """Return a set's members in canonical order, which does not depend on the hash seed."""
     if id(options) in _sorted_sets:
         return _sorted_sets[id(options)][1]
-    listed = sorted(options, key=encode_canonical)
+    members = sorted(options, key=encode_canonical)
     if isinstance(options, frozenset):
         if len(_sorted_sets) == 16:
             _sorted_sets.clear()
-        _sorted_sets[id(options)] = options, listed
-    return listed
+        _sorted_sets[id(options)] = options, members
+    return members
 
 
 class _FirstChoiceContext:
-    """A `Run` that takes the first option of every choice and ignores failed assertions."""
+    """A `StepContext` that takes the first option of every choice and ignores failed assertions."""
 
     def choose(self, _count: int) -> int:
         return 0
@@ -147,7 +151,7 @@ class _FirstChoiceContext:
 
 
 def try_step(transition: Callable[..., None], state: object, *arguments: object) -> bool:
-    """Run a transition on a plain state, to build an initial state; return whether it was enabled.
+    """Run a transition on an ordinary state object, to build an initial state; return whether it was enabled.
 
     Assertions are not checked. Writes that precede a false guard are not undone.
     """
@@ -162,20 +166,20 @@ def try_step(transition: Callable[..., None], state: object, *arguments: object)
     return True
 
 
+# Names of the assertions evaluated in the current step, passed or failed. An engine clears it before each step.
 checked_assertions: set[str] = set()
-"""Names of the assertions that were checked, held or not. An engine clears it before each run of a step."""
 
 
+# Non-empty while narration is captured. A list, so that importing modules see changes.
 _narration_enabled: list[bool] = []
-"""Not empty while somebody listens."""
 
+# The sentences that the latest step passed to narrate().
 _narration: list[str] = []
-"""The sentences of the step that was run last, for who listens."""
 
 
 @contextmanager
 def preserve_step_records() -> Iterator[None]:
-    """While entered, steps of another model may be run: the step under way keeps what it has checked and told."""
+    """Save and restore the current step's checked assertions and narration, so that another model's steps can run."""
     names, sentences = set(checked_assertions), list(_narration)
     try:
         yield
@@ -186,41 +190,41 @@ def preserve_step_records() -> Iterator[None]:
 
 
 def narrate(sentence: Callable[[], str]) -> None:
-    """Say in words what this step does, for whom a run is shown to.
+    """Describe the current step for readers of a trace.
 
-    ``sentence`` is called then only, so it may look at whatever it likes: an exploration does not depend on it.
+    ``sentence`` is called only when a trace is built. It may read any field without affecting the search.
     """
     if _narration_enabled:
         _narration.append(sentence())
 
 
-def capture_narration(take: Callable[[], object]) -> str:
-    """The sentences of a step that ``take`` runs, or runs last."""
+def capture_narration(run_step: Callable[[], object]) -> str:
+    """Call ``run_step`` with narration enabled and return the sentences of the last step that it ran."""
     _narration_enabled.append(True)
     try:
-        take()
+        run_step()
         return "; ".join(_narration)
     finally:
         _narration_enabled.clear()
         _narration.clear()
 
 
+# The details of failed assertions, by name; filled only while narration is captured.
 _assertion_details: dict[str, str] = {}
-"""The findings of the assertions that a step broke, by their names, for who listens."""
 
 
-def capture_assertion_detail(name: str, take: Callable[[], object]) -> str:
-    """The finding of the assertion ``name`` in a step that ``take`` runs and that breaks it; perhaps empty."""
+def capture_assertion_detail(name: str, run_step: Callable[[], object]) -> str:
+    """Call ``run_step`` and return the detail with which the assertion ``name`` failed there, or ``""``."""
     _assertion_details.clear()
-    capture_narration(take)
+    capture_narration(run_step)
     return _assertion_details.get(name, "")
 
 
 class Assertion:
     """A named property that is checked in the middle of a step ("during-action check").
 
-    Declare it with `Model.assertion` and call `check` in a transition. Its failure is a violation in the state
-    that the step leads to.
+    Declare it with `Model.assertion` and call `check` in a transition. A failure is reported as a violation in the
+    state that the step leads to.
     """
 
     def __init__(self, name: str, sentence: str, source: str = "") -> None:
@@ -229,7 +233,7 @@ class Assertion:
         self.source = source
 
     def check(self, condition: object, found: Callable[[], str] | None = None) -> None:
-        """Require ``condition`` of this step; like the sentence of `narrate`, ``found`` says what is there instead."""
+        """Assert ``condition``. ``found`` describes a failure, and is called only when a trace is built."""
         checked_assertions.add(self.name)
         if not condition:
             if _narration_enabled:
@@ -240,7 +244,7 @@ class Assertion:
 
 
 class because(str):  # noqa: N801 - reads as a word in `return because(...)`
-    """An answer that is false and says which clause is, and for whom: what a property returns instead of ``False``."""
+    """A false result that carries its reason. A property returns ``because("...")`` instead of ``False``."""
 
     __slots__ = ()
 
@@ -251,34 +255,34 @@ class because(str):  # noqa: N801 - reads as a word in `return because(...)`
 class Cell(Generic[T]):
     """A field with named operations, for values that a step changes without depending on all of them.
 
-    ``cell.value`` reads the whole. ``cell.view(f, *args)`` reads only ``f(value, *args)``: the step depends on
-    that result and not on the rest. ``cell.apply(f, *args)`` replaces the value by ``f(value, *args)`` without
-    depending on it at all. ``f`` must be a pure module-level function. Subclasses give the operations names.
+    ``cell.value`` reads the whole value. ``cell.view(f, *args)`` is a projection: the step depends only on
+    ``f(value, *args)``. ``cell.apply(f, *args)`` replaces the value by ``f(value, *args)`` without depending on it
+    at all. ``f`` must be a pure module-level function. Subclasses give the operations names.
     """
 
     by_member: frozenset[Callable[..., Any]] = frozenset()
-    """of a cell that holds a set, the operations that concern the one member given to them first, and no other"""
+    """For a cell that holds a set, the operations that touch only the member given as their first argument."""
     by_part: frozenset[Callable[..., Any]] = frozenset()
-    """of such a cell, the views whose result is the union of what they say of any parts of the set"""
+    """For such a cell, the projections that distribute over union."""
     room = 1
-    """the most members of which all combinations are worth being known"""
+    """The largest number of members that the native engine stores in one part of a partitioned set."""
     takes: tuple[type, ...] = ()
-    """the ordinary types of which a value may be assigned in place of such a cell"""
+    """The ordinary types whose values may be assigned in place of such a cell."""
 
     def __init__(self, value: T) -> None:
         self._value = value
 
     @staticmethod
     def member_of(item: Any) -> Any:
-        """The member that an item in the set of such a cell is of: itself."""
+        """Return the member that an item of the cell's set belongs to; by default the item itself."""
         return item
 
     @staticmethod
     def in_transit(_value: Any) -> tuple[Any, ...]:
-        """The messages that a value of this cell holds on their way, oldest first: none, if it is no channel.
+        """Return the in-flight messages that a value of this cell holds, oldest first; none, except in a channel.
 
-        Whoever draws a run finds its messages by this. One that leaves the cell in a step that looked at it was
-        received, any other was lost. The last keys on the path of the cell are the receiver and the sender.
+        Diagrams find messages through this method. A message counts as received if the step that removes it also read
+        it, and as lost otherwise. The last two keys on the cell's path are the receiver and the sender.
         """
         return ()
 
@@ -292,11 +296,11 @@ class Cell(Generic[T]):
         self._value = value
 
     def view(self, function: Callable[Concatenate[T, P], R], /, *args: P.args, **kwargs: P.kwargs) -> R:
-        """``function(value, *args)``, depending on nothing else of the value. No keyword arguments."""
+        """Return ``function(value, *args)``; the step depends only on that result. Pass no keyword arguments."""
         return function(self._value, *args, **kwargs)
 
     def apply(self, function: Callable[Concatenate[T, P], T], /, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Replace the value by ``function(value, *args)``, not depending on it. No keyword arguments."""
+        """Replace the value by ``function(value, *args)`` without depending on it. Pass no keyword arguments."""
         self._value = function(self._value, *args, **kwargs)
 
     def __eq__(self, other: object) -> bool:
@@ -323,7 +327,6 @@ def _head_class_name(items: tuple[Any, ...]) -> str | None:
 
 
 def append(items: tuple[T, ...], item: T) -> tuple[T, ...]:
-    """``items`` with ``item`` at the end."""
     return (*items, item)
 
 
@@ -336,27 +339,27 @@ def _contains(items: Collection[object], item: object) -> bool:
 
 
 class Channel(Cell[tuple[T, ...]]):
-    """A FIFO channel. Sending depends on nothing, receiving on the head alone, its length on no message."""
+    """A FIFO channel. Sending depends on nothing, receiving only on the head, and ``len`` only on the length."""
 
     def __init__(self, value: tuple[T, ...] = ()) -> None:
         super().__init__(value)
 
     @staticmethod
     def in_transit(value: tuple[Any, ...]) -> tuple[Any, ...]:
-        """The whole content of the channel."""
+        """Return the whole content of the channel."""
         return value
 
     @property
     def head(self) -> T | None:
-        """The message that is next, or ``None`` when the channel is empty."""
+        """The next message, or ``None`` if the channel is empty."""
         return self.view(_head)
 
     def send(self, message: T) -> None:
-        """Put ``message`` at the end."""
+        """Append ``message``."""
         self.apply(append, message)
 
     def receive(self) -> T:
-        """Take the message that is next; not enabled when there is none."""
+        """Remove and return the next message; disable the step if the channel is empty."""
         message = self.head
         require(message is not None)
         self.apply(_tail)
@@ -368,17 +371,17 @@ class Channel(Cell[tuple[T, ...]]):
         return self.view(_head_class_name) is None
 
     def next_is(self, *kinds: type[object]) -> bool:
-        """True if the next message is of one of these classes; a step that asks depends on its class alone."""
+        """Return whether the next message has one of these classes. The step depends only on its class."""
         kind = self.view(_head_class_name)
         return any(kind == wanted.__name__ for wanted in kinds)
 
     def take(self, kind: type[R]) -> R:
-        """Take the next message if it is of class ``kind``; not enabled otherwise, whatever else it holds."""
+        """Remove and return the next message if its class is ``kind``; otherwise disable the step."""
         require(self.next_is(kind))
         return cast("R", self.receive())
 
     def clear(self) -> None:
-        """Lose everything in transit."""
+        """Drop all messages."""
         self.apply(_clear)
 
     def __len__(self) -> int:
@@ -408,6 +411,7 @@ def _remove_member(items: frozenset[T], item: T) -> frozenset[T]:
 
 
 def _filter_members(items: frozenset[T], kind: str, having: tuple[tuple[str, Any], ...]) -> frozenset[T]:
+    """Return the members whose class is named ``kind`` and whose attributes have the given values."""
     return frozenset(
         item
         for item in items
@@ -416,7 +420,7 @@ def _filter_members(items: frozenset[T], kind: str, having: tuple[tuple[str, Any
 
 
 class SetOf(Cell[frozenset[T]], MutableSet[T]):
-    """A set. Adding and discarding depend on nothing, a membership test on that one member."""
+    """A set. Adding and discarding depend on nothing, and a membership test only on that member."""
 
     by_member = frozenset({_contains, _add_member, _remove_member})
     by_part = frozenset({_filter_members})
@@ -428,32 +432,32 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
 
     @classmethod
     def _from_iterable(cls, items: Iterable[R]) -> frozenset[R]:
-        """The result of ``|``, ``&`` and their like: a value."""
+        """Make ``|``, ``&`` and the other set operators return a frozenset rather than a cell."""
         return frozenset(items)
 
     def __contains__(self, item: object) -> bool:
         return self.view(_contains, item)
 
     def of(self, kind: type[R], /, **having: object) -> tuple[R, ...]:
-        """The members of class ``kind`` whose attributes are as given; a step that asks depends on these alone."""
-        found = self.view(_filter_members, kind.__name__, tuple(having.items()))
-        return cast("tuple[R, ...]", tuple(_sort_members(found)))
+        """Return the members of class ``kind`` with the given attribute values. The step depends only on those."""
+        members = self.view(_filter_members, kind.__name__, tuple(having.items()))
+        return cast("tuple[R, ...]", tuple(_sort_members(members)))
 
     def add(self, item: T) -> None:
-        """Put ``item`` in."""
+        """Add ``item``."""
         self.apply(_add_member, item)
 
     def discard(self, item: T) -> None:
-        """Take ``item`` out, if it is in."""
+        """Remove ``item`` if it is present."""
         self.apply(_remove_member, item)
 
-    def update(self, *several: Iterable[T]) -> None:
-        """Put all items in."""
-        for items in several:
+    def update(self, *iterables: Iterable[T]) -> None:
+        """Add all items of the given iterables."""
+        for items in iterables:
             self |= items  # type: ignore[arg-type]
 
     def clear(self) -> None:
-        """Take everything out."""
+        """Remove all members."""
         self.value = frozenset()
 
     def __len__(self) -> int:
@@ -463,7 +467,7 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
         return self.view(bool)
 
     def __iter__(self) -> Iterator[T]:
-        """The members in an order that is the same in every run."""
+        """Iterate in canonical order, which is the same in every process."""
         return iter(_sort_members(self.value))
 
     def __eq__(self, other: object) -> bool:
@@ -473,19 +477,19 @@ class SetOf(Cell[frozenset[T]], MutableSet[T]):
 
 
 class StateAccessor(Protocol):
-    """The engine's access to fields by their number, on which a view of the state rests."""
+    """Access to a state's fields by index. State proxies forward every read and write to an accessor."""
 
     def read(self, index: int) -> Any:
-        """The value of field ``index``."""
+        """Return the value of field ``index``."""
 
     def write(self, index: int, value: Any) -> None:
-        """Give field ``index`` a new value."""
+        """Set the value of field ``index``."""
 
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-        """``function(value, *args)`` of field ``index``."""
+        """Return ``function(value, *args)`` for field ``index``."""
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
         """Replace field ``index`` by ``function(value, *args)``."""
 
     def snapshot(self) -> StateAccessor:
-        """The fields as they are now, to be looked at later."""
+        """Return an accessor for the current values, unaffected by later writes."""

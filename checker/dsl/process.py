@@ -1,8 +1,9 @@
-"""A generator function's run as a value, so that a process written as ordinary code can be a field of a state.
+"""Suspended generators as state values, so that a process can be written as sequential code.
 
-Python cannot copy a generator. A `Task` stands for one that waits at a ``yield``: it is compared by everything that the
-interpreter keeps of the generator, and carries one list of answers that leads there, which is not compared. To go on, a
-new generator is fed with these answers and the next one.
+Python cannot copy a generator. A `Task` represents one that is suspended at a ``yield``. Tasks are compared by a
+canonical snapshot of the generator's live state. Each also carries one sequence of answers that leads to it, which is
+not compared. To resume a task, a fresh generator replays those answers and then receives the next one. This is sound
+if the generator is deterministic and keeps all its state in its own frames.
 """
 
 from __future__ import annotations
@@ -20,13 +21,13 @@ from zabcheck.checker.errors import ContractError
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator
 
+# A process that needs more answers to reach a state is assumed to have infinitely many states.
 MAX_ANSWERS = 400
-"""Answers that a process may need to get where it is; one that counts without end would never meet an old state."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """An answer to a process: a value, or the name of the error that is raised in it."""
+    """The response to a process's request: a value, or the name of an error to raise at the ``yield``."""
 
     value: Any = None
     error: str = ""
@@ -34,12 +35,12 @@ class Answer:
 
 @dataclass(frozen=True)
 class Task:
-    """A process that waits for the answer to ``request``, or has ended."""
+    """The state of a process: suspended until ``request`` is answered, or ended."""
 
     request: Any
-    """the value that was yielded; of a process that has ended, the one that it returned"""
+    """The yielded value or, after the end, the returned value."""
     place: Any
-    """instruction, variables and unfinished expressions of each function; at the end "returned", or an error's name"""
+    """A snapshot of each frame's instruction, variables and stack; after the end, "returned" or an error's name."""
     answers: tuple[Answer, ...] = field(default=(), compare=False, repr=False)
 
     def __str__(self) -> str:
@@ -47,15 +48,15 @@ class Task:
 
     @property
     def ended(self) -> bool:
-        """True if the process has returned, or was ended by an error."""
+        """True if the process has returned or was ended by an error."""
         return isinstance(self.place, str)
 
 
 class Process:
-    """A generator function, and the errors that may be raised where it waits.
+    """A generator function, and the errors that may be raised at its ``yield`` expressions.
 
-    The function must do the same when it is told the same: no clocks, no random numbers, nothing kept outside.
-    ``fault_of`` says what is wrong with something that it yields, or "".
+    The function must be deterministic: no clocks, random numbers or external state.
+    ``fault_of`` returns why a yielded request is invalid, or "" if it is valid.
     """
 
     _instances: ClassVar[WeakSet[Process]] = WeakSet()
@@ -79,19 +80,19 @@ class Process:
             process._memoized_steps.clear()  # noqa: SLF001 - same class
 
     def begin(self, *arguments: Any) -> Task:
-        """The process at its first request."""
+        """Run the process up to its first request."""
         return self._replay(arguments, ())
 
     def resume(self, task: Task, answer: Answer, *arguments: Any) -> Task:
-        """The process at its next request, or at its end; ``arguments`` are those with which it began."""
+        """Run ``task`` up to its next request or its end. ``arguments`` must be those passed to `begin`."""
         key = Exact((task.request, task.place, answer, arguments))
-        known = self._memoized_steps.get(key)
-        if known is None:
-            known = self._memoized_steps[key] = self._replay(arguments, (*task.answers, answer), task.request)
-        return known
+        successor = self._memoized_steps.get(key)
+        if successor is None:
+            successor = self._memoized_steps[key] = self._replay(arguments, (*task.answers, answer), task.request)
+        return successor
 
     def _replay(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
-        """The process after all answers; before the last one it must have made the request ``expected``."""
+        """Run a fresh generator through ``answers``; the last answer must be to the request ``expected``."""
         generator = self.function(*arguments)
         try:
             return self._feed_answers(generator, answers, expected)
@@ -99,10 +100,11 @@ class Process:
             _close_generator(generator)
 
     def _feed_answers(self, generator: Any, answers: tuple[Answer, ...], expected: Any) -> Task:
+        """Send ``answers`` to the generator and return its state; raise `ContractError` if it is nondeterministic."""
         try:
             request = next(generator)
-            for left, answer in zip(range(len(answers), 0, -1), answers, strict=True):
-                if left == 1 and request != expected:
+            for remaining, answer in zip(range(len(answers), 0, -1), answers, strict=True):
+                if remaining == 1 and request != expected:
                     raise ContractError(
                         f"{self.function.__name__} does not do the same when it is told the same: it yields "
                         f"{request!r}, and yielded {expected!r} before",
@@ -115,9 +117,9 @@ class Process:
             return Task(end.value, "returned")
         except tuple(self._errors.values()) as error:
             return Task(None, type(error).__name__)
-        if fault := self._validate_request(request):
+        if problem := self._validate_request(request):
             raise ContractError(
-                f"{self.function.__name__} yields {request!r}: {fault}",
+                f"{self.function.__name__} yields {request!r}: {problem}",
                 where=_locate_yield(generator),
                 remedy="yield what it may ask for",
             )
@@ -131,70 +133,70 @@ class Process:
 
 
 def _close_generator(generator: Any) -> None:
-    """End a generator that has been looked at, also one that yields while it cleans up."""
+    """Close a generator, even one that yields during its cleanup."""
     for _ in range(10):
         try:
             generator.close()
-        except RuntimeError:  # it has yielded again
+        except RuntimeError:  # it yielded again
             continue
-        except Exception:  # noqa: BLE001 - nobody asks any more how it ends
+        except Exception:  # noqa: BLE001 - errors during cleanup are irrelevant
             return
         else:
             return
     _UNCLOSABLE_GENERATORS.append(generator)
 
 
+# Generators that swallow GeneratorExit. They are kept alive, since finalizing one would run it again and print a warning.
 _UNCLOSABLE_GENERATORS: list[Any] = []
-"""Generators that catch everything, their end too; forgotten, they would run again, and Python would complain."""
 
 
 def _locate_yield(generator: Any) -> str:
-    """``file:line`` of the innermost ``yield`` at which a generator waits."""
+    """Return ``file:line`` of the innermost ``yield`` at which a generator is suspended."""
     while isinstance(generator.gi_yieldfrom, GeneratorType):
         generator = generator.gi_yieldfrom
     return f"{generator.gi_code.co_filename}:{generator.gi_frame.f_lineno}"
 
 
 class _SnapshotBuilder:
-    """Objects as values that can be compared for ever; each mutable one has a number, so that sharing is seen."""
+    """Converts an object graph to an immutable value. Mutable objects are numbered, so that aliasing is preserved."""
 
     def __init__(self, where: str) -> None:
         self._where = where
         self._object_ids: dict[int, int] = {}
+        # Temporary objects must stay alive while their id() is a key.
         self._keep_alive: list[object] = []
-        """objects that were made for the picture, alive as long as their identity counts"""
 
-    def freeze(self, thing: Any) -> Any:
-        """The value that stands for ``thing``."""
-        if isinstance(thing, GeneratorType):
-            return ("at", thing.__qualname__, *map(self.freeze, _list_live_state(thing)))
-        if isinstance(thing, type):
-            return get_stable_class_name(thing)
-        if isinstance(thing, tuple) and type(thing) is tuple:
-            return tuple(map(self.freeze, thing))
-        if explain_invalid_value(thing) is None:
-            return thing
-        if id(thing) in self._object_ids:
-            return ("again", self._object_ids[id(thing)])
-        self._object_ids[id(thing)] = len(self._object_ids)
-        self._keep_alive.append(thing)
-        if isinstance(thing, FunctionType):
-            kept = [gc.get_referents(cell) for cell in thing.__closure__ or ()]
+    def freeze(self, obj: Any) -> Any:
+        """Return the immutable snapshot of ``obj``. Fingerprints include it, so its format must not change."""
+        if isinstance(obj, GeneratorType):
+            return ("at", obj.__qualname__, *map(self.freeze, _list_live_state(obj)))
+        if isinstance(obj, type):
+            return get_stable_class_name(obj)
+        if isinstance(obj, tuple) and type(obj) is tuple:
+            return tuple(map(self.freeze, obj))
+        if explain_invalid_value(obj) is None:
+            return obj
+        if id(obj) in self._object_ids:
+            return ("again", self._object_ids[id(obj)])
+        self._object_ids[id(obj)] = len(self._object_ids)
+        self._keep_alive.append(obj)
+        if isinstance(obj, FunctionType):
+            closure = [gc.get_referents(cell) for cell in obj.__closure__ or ()]
             return (
-                f"{thing.__module__}.{thing.__qualname__}",
-                *map(self.freeze, (thing.__defaults__, *kept)),
+                f"{obj.__module__}.{obj.__qualname__}",
+                *map(self.freeze, (obj.__defaults__, *closure)),
             )
-        name = type(thing).__qualname__
-        if isinstance(thing, list):
-            return (name, *map(self.freeze, thing))
-        if isinstance(thing, set):
-            return (name, frozenset(map(self.freeze, thing)))
-        if isinstance(thing, dict):
-            return (name, *((self.freeze(key), self.freeze(value)) for key, value in thing.items()))
-        if isinstance(thing, BaseException):
-            return (name, *map(self.freeze, thing.args))
+        name = type(obj).__qualname__
+        if isinstance(obj, list):
+            return (name, *map(self.freeze, obj))
+        if isinstance(obj, set):
+            return (name, frozenset(map(self.freeze, obj)))
+        if isinstance(obj, dict):
+            return (name, *((self.freeze(key), self.freeze(value)) for key, value in obj.items()))
+        if isinstance(obj, BaseException):
+            return (name, *map(self.freeze, obj.args))
         try:
-            parts = thing.__reduce_ex__(2)
+            parts = obj.__reduce_ex__(2)
         except TypeError:
             raise ContractError(
                 f"a process keeps a {name} while it waits",
@@ -205,19 +207,19 @@ class _SnapshotBuilder:
 
 
 def _list_live_state(generator: Any) -> list[object]:
-    """The place of a waiting generator, the variables that it reads again, and its unfinished expressions.
+    """Return a suspended generator's instruction offset, live variables and value stack.
 
-    These, such as the rest of a ``for``, are on the interpreter's stack, which the garbage collector sees behind the
-    generator's function and its variables. Behind them is the exception that is being handled, which is ``None`` or
-    missing where there is none.
+    The stack holds partly evaluated expressions, such as the iterator of a ``for``. It is visible only through
+    `gc.get_referents`, which lists the function, the variables, the stack and then the exception being handled
+    (``None`` or missing if there is none).
     """
     frame, referents = generator.gi_frame, gc.get_referents(generator)
     code, variables = frame.f_code, frame.f_locals
-    function = next(n for n, thing in enumerate(referents) if isinstance(thing, FunctionType))
-    held = [thing for thing in referents[function + 1 :] if thing is not code]
-    shared = {*code.co_cellvars, *code.co_freevars}
-    stack = held[len(shared) + sum(name not in shared for name in variables) :]
-    while stack and stack[-1] is None:  # there are equally many at one instruction
+    function_index = next(n for n, obj in enumerate(referents) if isinstance(obj, FunctionType))
+    frame_slots = [obj for obj in referents[function_index + 1 :] if obj is not code]
+    cell_names = {*code.co_cellvars, *code.co_freevars}
+    stack = frame_slots[len(cell_names) + sum(name not in cell_names for name in variables) :]
+    while stack and stack[-1] is None:  # safe: the stack depth at an instruction is fixed
         stack.pop()
     live = compute_live_variables(code)[frame.f_lasti]
     return [frame.f_lasti, tuple((name, value) for name, value in variables.items() if name in live), *stack]

@@ -1,4 +1,4 @@
-"""Names of properties that several models and recordings share, each with one sentence and one source."""
+"""The catalog of property names that models and trace validation share, with their descriptions and former names."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ V = TypeVar("V")
 
 
 class Entry(NamedTuple):
-    """The meaning of a property's name, wherever it is judged."""
+    """The description and source of one property in a `Glossary`."""
 
     sentence: str
     source: str = ""
     fault: str = ""
-    """the harm of a violation, such as ``lose a committed transaction``"""
+    """The consequence of a violation, such as ``lose a committed transaction``."""
 
 
 NO_ENTRY = Entry("")
@@ -27,38 +27,38 @@ NO_ENTRY = Entry("")
 
 @dataclass(frozen=True)
 class Glossary:
-    """Properties by name, and the names that some of them had before."""
+    """A catalog of properties by name, with the former names of renamed ones."""
 
     entries: Mapping[str, Entry] = field(default_factory=dict)
     former: Mapping[str, str] = field(default_factory=dict)
-    """old names that still work, each with the present one"""
+    """Maps former names that still work to the current names."""
     changed: Mapping[str, str] = field(default_factory=dict)
-    """old names that another property has now, each with the present one"""
+    """Maps former names that now denote another property to the current names."""
 
     def present(self, name: str, known: Collection[str]) -> str:
-        """The name among ``known`` ones of the property that is or was called ``name``; else ``name`` itself.
+        """Return the current name, among ``known``, of the property that is or was called ``name``; else ``name``.
 
         Raises:
-            UsageError: another property is called so now.
+            UsageError: ``name`` now denotes a different property.
         """
         if name in known:
             return name
         if (new := self.changed.get(name)) in known:
-            now = self.entries[name].sentence
-            raise UsageError(f"the property that was called {name} is {new} now; {name} says: {now}")
+            description = self.entries[name].sentence
+            raise UsageError(f"the property that was called {name} is {new} now; {name} says: {description}")
         new = self.former.get(name)
         return new if new is not None and new in known else name
 
 
 class AliasedDict(dict[str, V]):
-    """A table by names of properties, in which an old name finds the property as well."""
+    """A dict keyed by property name in which lookups also accept former names."""
 
-    def __init__(self, glossary: Glossary, found: Mapping[str, V]) -> None:
-        super().__init__(found)
+    def __init__(self, glossary: Glossary, items: Mapping[str, V]) -> None:
+        super().__init__(items)
         self._glossary = glossary
 
     def __missing__(self, name: str) -> V:
-        present = self._glossary.present(name, self)
-        if present not in self:
+        current_name = self._glossary.present(name, self)
+        if current_name not in self:
             raise KeyError(name)
-        return self[present]
+        return self[current_name]

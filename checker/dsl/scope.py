@@ -1,4 +1,4 @@
-"""Bounds of a scope: fields that the command line offers, their sensible values, and how one types them."""
+"""Scope options: their declaration, validation and command-line form."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ def option(
     known: Callable[[str], tuple[str, str]] | None = None,
     minor: bool = False,
 ) -> Any:
-    """A field of a scope that the command line offers: its default, what it means, its sensible values.
+    """Declare a scope field that the command line offers as an option.
 
-    It is a number between ``minimum`` and ``maximum``, or one of the words in ``choices``. Where other words stand for
-    these, ``known`` gives the choice that one means, with a remark or ``""``, or raises a `UsageError`. The summary
-    of a result lists a ``minor`` option only if it differs from its default.
+    The value is an integer between ``minimum`` and ``maximum``, or one of ``choices``. ``known`` resolves aliases of
+    the choices: it returns the choice and a remark (or ``""``), or raises `UsageError`. The summary of a result lists
+    a ``minor`` option only if it differs from its default.
     """
-    sensible = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
-    return dataclasses.field(default=default, metadata=sensible | {"minor": minor})
+    metadata = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
+    return dataclasses.field(default=default, metadata=metadata | {"minor": minor})
 
 
 def override_default(scope: type, name: str, default: int | str) -> Any:
@@ -44,36 +44,36 @@ def list_main_bounds(scope: object) -> dict[str, Any]:
 
 
 def list_options(scope: type) -> tuple[dataclasses.Field[Any], ...]:
-    """The fields of a scope class that were declared with `option`."""
+    """Return the fields of a scope class that were declared with `option`."""
     return tuple(f for f in dataclasses.fields(scope) if "help" in f.metadata)
 
 
 def resolve_choice_aliases(scope: type, given: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
-    """Values of a scope with the choices that other words stand for, and the remarks on these."""
-    meant, remarks = dict(given), []
+    """Return ``given`` with aliases replaced by the choices that they stand for, and the remarks on those aliases."""
+    resolved, remarks = dict(given), []
     for f in list_options(scope):
-        if f.metadata["known"] and isinstance(word := given.get(f.name), str):
-            meant[f.name], remark = f.metadata["known"](word)
+        if f.metadata["known"] and isinstance(alias := given.get(f.name), str):
+            resolved[f.name], remark = f.metadata["known"](alias)
             remarks += [remark] if remark else []
-    return meant, remarks
+    return resolved, remarks
 
 
 def validate_scope(scope: object) -> None:
-    """Refuse a scope whose values make no sense, naming the option."""
+    """Raise `UsageError` if an option is out of range or not among its choices."""
     for f in list_options(type(scope)):
-        value, least, most = getattr(scope, f.name), f.metadata["minimum"], f.metadata["maximum"]
+        value, minimum, maximum = getattr(scope, f.name), f.metadata["minimum"], f.metadata["maximum"]
         if choices := f.metadata["choices"]:
             if value not in choices:
                 raise UsageError(f"{f.name} must be one of {', '.join(choices)}, not {value}")
             continue
-        if not isinstance(value, int) or value < least:
-            raise UsageError(f"{f.name} must be a whole number, at least {least}, not {value}")
-        if most is not None and value > most:
-            raise UsageError(f"{f.name} must be at most {most}, not {value}")
+        if not isinstance(value, int) or value < minimum:
+            raise UsageError(f"{f.name} must be a whole number, at least {minimum}, not {value}")
+        if maximum is not None and value > maximum:
+            raise UsageError(f"{f.name} must be at most {maximum}, not {value}")
 
 
 def meets_need(value: int | str, needed: int | str) -> bool:
-    """True if an option's value is enough for a property: the word that is needed, or a number at least as large."""
+    """Return whether an option's value satisfies a need: the same choice, or a number that is at least as large."""
     return value == needed if isinstance(needed, str) else value >= needed  # type: ignore[operator]
 
 
@@ -83,24 +83,24 @@ def find_unmet(scope: object, needs: Mapping[str, int | str]) -> dict[str, int |
 
 
 def format_flag(name: str) -> str:
-    """The option of a field: ``--write-failures`` for ``write_failures``."""
+    """Return the command-line flag of a scope field: ``--write-failures`` for ``write_failures``."""
     return f"--{name.replace('_', '-')}"
 
 
 def format_flags(bounds: Mapping[str, object]) -> str:
-    """Bounds as one types them: ``--servers 3 --epochs 2``."""
+    """Format bounds as command-line flags: ``--servers 3 --epochs 2``."""
     return " ".join(f"{format_flag(name)} {value}" for name, value in bounds.items())
 
 
 def format_subject(name: str, chosen: Mapping[str, object], variants: Iterable[str]) -> str:
-    """The subject of a question, within a sentence: ``ZooKeeper 3.8.0 with --crashes 2``.
+    """Format the checked system as a noun phrase: ``ZooKeeper 3.8.0 with --crashes 2``.
 
-    ``chosen`` are the bounds that were asked for, without those that ``name`` tells already.
+    ``chosen`` are the caller's bounds, except those that ``name`` already expresses.
     """
-    also = " and ".join(filter(None, (*variants, format_flags(chosen))))
-    return f"{name} with {also}" if also else name
+    details = " and ".join(filter(None, (*variants, format_flags(chosen))))
+    return f"{name} with {details}" if details else name
 
 
 def format_title(model: str, bounds: Mapping[str, object], variants: Iterable[str]) -> str:
-    """A question as one types it: model, bounds and variants."""
+    """Format a query as command-line arguments: model, bounds and variants."""
     return " ".join(filter(None, (model, format_flags(bounds), *(f"--variant {name}" for name in variants))))

@@ -1,12 +1,11 @@
-"""Values: what a field may hold, when two of them are one, and pure functions over them.
+"""The values that a state field may hold: validation, comparison, canonical encoding, permutation and rendering.
 
-Values are compared, hashed by content, permuted (for symmetry) and shown to people. All four walk the same
-grammar: ``None``, ``bool``, ``int``, ``str``, ``bytes``, enum members, `Id`, tuples and frozensets of values,
-and frozen dataclasses whose fields are values. Anything else could change under the checker's feet, or would
-compare by identity, and is refused.
+All of these follow one grammar: ``None``, ``bool``, ``int``, ``str``, ``bytes``, enum members, `Id`, tuples and
+frozensets of values, and frozen dataclasses whose fields are values. Anything else is rejected, because it could be
+mutated during a search or would compare by identity.
 
-Two values are one when they are equal and of the same type, and so are all their parts. Python's ``==`` alone takes
-``1`` for ``True``, and the members of two ``IntEnum`` classes for each other; a model can tell them apart.
+Two values are the *same* if they are equal and have the same type, recursively. Python's ``==`` is too weak: it equates
+``1`` with ``True``, and members of different ``IntEnum`` classes, although a model can distinguish them.
 """
 
 from __future__ import annotations
@@ -30,10 +29,10 @@ SCALAR_TYPES = (bool, int, str, bytes, type(None))
 
 
 class Id:
-    """An opaque name, such as that of a server, which may be permuted with its peers under ``--symmetry``.
+    """An opaque name, such as that of a server, which ``--symmetry`` may permute with its peers.
 
-    It can be compared for equality only. That it has no order is what makes symmetry sound: a model cannot
-    decide by "the larger id" without the interpreter refusing.
+    Ids support only equality, like a scalarset in Murphi. The lack of an order keeps symmetry reduction sound:
+    a model that tries to pick "the larger id" raises `TypeError`.
     """
 
     __slots__ = ("_hash", "name")
@@ -55,17 +54,17 @@ class Id:
         return (Id, (self.name,))
 
 
+# Exact types whose instances are always valid values; subclasses, such as an IntEnum, are excluded.
 ATOMIC_TYPES = frozenset((*SCALAR_TYPES, Id))
-"""Types that are fit whatever they hold; subclasses, such as an ``IntEnum``, are not among them."""
 
+# Types of values that have no components.
 LEAF_TYPES = (*SCALAR_TYPES, Id, Enum)
-"""Types of values without parts."""
 
 
 class Exact(tuple[Any, ...]):
-    """A tuple of values that equals another tuple only if all their items are the same values.
+    """A tuple with type-strict equality: ``Exact((1,)) != Exact((True,))``.
 
-    States are such tuples; what a table is to tell apart is kept under one.
+    States and the keys of memoization tables are such tuples.
     """
 
     __slots__ = ()
@@ -76,7 +75,7 @@ class Exact(tuple[Any, ...]):
             and len(self) == len(other)
             and (
                 all(map(is_, self, other))
-                or all(one is item or is_same_value(one, item) for one, item in zip(self, other, strict=True))
+                or all(left is right or is_same_value(left, right) for left, right in zip(self, other, strict=True))
             )
         )
 
@@ -86,33 +85,33 @@ class Exact(tuple[Any, ...]):
     __hash__ = tuple.__hash__
 
 
-def is_same_value(one: object, other: object) -> bool:
-    """True if two values are one: equal and of the same type, and so are all their parts."""
-    pairs: list[tuple[Any, Any]] = [(one, other)]
-    while pairs:  # not by recursion: values may be nested deeper than calls
-        one, other = pairs.pop()
-        if one is other:
+def is_same_value(left: object, right: object) -> bool:
+    """Return whether two values are equal and have the same type, recursively."""
+    pairs: list[tuple[Any, Any]] = [(left, right)]
+    while pairs:  # iterative, because values may nest deeper than the recursion limit
+        left, right = pairs.pop()
+        if left is right:
             continue
-        kind: Any = one.__class__
-        if kind is not other.__class__:
+        kind: Any = left.__class__
+        if kind is not right.__class__:
             return False
-        parts = _make_parts_getter(kind)
-        if parts:
-            ones, others = parts(one), parts(other)
-            if len(ones) != len(others):
+        get_parts = _make_parts_getter(kind)
+        if get_parts:
+            left_parts, right_parts = get_parts(left), get_parts(right)
+            if len(left_parts) != len(right_parts):
                 return False
-            pairs += zip(ones, others, strict=True)
-        elif one != other:
+            pairs += zip(left_parts, right_parts, strict=True)
+        elif left != right:
             return False
-        elif isinstance(one, frozenset) and isinstance(other, frozenset):
-            found = dict(zip(other, other, strict=True))
-            pairs += ((item, found[item]) for item in one)
+        elif isinstance(left, frozenset) and isinstance(right, frozenset):
+            counterparts = dict(zip(right, right, strict=True))
+            pairs += ((item, counterparts[item]) for item in left)
     return True
 
 
 @cache
 def _make_parts_getter(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
-    """A function that gives the parts of a value of this type in their order; ``None`` if it has none."""
+    """Return a function that lists the compared components of a tuple or dataclass; ``None`` for other types."""
     if issubclass(kind, Enum):
         return None
     if issubclass(kind, tuple):
@@ -124,7 +123,7 @@ def _make_parts_getter(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
 
 
 def get_field_names(cls: type) -> tuple[str, ...]:
-    """The names of a dataclass's fields, in declaration order."""
+    """Return the names of a dataclass's fields, in declaration order."""
     names = _field_name_cache.get(cls)
     if names is None:
         names = _field_name_cache[cls] = tuple(f.name for f in dataclasses.fields(cls))
@@ -135,21 +134,21 @@ _field_name_cache: dict[type, tuple[str, ...]] = {}
 
 
 def find_absent_fields(value: Any) -> frozenset[str]:
-    """The names of the `optional` fields that a dataclass is without."""
+    """Return the names of a dataclass instance's `optional` fields that are ``None``."""
     fields = dataclasses.fields(value)
     return frozenset(f.name for f in fields if f.metadata.get("optional") and getattr(value, f.name) is None)
 
 
 def is_frozen_dataclass(value: object) -> bool:
-    """True if ``value`` is an instance of a ``@dataclass(frozen=True)``."""
+    """Return whether ``value`` is an instance of a ``@dataclass(frozen=True)``."""
     parameters = getattr(type(value), "__dataclass_params__", None)
     return parameters is not None and bool(parameters.frozen)
 
 
 def explain_invalid_value(value: object, classes: dict[str, type] | None = None) -> str | None:
-    """The reason why ``value`` may not be held by a field, or ``None`` when it may.
+    """Return why a state field may not hold ``value``, or ``None`` if it may.
 
-    ``classes`` are those of the values so far, by name: two of one name could not be told apart by content.
+    ``classes`` collects the classes seen so far by name. Two classes with one name would have the same encoding.
     """
     kind = type(value)
     if kind in ATOMIC_TYPES:
@@ -177,17 +176,17 @@ def get_stable_class_name(cls: type) -> str:
     return find_stable_name(cls.__module__, cls.__qualname__)
 
 
+# Types that the canonical encoding tags with a letter only; all others are also named.
 _UNNAMED_TYPES = ATOMIC_TYPES | {tuple, frozenset}
-"""Types that a letter stands for in canonical forms; any other is named."""
 
 
 class IdentityCache(dict[Any, Any]):
-    """Results for objects that were asked about lately, by identity: large values share most of their parts."""
+    """A cache keyed by ``id()``, emptied when full. It pays off because large values share most of their components."""
 
     MAX_ENTRIES = 50_000
 
     def store(self, key: Any, result: T, *alive: object) -> T:
-        """Remember a result; objects whose identity is in the key are kept ``alive``."""
+        """Store and return ``result``. Pass the objects whose id is in the key as ``alive``, to prevent id reuse."""
         if len(self) >= self.MAX_ENTRIES:
             self.clear()
         self[key] = result, alive
@@ -199,14 +198,15 @@ _permutation_cache = IdentityCache()
 
 
 def encode_canonical(value: object) -> bytes:
-    """A byte string that is equal exactly for values that are one, in every process and on every machine."""
+    """Encode a value so that two encodings are equal exactly if the values are the same, in any process."""
     if is_frozen_dataclass(value):
-        known = _encoding_cache.get(id(value))
-        return known[0] if known else _encoding_cache.store(id(value), _encode_uncached(value), value)
+        cached = _encoding_cache.get(id(value))
+        return cached[0] if cached else _encoding_cache.store(id(value), _encode_uncached(value), value)
     return _encode_uncached(value)
 
 
 def _encode_uncached(value: object) -> bytes:
+    """Encode a value as ``tag:length:body``. Checkpoints store hashes of this format, so it must not change."""
     kind: Any = type(value)
     if isinstance(value, Enum):
         letter, body = (
@@ -218,12 +218,13 @@ def _encode_uncached(value: object) -> bytes:
         letter, body = "i", value.name.encode()
     elif parts := _make_parts_getter(kind):
         letter, body = "t" if isinstance(value, tuple) else "d", b"".join(map(encode_canonical, parts(value)))
+        # Omit trailing absent fields, so that adding an optional field leaves fingerprints unchanged.
         for _ in (
             takewhile(find_absent_fields(value).__contains__, reversed(get_field_names(kind)))
             if letter == "d"
             else ()
         ):
-            body = body.removesuffix(encode_canonical(None))  # as if its class did not have these fields
+            body = body.removesuffix(encode_canonical(None))
     elif isinstance(value, frozenset):
         letter, body = "f", b"".join(sorted(map(encode_canonical, value)))
     elif isinstance(value, bool):
@@ -243,28 +244,28 @@ def _encode_uncached(value: object) -> bytes:
 
 
 def hash_field(path: bytes, value: object) -> int:
-    """128 bits that stand for "the field at ``path`` holds ``value``"; the path in canonical form.
+    """Return a 128-bit hash of a field's canonically encoded ``path`` and its ``value``.
 
-    A state's fingerprint is the exclusive or of these over its fields, so it can be updated field by field and
-    is the same in every engine, run and process.
+    A state's fingerprint is the XOR of these hashes over its fields (Zobrist hashing). It can therefore be updated
+    incrementally, and is the same in every engine and process.
     """
     digest = blake2b(path + encode_canonical(value), digest_size=16).digest()
     return int.from_bytes(digest, "little")
 
 
 def permute(value: Any, mapping: Mapping[Id, Id]) -> Any:
-    """``value`` with every `Id` inside it replaced through ``mapping``."""
+    """Return ``value`` with every `Id` in it replaced according to ``mapping``."""
     if isinstance(value, Id):
         return mapping.get(value, value)
     if isinstance(value, Enum):
         return value
     if isinstance(value, (tuple, frozenset)):
-        make = getattr(value, "_make", type(value))  # of a named tuple
+        make = getattr(value, "_make", type(value))  # named tuples have _make
         return make(permute(item, mapping) for item in value)
     if is_frozen_dataclass(value):
         key = id(value), id(mapping)
-        if known := _permutation_cache.get(key):
-            return known[0]
+        if cached := _permutation_cache.get(key):
+            return cached[0]
         image = dataclasses.replace(
             value, **{name: permute(getattr(value, name), mapping) for name in get_field_names(type(value))}
         )
@@ -273,16 +274,16 @@ def permute(value: Any, mapping: Mapping[Id, Id]) -> Any:
 
 
 def make_unique_renderer(values: Iterable[Any]) -> Callable[[Any], str]:
-    """A function that gives ``values`` their names: as `render`, or with their types where two would look alike."""
+    """Return a function that renders ``values`` like `render`, but with ``repr`` where two would look the same."""
     first: dict[str, Any] = {}
-    alike = {
+    ambiguous = {
         name for value in values if not is_same_value(first.setdefault(name := render(value), value), value)
     }
-    return lambda value: repr(value) if (name := render(value)) in alike else name
+    return lambda value: repr(value) if (name := render(value)) in ambiguous else name
 
 
 def render(value: object) -> str:
-    """``value`` for people: enum members by name, sets in a fixed order, records as ``Name(field=...)``."""
+    """Format a value for display: enum members by name, sets in canonical order, dataclasses as ``Name(field=...)``."""
     if isinstance(value, Enum):
         return value.name or str(value)
     if isinstance(value, tuple) and type(value).__str__ is object.__str__:
@@ -290,11 +291,11 @@ def render(value: object) -> str:
     if isinstance(value, frozenset):
         return "{" + ", ".join(render(item) for item in sorted(value, key=encode_canonical)) + "}"
     if is_frozen_dataclass(value) and type(value).__str__ is object.__str__:
-        without = find_absent_fields(value)
+        absent_fields = find_absent_fields(value)
         body = ", ".join(
             f"{name}={render(getattr(value, name))}"
             for name in get_field_names(type(value))
-            if name not in without
+            if name not in absent_fields
         )
         return f"{type(value).__name__}({body})"
     return str(value) if not isinstance(value, str) else value

@@ -1,6 +1,6 @@
-"""The meaning of a model: its functions, run by plain Python on the values of a state.
+"""The interpreter, which computes successors and evaluates properties by calling the model's functions.
 
-Everything else in this package is a faster way to the same answers, and is checked against this one.
+It defines the meaning of a model. The memoizing evaluators are optimizations, and are tested against it.
 """
 
 from __future__ import annotations
@@ -36,29 +36,29 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+# The values of all fields, in the order of StateSchema.fields.
 State = Exact
-"""The values of all fields, in the order of `Shape.fields`."""
 
 
 def no_poll() -> None:
-    """Nothing: what is done between two evaluations where no limit is to be kept."""
+    """Do nothing: the default ``poll`` callback, for evaluations without limits."""
 
 
 class ChoiceEnumerator:
-    """Runs a function once for every combination of the options it chooses between, first options first.
+    """Enumerates all combinations of a function's `choose` calls, depth first, by running the function repeatedly.
 
-    ``pause`` is called before each run: there may be very many. With options that were ``taken`` before, a single run
-    takes them again.
+    ``poll`` is called before each run, since there may be very many. Pass ``taken`` to replay one earlier combination
+    in a single run.
     """
 
-    def __init__(self, pause: Callable[[], None] = no_poll, taken: Iterable[int] = ()) -> None:
-        self._poll = pause
+    def __init__(self, poll: Callable[[], None] = no_poll, taken: Iterable[int] = ()) -> None:
+        self._poll = poll
         self._choices = list(taken)
         self._option_counts: list[int] = []
         self._position = 0
 
     def choose(self, count: int) -> int:
-        """The option to take at this point of this run."""
+        """Return the option for the next choice point of this run; 0 if the choice point is new."""
         if self._position == len(self._choices):
             self._choices.append(0)
             self._option_counts.append(count)
@@ -66,15 +66,16 @@ class ChoiceEnumerator:
         return self._choices[self._position - 1]
 
     def fail(self, name: str) -> None:
-        """Leave it: assertions are for those who judge a run."""
+        """Ignore a failed assertion; callers that check assertions use their own context."""
 
     def iterate_runs(self) -> Iterator[None]:
-        """Yield once before each run; afterwards `taken` says which options that run took."""
+        """Yield once per combination. Run the function after each yield; `taken` then holds its choices."""
         self._choices, self._option_counts = [], []
         while True:
             self._poll()
             self._position = 0
             yield
+            # Backtrack to the last choice point that has an untried option.
             while self._choices and self._choices[-1] + 1 == self._option_counts[-1]:
                 self._choices.pop()
                 self._option_counts.pop()
@@ -84,82 +85,77 @@ class ChoiceEnumerator:
 
     @property
     def taken(self) -> tuple[int, ...]:
-        """The options that the latest run took."""
+        """The option indices that the latest run chose."""
         return tuple(self._choices)
 
 
 class DirectAccessor:
-    """A state as a list of values, read and written at once."""
+    """A `StateAccessor` that reads and writes a list of field values directly."""
 
-    def __init__(self, shape: StateSchema) -> None:
+    def __init__(self, schema: StateSchema) -> None:
         self.values: list[Any] = []
-        self._schema = shape
+        self._schema = schema
 
     def read(self, index: int) -> Any:
-        """The value of field ``index``."""
         return self.values[index]
 
     def write(self, index: int, value: Any) -> None:
-        """Give field ``index`` a new value."""
         self.values[index] = self._schema.check_value(index, value)
 
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-        """``function(value, *args)`` of field ``index``."""
         return self._schema.check_result(
             function, self._schema.call_operation(function, self.values[index], args)
         )
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        """Replace field ``index`` by ``function(value, *args)``."""
         self._schema.check_arguments(index, args)
         self.write(index, self._schema.call_operation(function, self.values[index], args))
 
     def snapshot(self) -> DirectAccessor:
-        """The fields as they are now, to be looked at later."""
-        past = copy(self)
-        past.values = list(self.values)
-        return past
+        frozen = copy(self)
+        frozen.values = list(self.values)
+        return frozen
 
 
 class ReadReportingAccessor(DirectAccessor):
-    """The same, that tells which field is looked at."""
+    """A `DirectAccessor` that calls ``on_read`` with the index of each field that is read."""
 
-    def __init__(self, shape: StateSchema, tell: Callable[[int], None]) -> None:
-        super().__init__(shape)
-        self._on_read = tell
+    def __init__(self, schema: StateSchema, on_read: Callable[[int], None]) -> None:
+        super().__init__(schema)
+        self._on_read = on_read
 
     def read(self, index: int) -> Any:
-        """The value of field ``index``."""
         self._on_read(index)
         return super().read(index)
 
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-        """``function(value, *args)`` of field ``index``."""
         self._on_read(index)
         return super().project(index, function, args)
 
 
 class ReadOnlyAccessor:
-    """A tree that refuses to be written: what properties see."""
+    """A wrapper that forwards reads and rejects writes. Properties are evaluated through it."""
 
-    def __init__(self, tree: Any) -> None:
-        self.read = tree.read
-        self.project = tree.project
+    def __init__(self, accessor: Any) -> None:
+        self.read = accessor.read
+        self.project = accessor.project
 
     def write(self, *_: Any) -> NoReturn:
-        """Refuse."""
         raise TypeError("a property may not change the state")
 
     apply = snapshot = write
 
 
 class attribute_errors_to:  # noqa: N801 - used like a function
-    """Turns an exception in the model's code into a `ContractError` that names the function, file and line."""
+    """A context manager that converts an exception in model code to a `ContractError` with its function and line.
+
+    It also rejects a function that read an ignored field without writing it back.
+    """
 
     __slots__ = ("_declaration",)
 
-    def __init__(self, declared: Declaration) -> None:
-        self._declaration = declared
+    def __init__(self, declaration: Declaration) -> None:
+        self._declaration = declaration
 
     def __enter__(self) -> None:
         pass
@@ -169,106 +165,109 @@ class attribute_errors_to:  # noqa: N801 - used like a function
             ignored_fields.pending_reads[0].reject_use()
         if not isinstance(error, Exception) or isinstance(error, (CheckerError, NotEnabled)):
             return
-        declared = self._declaration
+        declaration = self._declaration
         if isinstance(error, RecursionError):
             raise ContractError(
-                f"{declared.name} recursed without end", where=declared.where, remedy="correct the function"
+                f"{declaration.name} recursed without end", where=declaration.where, remedy="correct the function"
             ) from error
         frames = [
             f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(CHECKER_DIR)
         ]
-        where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declared.where
-        guess, remedy = "", "guard with require(), or correct the function"
+        where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where
+        suggestion, remedy = "", "guard with require(), or correct the function"
         if isinstance(error, AttributeError) and error.name:
-            guess = suggest_name(error.name, [name for name in dir(error.obj) if not name.startswith("_")])
+            suggestion = suggest_name(error.name, [name for name in dir(error.obj) if not name.startswith("_")])
         raise ContractError(
-            f"{declared.name} raised {type(error).__name__}: {error}{guess}",
+            f"{declaration.name} raised {type(error).__name__}: {error}{suggestion}",
             where=where,
             remedy="correct the name"
-            if guess
+            if suggestion
             else f"{remedy}: it must give an answer in every reachable state",
         ) from error
 
 
 def evaluate_property(prop: Declaration, instance: Instance, *states: Any) -> object:
-    """The answer of a property about ``states``; a guard that is false makes it false."""
+    """Return a property's result on ``states`` (two for a step property). A false guard makes the result false."""
     with attribute_errors_to(prop):
         try:
-            said = instance.function(*states, *instance.arguments)
+            result = instance.function(*states, *instance.arguments)
         except NotEnabled:
             return False
-    if said is None:
+    if result is None:
         raise ContractError(
             f"{prop.name} returned nothing",
             where=prop.where,
             remedy="return what is to be true; a function without return says neither true nor false",
         )
-    return said
+    return result
 
 
 def find_false_constraint(constraints: tuple[Transition, ...], state: Any) -> Transition | None:
-    """The first constraint that is false in ``state``."""
+    """Return the first constraint that is false in ``state``, if any."""
     return next(
         (c for c in constraints if not evaluate_property(c, Instance(c.name, c.function, ()), state)), None
     )
 
 
 def run_transition(
-    constraints: tuple[Transition, ...], declared: Transition, instance: Instance, state: Any, before: Any
+    constraints: tuple[Transition, ...], transition: Transition, instance: Instance, state: Any, before: Any
 ) -> None:
-    """Take a step on ``state``, which ``before`` shows too, to be read only.
+    """Run a transition instance on the proxy ``state``; raise `NotEnabled` if it is disabled.
 
-    Where a constraint is false, nothing can be done but to stop there.
+    ``before`` is a read-only proxy of the same state. If a constraint is false, only its self-loop is enabled.
     """
-    end = find_false_constraint(constraints, before)
-    require(end is (declared if declared.is_constraint else None))
-    if end is None:
-        with attribute_errors_to(declared):
+    false_constraint = find_false_constraint(constraints, before)
+    require(false_constraint is (transition if transition.is_constraint else None))
+    if false_constraint is None:
+        with attribute_errors_to(transition):
             if (result := instance.function(state, *instance.arguments)) is not None:
                 raise ContractError(
-                    f"{declared.name} returned {result!r}",
-                    where=declared.where,
+                    f"{transition.name} returned {result!r}",
+                    where=transition.where,
                     remedy="a transition returns nothing; state guards with require(condition)",
                 )
 
 
-def call_model_function(what: str, make: Callable[[], T], where: str) -> T:
-    """The result of a function of the scope, or a `ContractError` that names it, by ``what`` it is, if it fails."""
+def call_model_function(name: str, function: Callable[[], T], where: str) -> T:
+    """Call a model function that is not a transition or property; report a failure as a `ContractError` on ``name``."""
     try:
-        with attribute_errors_to(Declaration(what, make, None)):
-            return make()
+        with attribute_errors_to(Declaration(name, function, None)):
+            return function()
     except NotEnabled as error:
         raise ContractError(
-            f"{what} used require()", where=where, remedy="guards belong into transitions and properties"
+            f"{name} used require()", where=where, remedy="guards belong into transitions and properties"
         ) from error
 
 
 @dataclass(frozen=True)
 class PathStep:
-    """One step of a path: which instance, and which options it chose."""
+    """One step of a path: a transition instance and the option indices that it chose."""
 
     instance: Instance
     choices: tuple[int, ...] = ()
 
 
 class Evaluator:
-    """Evaluates the instances of one model in one scope on states given as tuples of values."""
+    """The interpreter for one model in one scope. States are tuples of field values.
+
+    With ``ignores=False``, fields marked `ignored` are updated like any other.
+    """
 
     def __init__(
         self,
         model: Model[Any],
         scope: Any,
         selection: Selection,
-        pause: Callable[[], None] = no_poll,
+        poll: Callable[[], None] = no_poll,
         *,
         ignores: bool = True,
     ) -> None:
         self.model = model
         self.scope = scope
         self.selection = selection
-        self.poll = pause
+        self.poll = poll
+        # Names of the assertions that enabled steps have evaluated.
         self.checked_assertions: set[str] = set()
-        """names of the assertions that enabled steps have checked"""
         where = f"model {model.name}"
         roots = model.initial_states(scope)
         root = call_model_function("the initial state", lambda: next(roots), where)
@@ -282,12 +281,12 @@ class Evaluator:
         self._proxy = self.schema.build_proxy(self._accessor)
         self._read_only_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._accessor))
         self._before_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._before_accessor))
-        self._choices = ChoiceEnumerator(pause)
+        self._choices = ChoiceEnumerator(poll)
         self._bound_hits = 0
 
     @cached_property
     def initial(self) -> list[State]:
-        """The initial states. They are made when this is first asked for: there may be very many."""
+        """The initial states, built on first use because there may be very many."""
         for root in self._remaining_initial:
             self._initial.append(self.schema.flatten(root))
             self.poll()
@@ -295,47 +294,47 @@ class Evaluator:
 
     @cached_property
     def render_value(self) -> Callable[[Any], str]:
-        """Names for arguments, and for the values of initial states, that no two of them share."""
-        several = self.initial if len(self.initial) > 1 else ()
-        return make_unique_renderer(chain(*(i.arguments for i in self.selection.instances), *several))
+        """A function that renders instance arguments and initial values so that distinct values look distinct."""
+        initial_states = self.initial if len(self.initial) > 1 else ()
+        return make_unique_renderer(chain(*(i.arguments for i in self.selection.instances), *initial_states))
 
     def render_arguments(self, instance: Instance) -> dict[str, str]:
-        """The parameters of an instance with their arguments, as people see them."""
+        """Return an instance's rendered arguments by parameter name."""
         return {name: self.render_value(value) for name, value in instance.named_arguments.items()}
 
     def choose(self, count: int) -> int:
-        """Take an option on behalf of the transition under way."""
+        """Resolve a `choose` call of the current transition."""
         return self._choices.choose(count)
 
     def fail(self, name: str) -> None:
-        """Note that an assertion failed in the transition under way."""
+        """Record a failed assertion in the successor state, if the assertion is selected."""
         if name in self.selection.assertions:
             self._accessor.apply(self.schema.failed_index, _add_member, (name,))
 
     def successors(self, state: State, instance: Instance) -> Iterator[tuple[tuple[int, ...], State]]:
-        """The options taken and the next state, for every way in which ``instance`` is enabled in ``state``."""
-        declared = self.model.transitions[instance.name]
-        tree = self._accessor
+        """Yield ``(choices, successor)`` for every combination of choices that enables ``instance`` in ``state``."""
+        transition = self.model.transitions[instance.name]
+        accessor = self._accessor
         for _ in self._choices.iterate_runs():
-            tree.values = list(state)
+            accessor.values = list(state)
             if self.selection.clears_failed_assertions:
-                tree.write(self.schema.failed_index, frozenset())
+                accessor.write(self.schema.failed_index, frozenset())
             checked_assertions.clear()
             _narration.clear()
             previous = set_step_context(self)
             try:
                 run_transition(
-                    self.selection.constraints, declared, instance, self._proxy, self._read_only_proxy
+                    self.selection.constraints, transition, instance, self._proxy, self._read_only_proxy
                 )
-                with attribute_errors_to(declared):
+                with attribute_errors_to(transition):
                     self._check_step_properties(state)
-            except NotEnabled as refusal:
-                self._bound_hits += isinstance(refusal, BoundReached)
+            except NotEnabled as disabled:
+                self._bound_hits += isinstance(disabled, BoundReached)
                 continue
             finally:
                 set_step_context(previous)
             self.checked_assertions |= checked_assertions
-            yield self._choices.taken, State(tree.values)
+            yield self._choices.taken, State(accessor.values)
 
     def is_at_bound(self, state: State) -> bool:
         """Return whether `require_bound` disables a step in ``state``, other than a fault."""
@@ -345,12 +344,13 @@ class Evaluator:
                 list(self.successors(state, instance))
         return self._bound_hits > hits
 
-    def take_step(self, state: State, taken: PathStep) -> State | None:
-        """The state that a step leads to from ``state``; ``None`` if it cannot be taken there."""
-        ways = self.successors(state, taken.instance)
-        return next((after for choices, after in ways if choices == taken.choices), None)
+    def take_step(self, state: State, step: PathStep) -> State | None:
+        """Return the successor of ``state`` under ``step``, or ``None`` if the step is disabled."""
+        successors = self.successors(state, step.instance)
+        return next((after for choices, after in successors if choices == step.choices), None)
 
     def _check_step_properties(self, before: State) -> None:
+        """Evaluate the step properties, and record the false ones in the successor state."""
         if self.selection.step_properties:
             self._before_accessor.values = list(before)
             for prop, instance in self.selection.step_properties:
@@ -358,44 +358,45 @@ class Evaluator:
                     self._accessor.apply(self.schema.failed_index, _add_member, (prop.name,))
 
     def evaluate(self, state: State, prop: Property, instance: Instance) -> object:
-        """The answer of a predicate in ``state``: true, or false with the reason when it gave one."""
+        """Return a state predicate's result: true, false, or a `because` with the reason."""
         return evaluate_property(prop, instance, self.load_proxy(state))
 
     def load_proxy(self, state: State) -> Any:
-        """``state`` with the attributes of the model's objects, to look at until something else is evaluated."""
+        """Return a read-only proxy of ``state``, valid until the evaluator's next call."""
         self._accessor.values = list(state)
         return self._read_only_proxy
 
     def is_running(self, state: State, actor: Any) -> bool:
-        """True if one of those who act, such as a server, runs in ``state``."""
+        """Return whether ``actor``, such as a server, is running in ``state``."""
         self._accessor.values = list(state)
-        ask = self.model.is_running
+        is_running = self.model.is_running
         return call_model_function(
-            "runs", lambda: ask(self._read_only_proxy, actor), f"model {self.model.name}"
+            "runs", lambda: is_running(self._read_only_proxy, actor), f"model {self.model.name}"
         )
 
     def find_false_step_instance(
         self, before: State, after: State, prop: Property
     ) -> tuple[Instance, object] | None:
-        """The instance of a step property that is false of a step, with what it answered."""
+        """Return the first instance of a step property that is false for a step, with its result."""
         self._before_accessor.values, self._accessor.values = list(before), list(after)
         for candidate, instance in self.selection.step_properties:
             if candidate is prop:
-                said = evaluate_property(prop, instance, self._before_proxy, self._read_only_proxy)
-                if not said:
-                    return instance, said
+                result = evaluate_property(prop, instance, self._before_proxy, self._read_only_proxy)
+                if not result:
+                    return instance, result
         return None
 
     def list_fields_read(self, state: State, prop: Property, instance: Instance) -> list[int]:
-        """The fields that a property looks at in ``state``, in order: what its verdict rests on."""
-        tree, view, seen = self._read_recorder
-        seen.clear()
-        tree.values = list(state)
-        evaluate_property(prop, instance, *[view] * (2 if prop.kind is PropertyKind.STEP else 1))
-        return list(seen)
+        """Return the indices of the fields that a property reads in ``state``, in order of first access."""
+        accessor, proxy, read_indices = self._read_recorder
+        read_indices.clear()
+        accessor.values = list(state)
+        evaluate_property(prop, instance, *[proxy] * (2 if prop.kind is PropertyKind.STEP else 1))
+        return list(read_indices)
 
     @cached_property
     def _read_recorder(self) -> tuple[DirectAccessor, Any, dict[int, None]]:
-        seen: dict[int, None] = {}
-        tree = ReadReportingAccessor(self.schema, seen.setdefault)
-        return tree, self.schema.build_proxy(ReadOnlyAccessor(tree)), seen
+        """An accessor, its proxy, and the ordered set of field indices that were read through them."""
+        read_indices: dict[int, None] = {}
+        accessor = ReadReportingAccessor(self.schema, read_indices.setdefault)
+        return accessor, self.schema.build_proxy(ReadOnlyAccessor(accessor)), read_indices

@@ -1,4 +1,4 @@
-"""The reason why a step is not enabled: the guard that is false, where it is written, and what it looked at."""
+"""Explains why a step is disabled: the false guard, its source location and the fields that it read."""
 
 from __future__ import annotations
 
@@ -26,48 +26,47 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class FalseGuard:
-    """A guard that is false."""
+    """A `require` statement that disabled a step."""
 
     file: str
     line: int
-    source: str
-    """as written, on one line"""
-    values: tuple[tuple[str, str], ...]
-    """the fields that it looked at, with their values"""
+    source: str  # the statement, on one line
+    values: tuple[tuple[str, str], ...]  # (label, rendered value) of the fields that the statement read
+    # If the guard is in a helper: the transition's statement that called the helper.
     calling_statement: str = ""
-    """the statement of the transition that led there, if the guard is not in the transition itself"""
 
     def __str__(self) -> str:
         within = f" in {self.calling_statement}" if self.calling_statement else ""
-        looked = ", ".join(f"{field} = {value}" for field, value in self.values)
+        fields_read = ", ".join(f"{field} = {value}" for field, value in self.values)
         return f"{self.source} ({Path(self.file).name}:{self.line}){within}" + (
-            f", where {looked}" if looked else ""
+            f", where {fields_read}" if fields_read else ""
         )
 
 
 def find_false_guard(evaluator: Evaluator, state: State, instance: Instance) -> FalseGuard | None:
-    """The guard that keeps ``instance`` from being taken in ``state``; nothing if it can be taken.
+    """Return the guard that disables ``instance`` in ``state``, or ``None`` if it is enabled.
 
-    Where options lead to different ones it is the first.
+    Only the first option of each choice is tried. The step runs twice: once to locate the guard, and once to record
+    the fields that the guard's statement reads.
     """
     previous = set_step_context(ChoiceEnumerator())
     try:
-        place = _run_until_false_guard(evaluator, state, instance, lambda _: None)
-        if place is None:
+        location = _run_until_false_guard(evaluator, state, instance, lambda _: None)
+        if location is None:
             return None
-        code, first, last, source, within = place
+        code, first, last, source, caller = location
         fields: dict[int, None] = {}
 
-        def note(index: int) -> None:
+        def record_read(index: int) -> None:
             if any(f.f_code is code and first <= f.f_lineno <= last for f in _walk_stack()):
                 fields[index] = None
 
         set_step_context(ChoiceEnumerator())
-        _run_until_false_guard(evaluator, state, instance, note)
+        _run_until_false_guard(evaluator, state, instance, record_read)
     finally:
         set_step_context(previous)
     values = tuple((evaluator.schema.fields[i].label, render(state[i])) for i in fields)
-    return FalseGuard(code.co_filename, first, source, values, within)
+    return FalseGuard(code.co_filename, first, source, values, caller)
 
 
 def _walk_stack() -> Iterator[FrameType]:
@@ -78,35 +77,35 @@ def _walk_stack() -> Iterator[FrameType]:
 
 
 def _run_until_false_guard(
-    evaluator: Evaluator, state: State, instance: Instance, tell: Callable[[int], None]
+    evaluator: Evaluator, state: State, instance: Instance, on_read: Callable[[int], None]
 ) -> tuple[CodeType, int, int, str, str] | None:
-    """The place of the guard that is false: its code, first and last line, text, and the statement that led there."""
+    """Run a step; return its false guard's code object, first line, last line, text and calling statement."""
     try:
-        watched = ReadReportingAccessor(evaluator.schema, tell)
-        watched.values = list(state)
-        instance.function(evaluator.schema.build_proxy(watched), *instance.arguments)
-    except NotEnabled as refused:
-        theirs = [
+        accessor = ReadReportingAccessor(evaluator.schema, on_read)
+        accessor.values = list(state)
+        instance.function(evaluator.schema.build_proxy(accessor), *instance.arguments)
+    except NotEnabled as disabled:
+        model_entries = [
             entry
-            for entry in _walk_traceback(refused.__traceback__)
+            for entry in _walk_traceback(disabled.__traceback__)
             if not entry.tb_frame.f_code.co_filename.startswith(CHECKER_DIR)
         ]
-        code = theirs[-1].tb_frame.f_code
-        first, last, text = _find_statement(code, theirs[-1].tb_lineno)
-        within = _find_statement(theirs[0].tb_frame.f_code, theirs[0].tb_lineno)[2] if len(theirs) > 1 else ""
-        return code, first, last, text, within
+        code = model_entries[-1].tb_frame.f_code
+        first, last, text = _find_statement(code, model_entries[-1].tb_lineno)
+        caller = _find_statement(model_entries[0].tb_frame.f_code, model_entries[0].tb_lineno)[2] if len(model_entries) > 1 else ""
+        return code, first, last, text, caller
     return None
 
 
-def _walk_traceback(at: TracebackType | None) -> Iterator[TracebackType]:
-    while at is not None:
-        yield at
-        at = at.tb_next
+def _walk_traceback(entry: TracebackType | None) -> Iterator[TracebackType]:
+    while entry is not None:
+        yield entry
+        entry = entry.tb_next
 
 
 def _find_statement(code: CodeType, line: int) -> tuple[int, int, str]:
-    """First line, last line and text of the innermost statement at a line of a function."""
-    found = (line, line, linecache.getline(code.co_filename, line).strip())
+    """Return the first line, last line and text of the innermost statement that contains ``line``."""
+    statement = (line, line, linecache.getline(code.co_filename, line).strip())
     with suppress(OSError, SyntaxError):
         lines, start = inspect.getsourcelines(code)
         tree = ast.parse(textwrap.dedent("".join(lines)))
@@ -114,5 +113,5 @@ def _find_statement(code: CodeType, line: int) -> tuple[int, int, str]:
             if isinstance(node, ast.stmt) and not isinstance(node, ast.FunctionDef):
                 first, last = node.lineno + start - 1, (node.end_lineno or node.lineno) + start - 1
                 if first <= line <= last and last - first <= 10:
-                    found = (first, last, " ".join(ast.unparse(node).split()))
-    return found
+                    statement = (first, last, " ".join(ast.unparse(node).split()))
+    return statement

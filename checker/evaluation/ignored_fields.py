@@ -1,7 +1,7 @@
-"""Fields that are ignored when states are compared: counters, histories and labels that only people look at.
+"""Fields that are excluded from state comparison: counters, histories and labels that exist only for display.
 
-A search never writes them, so they are equal in all its states; a run that is shown is taken once more with them. That
-is sound only if nothing depends on them. TLC trusts a ``VIEW`` in that; here a function that reads one is refused.
+A search discards writes to these fields, so they are equal in all states. A trace is replayed with the writes enabled.
+This is sound only if nothing depends on the fields. TLC trusts a ``VIEW`` on that point; here, reading one is an error.
 """
 
 from __future__ import annotations
@@ -16,18 +16,18 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.primitives import StateAccessor
 
+# Ignored values that the current function has read and not yet written back. Any left at its end are an error.
 pending_reads: list[IgnoredValue] = []
-"""The ignored values that the function under way has read, and not put back."""
 
 
 class IgnoredValue:
-    """The value of an ignored field in a search. It may be put back with something added, as ``+=`` does."""
+    """The placeholder read from an ignored field. It may only be updated and written back, as ``+=`` does."""
 
     def __init__(self, label: str) -> None:
         self._label, self._where = label, locate_caller()
 
     def reject_use(self, *_: object) -> NoReturn:
-        """Refuse the function that has used it for anything else."""
+        """Raise `ContractError` at the line that read the ignored field."""
         pending_reads.clear()
         raise ContractError(
             f"{self._label} is ignored when states are compared, so nothing may depend on it",
@@ -43,36 +43,35 @@ class IgnoredValue:
 
 
 class IgnoringAccessor:
-    """A tree without the fields that ``labels`` names by their numbers."""
+    """A `StateAccessor` wrapper that hides the ignored fields. ``labels`` maps their indices to their labels."""
 
-    def __init__(self, tree: StateAccessor, labels: Mapping[int, str]) -> None:
-        self._accessor, self._labels = tree, labels
+    def __init__(self, accessor: StateAccessor, labels: Mapping[int, str]) -> None:
+        self._accessor, self._labels = accessor, labels
 
     def read(self, index: int) -> Any:
-        """The value of a field; words for people may use an ignored one."""
+        """Return a field's value, or a placeholder for an ignored field unless narration is being captured."""
         if index not in self._labels or _narration_enabled:
             return self._accessor.read(index)
         pending_reads.append(IgnoredValue(self._labels[index]))
         return pending_reads[-1]
 
     def write(self, index: int, value: Any) -> None:
-        """Give a field a new value, unless it is ignored."""
+        """Set a field's value; discard a write to an ignored field."""
         if index in self._labels:
             pending_reads[:] = [other for other in pending_reads if other is not value]
         else:
             self._accessor.write(index, value)
 
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-        """A view of a field; there is none of an ignored one."""
+        """Return a projection of a field; reject one of an ignored field unless narration is being captured."""
         if index in self._labels and not _narration_enabled:
             IgnoredValue(self._labels[index]).reject_use()
         return self._accessor.project(index, function, args)
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        """An operation on a field, unless it is ignored."""
+        """Apply an operation to a field, unless the field is ignored."""
         if index not in self._labels:
             self._accessor.apply(index, function, args)
 
     def snapshot(self) -> StateAccessor:
-        """The fields as they are now, to be looked at later."""
         return IgnoringAccessor(self._accessor.snapshot(), self._labels)

@@ -1,7 +1,7 @@
-"""Values by number, and a state that notes which of them a function reads and what it writes.
+"""Value interning, and an accessor that records a function's reads and writes.
 
-A function is deterministic, so its outcome depends on nothing but what it reads. Whoever remembers outcomes, for the
-native engine (`learning`) or for going through a model in Python (`remembered`), keeps them under these numbers.
+Model functions are deterministic, so a result depends only on the values read. The native engine's table builder and
+`MemoizedEvaluator` both key their decision trees by the ids of these values.
 """
 
 from __future__ import annotations
@@ -18,63 +18,64 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.evaluation.state_schema import StateSchema
 
+# An interned state: the value id of each field.
 StateIds = tuple[int, ...]
-"""A state: for each field, the number of its value."""
 
+# A function passed to Cell.apply, with its arguments other than the value.
 Operation = tuple["Callable[..., Any]", Exact]
-"""A function given to ``apply``, with its arguments besides the value."""
 
 
 class ValueInterner:
-    """The values that fields, and views of fields, were seen with.
+    """Assigns dense ids, per slot, to the values of fields and of their projections.
 
-    Each field has a *slot*, and so has each view of one: a function with its arguments besides the value.
+    Each field has a *slot*, and so has each projection (a field, a function and its other arguments). Field slots come
+    first.
     """
 
-    def __init__(self, shape: StateSchema) -> None:
-        self.schema = shape
-        self.values: list[list[Any]] = [[] for _ in shape.fields]
-        """by slot, then number"""
-        self._value_ids: list[dict[Exact, int]] = [{} for _ in shape.fields]
+    def __init__(self, schema: StateSchema) -> None:
+        self.schema = schema
+        # values[slot][value id] is the value.
+        self.values: list[list[Any]] = [[] for _ in schema.fields]
+        self._value_ids: list[dict[Exact, int]] = [{} for _ in schema.fields]
+        # Projection slot -> (field index, function, arguments).
         self.projections: dict[int, tuple[int, Callable[..., Any], Exact]] = {}
-        """by the slot of a view: the field, the function and its arguments"""
         self._projection_slots: dict[tuple[int, str, Exact], int] = {}
+        # (projection slot, id of the field's value) -> id of the result.
         self._projection_results: dict[tuple[int, int], int] = {}
-        """by the slot of a view and the number of the field's value: the number of what it returns"""
 
     def intern_state(self, state: Exact) -> StateIds:
-        """The numbers of a state's values."""
+        """Return the value ids of a state's fields, assigning new ids as needed."""
         return tuple(self.intern(slot, value) for slot, value in enumerate(state))
 
     def decode_state(self, ids: StateIds) -> Exact:
-        """The state whose values have these numbers."""
-        return Exact([known[number] for known, number in zip(self.values, ids, strict=False)])
+        """Return the state that has these value ids."""
+        return Exact([slot_values[value_id] for slot_values, value_id in zip(self.values, ids, strict=False)])
 
     def intern(self, slot: int, value: Any) -> int:
-        """The number of ``value`` among those of a slot."""
-        number = self._value_ids[slot].get(Exact((value,)))
-        return self._add_value(slot, value) if number is None else number
+        """Return the id of ``value`` in a slot, assigning one if the value is new."""
+        value_id = self._value_ids[slot].get(Exact((value,)))
+        return self._add_value(slot, value) if value_id is None else value_id
 
     def _add_value(self, slot: int, value: Any) -> int:
-        number = self._value_ids[slot][Exact((value,))] = len(self.values[slot])
+        value_id = self._value_ids[slot][Exact((value,))] = len(self.values[slot])
         self.values[slot].append(value)
-        return number
+        return value_id
 
     def project(
-        self, index: int, function: Callable[..., Any], args: Exact, identity: int
+        self, index: int, function: Callable[..., Any], args: Exact, value_id: int
     ) -> tuple[int, int]:
-        """The slot of a view of field ``index``, and the number of what it returns for the value ``identity``."""
-        name = (index, get_operation_name(function), args)
-        slot = self._projection_slots.get(name)
+        """Return a projection's slot, and the id of its result when field ``index`` holds the value ``value_id``."""
+        key = (index, get_operation_name(function), args)
+        slot = self._projection_slots.get(key)
         if slot is None:
-            slot = self._add_view(*name)
+            slot = self._add_view(*key)
         self.projections[slot] = (index, function, args)
-        number = self._projection_results.get((slot, identity))
-        if number is None:
-            value = self.values[index][identity]
+        result_id = self._projection_results.get((slot, value_id))
+        if result_id is None:
+            value = self.values[index][value_id]
             result = self.schema.check_result(function, self.schema.call_operation(function, value, args))
-            number = self._add_result(slot, identity, result)
-        return slot, number
+            result_id = self._add_result(slot, value_id, result)
+        return slot, result_id
 
     def _add_view(self, index: int, function: str, args: Exact) -> int:
         slot = self._projection_slots[index, function, args] = len(self.values)
@@ -82,14 +83,14 @@ class ValueInterner:
         self._value_ids.append({})
         return slot
 
-    def _add_result(self, slot: int, identity: int, result: Any) -> int:
-        number = self._projection_results[slot, identity] = self.intern(slot, result)
-        return number
+    def _add_result(self, slot: int, value_id: int, result: Any) -> int:
+        result_id = self._projection_results[slot, value_id] = self.intern(slot, result)
+        return result_id
 
     def apply_operations(
         self, index: int, chain: list[Operation] | tuple[Operation, ...], value: Any, where: str = ""
     ) -> Any:
-        """The value of field ``index`` after a chain of operations; ``where`` is the line to blame, if another."""
+        """Return ``value`` after a chain of operations on field ``index``. ``where`` overrides the error location."""
         for function, args in chain:
             value = self.schema.check_value(
                 index, self.schema.call_operation(function, value, args, where), locate_function(function)
@@ -99,7 +100,7 @@ class ValueInterner:
 
 @cache
 def get_operation_name(function: Callable[..., Any]) -> str:
-    """The name by which a view or operation is remembered; refuses functions that are made anew each time."""
+    """Return the name under which a projection or operation is memoized; reject lambdas and local functions."""
     name = f"{function.__module__}:{function.__qualname__}"
     if "<" in name:
         raise ContractError(
@@ -111,20 +112,22 @@ def get_operation_name(function: Callable[..., Any]) -> str:
 
 
 class TrackingAccessor:
-    """The fields of one state, given as numbers, with a record of what was read and written."""
+    """A `StateAccessor` over an interned state that logs reads and buffers writes."""
 
-    def __init__(self, numbering: ValueInterner) -> None:
-        self._interner = numbering
-        self._schema = numbering.schema
+    def __init__(self, interner: ValueInterner) -> None:
+        self._interner = interner
+        self._schema = interner.schema
         self.ids: StateIds = ()
+        # The reads in order, flattened: slot, value id, slot, value id, ...
         self.path: list[int] = []
         self.fully_read: set[int] = set()
         self.projected: dict[Any, Any] = {}
         self.assigned: dict[int, Any] = {}
+        # Operations are deferred until the field is read, so that they add no dependency on its value.
         self.applied: dict[int, list[Operation]] = {}
 
     def begin(self, ids: StateIds) -> None:
-        """Forget the previous run and start one in the state ``ids``."""
+        """Discard the previous reads and writes, and start an evaluation in the state ``ids``."""
         self.ids = ids
         self.path = []
         self.fully_read = set()
@@ -133,27 +136,27 @@ class TrackingAccessor:
         self.applied = {}
 
     def read_original(self, index: int) -> Any:
-        """The value of a field before the step, noting that it was read."""
-        identity = self.ids[index]
+        """Return a field's value before the step, and log the read."""
+        value_id = self.ids[index]
         if index not in self.fully_read:
             self.fully_read.add(index)
-            self.path += (index, identity)
-        return self._interner.values[index][identity]
+            self.path += (index, value_id)
+        return self._interner.values[index][value_id]
 
     def project_original(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-        """A view of a field before the step, noting that only its result was read."""
+        """Return a projection of a field's value before the step, and log a read of the result only."""
         if index in self.fully_read:
             return self._schema.call_operation(function, self.read_original(index), args)
         key = (index, function, self._schema.check_arguments(index, args))
         if key in self.projected:
             return self.projected[key]
-        slot, number = self._interner.project(*key, self.ids[index])
-        result = self.projected[key] = self._interner.values[slot][number]
-        self.path += (slot, number)
+        slot, result_id = self._interner.project(*key, self.ids[index])
+        result = self.projected[key] = self._interner.values[slot][result_id]
+        self.path += (slot, result_id)
         return result
 
     def _read_current(self, index: int) -> Any:
-        """The value of a field that may have been written."""
+        """Return a field's value including this step's writes, which forces any deferred operations."""
         if index in self.applied:
             chain = self.applied.pop(index)
             self.assigned[index] = self._interner.apply_operations(index, chain, self.read_original(index))
@@ -164,34 +167,33 @@ class TrackingAccessor:
     read = _read_current
 
     def write(self, index: int, value: Any) -> None:
-        """Give a field a new value."""
         self.assigned[index] = self._schema.check_value(index, value)
         self.applied.pop(index, None)
 
     def project(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-        """A view of a field that may have been written."""
+        """Return a projection of a field's value, including this step's writes."""
         if index in self.assigned or index in self.applied:
             return self._schema.call_operation(function, self._read_current(index), args)
         return self.project_original(index, function, args)
 
     def apply(self, index: int, function: Callable[..., Any], args: tuple[Any, ...]) -> None:
-        """An operation on a field, without reading it unless it was read or set before."""
+        """Apply an operation to a field. Defer it unless the step has already read or assigned the field."""
         if index in self.assigned or index in self.fully_read:
             self.write(index, self._schema.call_operation(function, self._read_current(index), args))
         else:
             self.applied.setdefault(index, []).append((function, self._schema.check_arguments(index, args)))
 
     def snapshot(self) -> TrackingAccessor:
-        """The fields as they are now, to be looked at later: only then is it noted that they were read."""
-        past = copy(self)
-        past.assigned = dict(self.assigned)
-        past.applied = {index: list(chain) for index, chain in self.applied.items()}
-        return past
+        """Return an accessor for the current values. It shares the read log, so only actual reads are logged."""
+        frozen = copy(self)
+        frozen.assigned = dict(self.assigned)
+        frozen.applied = {index: list(chain) for index, chain in self.applied.items()}
+        return frozen
 
 
 class PreStateAccessor:
-    """The state before the step, as a read-only tree, for step properties."""
+    """A read-only accessor for the state before the current step, used by step properties."""
 
-    def __init__(self, tree: TrackingAccessor) -> None:
-        self.read = tree.read_original
-        self.project = tree.project_original
+    def __init__(self, accessor: TrackingAccessor) -> None:
+        self.read = accessor.read_original
+        self.project = accessor.project_original

@@ -1,4 +1,4 @@
-"""The part of a model that one run of the checker evaluates: all transitions, and the properties asked for."""
+"""The part of a model that one search evaluates: all transitions and the selected properties."""
 
 from __future__ import annotations
 
@@ -28,41 +28,39 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LivenessInstance:
-    """One instance of a liveness property, with the numbers of its predicates in the selection."""
+    """One instance of a liveness property. Its predicates are given as indices into `Selection.predicates`."""
 
     prop: Property
     instance: Instance
     goal: int
-    when: int | None
-    """the predicate of the states from which the goal is demanded; ``None`` for all"""
+    when: int | None  # the trigger; None if the goal is required from every state
+    # With constraints, `goal` is also true wherever one is false, since the goal may lie beyond. This is the plain goal.
     strict_goal: int | None = None
-    """where constraints end the search, the goal by itself: ``goal`` is true there too, since it may lie behind them"""
 
 
 @dataclass(frozen=True)
 class Selection:
-    """The instances that a run of the checker evaluates: all transitions, and the properties asked for."""
+    """The instances that one search evaluates: all transitions and the selected properties."""
 
     transitions: tuple[Instance, ...]
+    # Invariants, goals and the final predicate, in declaration order; then the liveness predicates.
     predicates: tuple[tuple[Property, Instance], ...]
-    """invariants, goals and the final predicate, by instance, in declaration order; then those of the demands"""
     liveness_instances: tuple[LivenessInstance, ...]
     step_properties: tuple[tuple[Property, Instance], ...]
     assertions: frozenset[str]
     checked: tuple[Property, ...]
-    unchecked: Mapping[str, str]
-    """properties that are not decided, each with the reason"""
+    unchecked: Mapping[str, str]  # property name -> why it is not checked
     constraints: tuple[Transition, ...] = ()
+    # Set if the search continues after a violation, so that successors do not inherit failed assertions.
     clears_failed_assertions: bool = False
-    """true if a step forgets the assertions that failed before it, since the search goes on after a violation"""
 
     @property
     def instances(self) -> tuple[Instance, ...]:
-        """All of them: transitions, predicates, step properties."""
+        """All instances: transitions, then predicates, then step properties."""
         return (*self.transitions, *(instance for _, instance in self.predicates + self.step_properties))
 
     def list_labels(self) -> list[str]:
-        """Label each instance, independently of the process."""
+        """Return a label for each instance that is the same in every process."""
         return [_format_label(instance) for instance in self.instances]
 
     def reorder(self, labels: list[str]) -> Selection:
@@ -70,7 +68,7 @@ class Selection:
         if sorted(labels) != sorted(self.list_labels()):
             return self
         position = {label: number for number, label in enumerate(labels)}
-        # Demands refer to the liveness predicates, which come last, by position.
+        # Liveness instances refer to their predicates, which come last, by position.
         safety = sum(prop.kind not in LIVENESS_KINDS for prop, _ in self.predicates)
         predicates = sorted(self.predicates[:safety], key=lambda pair: position[_format_label(pair[1])])
         return dataclasses.replace(
@@ -95,51 +93,51 @@ def build_selection(
     names: Iterable[str] = (),
     excluded: Callable[[Property], str] = lambda _: "",
 ) -> Selection:
-    """The instances of ``model`` in ``scope``, with the named properties or, when none is named, with all.
+    """Instantiate the transitions of ``model`` and the named properties, or all properties if none is named.
 
-    ``excluded`` says why a property cannot be decided in the way that was asked for.
+    ``excluded`` returns why the search cannot decide a property, or ``""``. Naming such a property is a `UsageError`.
     """
     names = tuple(map(model.property_name, names))
     for name in names:
         require_known(name, model.properties, "property", f"model {model.name}")
     wanted = [p for p in model.properties.values() if not names or p.name in names]
-    unchecked = {p.name: why for p in wanted if (why := _describe_unmet_needs(p, scope) or excluded(p))}
+    unchecked = {p.name: reason for p in wanted if (reason := _describe_unmet_needs(p, scope) or excluded(p))}
     for prop in wanted:
-        if prop.name in names and (why := excluded(prop)):
-            raise UsageError(f"property {prop.name} cannot be decided: {why}")
+        if prop.name in names and (reason := excluded(prop)):
+            raise UsageError(f"property {prop.name} cannot be decided: {reason}")
     checked = tuple(p for p in wanted if p.name not in unchecked)
 
-    def instances(*kinds: PropertyKind) -> tuple[tuple[Property, Instance], ...]:
-        return tuple((p, i) for p in checked if p.kind in kinds for i in domain(p))
+    def instantiate_properties(*kinds: PropertyKind) -> tuple[tuple[Property, Instance], ...]:
+        return tuple((p, i) for p in checked if p.kind in kinds for i in instantiate(p))
 
-    def domain(declared: Declaration) -> list[Instance]:
+    def instantiate(declaration: Declaration) -> list[Instance]:
         return call_model_function(
-            f"the domain of {declared.name}", lambda: declared.instantiate(scope), declared.where
+            f"the domain of {declaration.name}", lambda: declaration.instantiate(scope), declaration.where
         )
 
-    predicates = list(instances(PropertyKind.INVARIANT, PropertyKind.GOAL, PropertyKind.FINAL))
-    demands = []
+    predicates = list(instantiate_properties(PropertyKind.INVARIANT, PropertyKind.GOAL, PropertyKind.FINAL))
+    liveness_instances = []
     constraints = tuple(t for t in model.transitions.values() if t.is_constraint)
-    hopes: dict[str, Callable[..., Any]] = {}
-    for prop, instance in instances(*LIVENESS_KINDS):
-        goal, when, within = len(predicates), None, None
+    weakened_goals: dict[str, Callable[..., Any]] = {}
+    for prop, instance in instantiate_properties(*LIVENESS_KINDS):
+        goal, when, strict_goal = len(predicates), None, None
         predicates.append((prop, instance))
         if constraints:
-            goal, within = goal + 1, goal
-            hoped = hopes.setdefault(prop.name, _weaken_goal(constraints, prop.function))
+            goal, strict_goal = goal + 1, goal
+            weakened = weakened_goals.setdefault(prop.name, _weaken_goal(constraints, prop.function))
             predicates.append(
-                (dataclasses.replace(prop, function=hoped), Instance(prop.name, hoped, instance.arguments))
+                (dataclasses.replace(prop, function=weakened), Instance(prop.name, weakened, instance.arguments))
             )
         if prop.when is not None:
             when = len(predicates)
             condition = dataclasses.replace(prop, function=prop.when)
             predicates.append((condition, Instance(prop.name, prop.when, instance.arguments)))
-        demands.append(LivenessInstance(prop, instance, goal, when, within))
+        liveness_instances.append(LivenessInstance(prop, instance, goal, when, strict_goal))
     return Selection(
-        transitions=tuple(i for t in model.transitions.values() for i in domain(t)),
+        transitions=tuple(i for t in model.transitions.values() for i in instantiate(t)),
         predicates=tuple(predicates),
-        liveness_instances=tuple(demands),
-        step_properties=instances(PropertyKind.STEP),
+        liveness_instances=tuple(liveness_instances),
+        step_properties=instantiate_properties(PropertyKind.STEP),
         assertions=frozenset(p.name for p in checked if p.kind is PropertyKind.ASSERTION),
         checked=checked,
         unchecked=unchecked,
@@ -148,16 +146,16 @@ def build_selection(
 
 
 def _weaken_goal(constraints: tuple[Transition, ...], goal: Callable[..., Any]) -> Callable[..., Any]:
-    """A predicate that is true where ``goal`` is, and where a constraint ends the search."""
+    """Return a predicate that is true if ``goal`` is true or a constraint is false."""
 
     @functools.wraps(goal)
-    def hoped(state: Any, *arguments: Any) -> Any:
+    def weakened(state: Any, *arguments: Any) -> Any:
         return find_false_constraint(constraints, state) is not None or goal(state, *arguments)
 
-    return hoped
+    return weakened
 
 
 def _describe_unmet_needs(prop: Property, scope: object) -> str:
-    """The options that ``prop`` needs and ``scope`` lacks."""
+    """Return ``needs --option value`` for the options that ``prop`` needs and ``scope`` lacks, or ``""``."""
     unmet = find_unmet(scope, prop.needs)
     return f"needs {format_flags(unmet)}" if unmet else ""

@@ -1,9 +1,11 @@
-"""Views: objects with the attributes and methods of a state, which ask a `Tree` for the values behind them.
+"""Proxies: objects that have a state's attributes and methods, and forward field access to a `StateAccessor`.
 
-Everything in a state that has parts is at a *place*: records, families and cells. Assigning to a place copies the
-values into its fields, since a state is a tree. The object that was there before keeps the values it had, as in
-ordinary Python, and a new one takes its place. It looks them up only when it is asked, so a step that forgets it
-depends on none of them.
+Every record, fixed-key map and cell of the state has a `SchemaNode`, which builds its proxies. A state is a tree, so
+assigning an object to a node copies its values into the node's fields. As in ordinary Python, references to the
+replaced object keep the old values: its proxy is rebound to a snapshot. The snapshot is read lazily, so a step that
+drops the old object does not depend on its values.
+
+Error messages call a fixed-key map a *family*.
 """
 
 from __future__ import annotations
@@ -22,66 +24,67 @@ if TYPE_CHECKING:
 
 
 class SchemaNode:
-    """A record, family or cell of the state, whatever its values are.
+    """An inner node of the state tree (a record, fixed-key map or cell), which builds and assigns its proxies.
 
-    ``fields`` are those of its branches that hold values, with their numbers, and ``parts`` the others.
+    ``fields`` maps the members that hold values to their field indices; ``children`` holds the other members.
     """
 
-    def __init__(self, label: str, fields: dict[Any, int], parts: dict[Any, SchemaNode]) -> None:
+    def __init__(self, label: str, fields: dict[Any, int], children: dict[Any, SchemaNode]) -> None:
         self.label = label
         self.fields = fields
-        self.children = parts
+        self.children = children
 
+    # Fetches a member of an object or proxy by attribute name or key.
     get_member: Callable[[Any, Any], Any] = staticmethod(getattr)
-    """gives a branch of an object by its name"""
 
-    def build_proxy(self, tree: StateAccessor) -> Any:
-        """A view of it, backed by ``tree``."""
-        return self.create_proxy(tree, {name: part.build_proxy(tree) for name, part in self.children.items()})
+    def build_proxy(self, accessor: StateAccessor) -> Any:
+        """Build a proxy of this node and its descendants, backed by ``accessor``."""
+        return self.create_proxy(accessor, {name: child.build_proxy(accessor) for name, child in self.children.items()})
 
-    def create_proxy(self, tree: StateAccessor, parts: dict[Any, Any]) -> Any:
-        """A view with these views in it."""
+    def create_proxy(self, accessor: StateAccessor, children: dict[Any, Any]) -> Any:
+        """Create a proxy of this node from the proxies of its children."""
         raise NotImplementedError
 
-    def bind(self, view: Any, tree: StateAccessor) -> None:
-        """Let a view find its fields in ``tree``."""
-        object.__setattr__(view, "_tree_", tree)
+    def bind(self, proxy: Any, accessor: StateAccessor) -> None:
+        """Make ``proxy`` read and write its fields through ``accessor``."""
+        object.__setattr__(proxy, "_tree_", accessor)
 
     def require_same_shape(self, value: Any) -> None:
-        """Refuse what has another shape."""
+        """Raise `ContractError` unless ``value`` has the structure of this node."""
         raise NotImplementedError
 
-    def assign(self, view: Any, value: Any, tree: StateAccessor) -> Any:
-        """The view of this place after it was given ``value``."""
-        if value is view:
-            return view
-        writes = list(self.list_writes(view, value))
-        past = tree.snapshot()
-        for fields, index, content in writes:
-            fields.write(index, content)
-        return self.detach_proxy(view, value, tree, past)
+    def assign(self, proxy: Any, value: Any, accessor: StateAccessor) -> Any:
+        """Copy ``value`` into this node's fields, and return the proxy that replaces ``proxy``."""
+        if value is proxy:
+            return proxy
+        # Read everything before the first write: value may contain proxies of the fields being assigned.
+        writes = list(self.list_writes(proxy, value))
+        past = accessor.snapshot()
+        for target, index, content in writes:
+            target.write(index, content)
+        return self.detach_proxy(proxy, value, accessor, past)
 
-    def list_writes(self, view: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
-        """Everything to be written: the tree, the field, and its new content."""
+    def list_writes(self, proxy: Any, value: Any) -> Iterator[tuple[StateAccessor, int, Any]]:
+        """Yield ``(accessor, field index, new value)`` for each write that assigning ``value`` requires."""
         self.require_same_shape(value)
         for name, index in self.fields.items():
-            yield view._tree_, index, self.get_member(value, name)
-        for name, part in self.children.items():
-            old, new = self.get_member(view, name), self.get_member(value, name)
+            yield proxy._tree_, index, self.get_member(value, name)
+        for name, child in self.children.items():
+            old, new = self.get_member(proxy, name), self.get_member(value, name)
             if new is not old:
-                yield from part.list_writes(old, new)
+                yield from child.list_writes(old, new)
 
-    def detach_proxy(self, view: Any, value: Any, now: StateAccessor, past: StateAccessor) -> Any:
-        """A new view; the old one is left in the past, with all below it that is not in ``value`` too."""
-        parts = {}
-        for name, part in self.children.items():
-            old, new = self.get_member(view, name), self.get_member(value, name)
-            parts[name] = old if new is old else part.detach_proxy(old, new, now, past)
-        self.bind(view, past)
-        return self.create_proxy(now, parts)
+    def detach_proxy(self, proxy: Any, value: Any, now: StateAccessor, past: StateAccessor) -> Any:
+        """Return a fresh proxy, and rebind the old one to the snapshot ``past``. Children shared with ``value`` stay."""
+        children = {}
+        for name, child in self.children.items():
+            old, new = self.get_member(proxy, name), self.get_member(value, name)
+            children[name] = old if new is old else child.detach_proxy(old, new, now, past)
+        self.bind(proxy, past)
+        return self.create_proxy(now, children)
 
     def reject_value(self, value: Any, wanted: str) -> NoReturn:
-        """Refuse a value that has no place here."""
+        """Raise `ContractError` for a value of the wrong type; ``wanted`` describes the right one."""
         given = "None" if value is None else f"a {value.__class__.__name__}"
         raise ContractError(
             f"{self.label} was given {given}", where=locate_caller(), remedy=f"assign {wanted}"
@@ -89,17 +92,17 @@ class SchemaNode:
 
 
 class RecordNode(SchemaNode):
-    """A record; ``constants`` are the branches that are no part of the state."""
+    """The schema node of a mutable dataclass. ``constants`` are its members that are not part of the state."""
 
     def __init__(
         self,
         label: str,
         cls: type,
         fields: dict[str, int],
-        parts: dict[str, SchemaNode],
+        children: dict[str, SchemaNode],
         constants: dict[str, Any],
     ) -> None:
-        super().__init__(label, fields, parts)
+        super().__init__(label, fields, children)
         self._cls = cls
         self._constants = constants
         namespace: dict[str, Any] = {name: _make_field_property(index) for name, index in fields.items()}
@@ -107,14 +110,13 @@ class RecordNode(SchemaNode):
             cls, get_field_names(cls), self._make_setattr(), {**namespace, "__eq__": _make_eq(cls)}
         )
 
-    def create_proxy(self, tree: StateAccessor, parts: dict[str, Any]) -> Any:
-        """A view with these views in it."""
-        view = _instantiate(self._proxy_class, parts | self._constants)
-        self.bind(view, tree)
-        return view
+    def create_proxy(self, accessor: StateAccessor, children: dict[str, Any]) -> Any:
+        proxy = _instantiate(self._proxy_class, children | self._constants)
+        self.bind(proxy, accessor)
+        return proxy
 
     def require_same_shape(self, value: Any) -> None:
-        """Refuse another class, or other constants."""
+        """Raise `ContractError` unless ``value`` has the same class and the same constants."""
         if value.__class__ is not self._cls:
             self.reject_value(value, f"a {self._cls.__name__}")
         for name, constant in self._constants.items():
@@ -126,119 +128,117 @@ class RecordNode(SchemaNode):
                 )
 
     def _make_setattr(self) -> Callable[[Any, str, Any], None]:
+        """Return the proxies' ``__setattr__``, a closure with a fast path for plain fields."""
         fields, assign = self.fields, self._assign_non_field
 
-        def set_attribute(view: Any, name: str, value: Any) -> None:
+        def set_attribute(proxy: Any, name: str, value: Any) -> None:
             index = fields.get(name)
             if index is None:
-                assign(view, name, value)
+                assign(proxy, name, value)
             else:
-                view._tree_.write(index, value)
+                proxy._tree_.write(index, value)
 
         return set_attribute
 
-    def _assign_non_field(self, view: Any, name: str, value: Any) -> None:
-        """Assign what is no field; nothing may be kept outside the state."""
+    def _assign_non_field(self, proxy: Any, name: str, value: Any) -> None:
+        """Assign to a child node or a property. Reject any other name: no data may be kept outside the state."""
         if name in self.children:
-            part = self.children[name].assign(getattr(view, name), value, view._tree_)
-            object.__setattr__(view, name, part)
+            child = self.children[name].assign(getattr(proxy, name), value, proxy._tree_)
+            object.__setattr__(proxy, name, child)
         elif hasattr(getattr(self._cls, name, None), "__set__"):
-            object.__setattr__(view, name, value)  # by the setter of a property
+            object.__setattr__(proxy, name, value)  # calls the property's setter
         else:
-            known = name in self._constants
+            is_constant = name in self._constants
             raise ContractError(
                 f"{self._cls.__name__}.{name} never changes"
-                if known
+                if is_constant
                 else f"{self._cls.__name__} has no field {name}{suggest_name(name, get_field_names(self._cls))}",
                 where=locate_caller(),
-                remedy="make it an ordinary field" if known else "correct the name, or declare the field",
+                remedy="make it an ordinary field" if is_constant else "correct the name, or declare the field",
             )
 
 
 class CellNode(SchemaNode):
-    """A cell. ``reach`` gives it a tree in which its value is one field."""
+    """The schema node of a `Cell`. ``wrap_accessor`` returns an accessor in which the cell's value is one field."""
 
     def __init__(
         self,
         label: str,
         cls: type[Cell[Any]],
         index: int,
-        reach: Callable[[StateAccessor, int], StateAccessor],
+        wrap_accessor: Callable[[StateAccessor, int], StateAccessor],
     ) -> None:
         super().__init__(label, {"value": index}, {})
         self._cls = cls
         self._index = index
-        self._wrap_accessor = reach
+        self._wrap_accessor = wrap_accessor
         namespace = {
             "value": _make_field_property(index),
             "_value": _make_field_property(index),
-            "view": lambda view, function, /, *args: view._tree_.project(index, function, args),
-            "apply": lambda view, function, /, *args: view._tree_.apply(index, function, args),
+            "view": lambda proxy, function, /, *args: proxy._tree_.project(index, function, args),
+            "apply": lambda proxy, function, /, *args: proxy._tree_.apply(index, function, args),
         }
         self._proxy_class = _make_proxy_class(cls, ("_value",), _set_cell_attribute, namespace)
 
-    def create_proxy(self, tree: StateAccessor, parts: dict[Any, Any]) -> Any:
-        """A view of the cell, which has no parts."""
-        view = _instantiate(self._proxy_class, parts)
-        self.bind(view, tree)
-        return view
+    def create_proxy(self, accessor: StateAccessor, children: dict[Any, Any]) -> Any:
+        proxy = _instantiate(self._proxy_class, children)
+        self.bind(proxy, accessor)
+        return proxy
 
-    def bind(self, view: Any, tree: StateAccessor) -> None:
-        """Let a view find its value in ``tree``."""
-        super().bind(view, self._wrap_accessor(tree, self._index))
+    def bind(self, proxy: Any, accessor: StateAccessor) -> None:
+        super().bind(proxy, self._wrap_accessor(accessor, self._index))
 
-    def assign(self, view: Any, value: Any, tree: StateAccessor) -> Any:
-        """The view of this place after it was given ``value``, which may be an ordinary set or dict."""
+    def assign(self, proxy: Any, value: Any, accessor: StateAccessor) -> Any:
+        """Assign a cell, or an ordinary set or dict that the cell class accepts; return the new proxy."""
         given = self._cls(value) if isinstance(value, self._cls.takes) else value
-        return super().assign(view, given, tree)
+        return super().assign(proxy, given, accessor)
 
     def require_same_shape(self, value: Any) -> None:
-        """Refuse another class."""
+        """Raise `ContractError` unless ``value`` has the same cell class."""
         if value.__class__ is not self._cls:
             self.reject_value(value, f"a {self._cls.__name__}, or to its value")
 
 
 class FixedMapNode(SchemaNode):
-    """A dict, of which all values have parts, or none."""
+    """The schema node of a dict with fixed keys. Its values are either all inner nodes or all plain fields."""
 
     get_member = staticmethod(getitem)
 
-    def create_proxy(self, tree: StateAccessor, parts: dict[Any, Any]) -> Any:
-        """A view with these views in it."""
-        return Family.create(self, tree, parts) if parts else FieldFamily(self.fields, tree)
+    def create_proxy(self, accessor: StateAccessor, children: dict[Any, Any]) -> Any:
+        return Family.create(self, accessor, children) if children else FieldFamily(self.fields, accessor)
 
     def require_same_shape(self, value: Any) -> None:
-        """Refuse other keys."""
+        """Raise `ContractError` unless ``value`` is a mapping with the same keys."""
         if not isinstance(value, Mapping):
             self.reject_value(value, "a dict with the same keys")
         keys = self.fields or self.children
-        if other := [*(key for key in value if key not in keys), *(key for key in keys if key not in value)]:
-            given = "with" if other[0] in value else "without"
+        if mismatched := [*(key for key in value if key not in keys), *(key for key in keys if key not in value)]:
+            given = "with" if mismatched[0] in value else "without"
             raise ContractError(
-                f"{self.label} was given a dict {given} the key {render(other[0])}",
+                f"{self.label} was given a dict {given} the key {render(mismatched[0])}",
                 where=locate_caller(),
                 remedy="the keys of a family are fixed by the initial state",
             )
 
 
 def _make_field_property(index: int) -> property:
-    return property(lambda view: view._tree_.read(index), lambda view, value: view._tree_.write(index, value))
+    return property(lambda proxy: proxy._tree_.read(index), lambda proxy, value: proxy._tree_.write(index, value))
 
 
 def _make_proxy_class(
     cls: type, names: Iterable[str], assign: Callable[[Any, str, Any], None], namespace: dict[str, Any]
 ) -> type:
-    """The class of the views of one place. Whoever asks for their class, or copies one, gets an ordinary object."""
+    """Create a node's proxy class. Its instances report ``cls`` as their class, and copy as ordinary objects."""
 
-    def reduce(view: Any, _protocol: object) -> Any:
-        return _instantiate, (cls, {name: getattr(view, name) for name in names})
+    def reduce(proxy: Any, _protocol: object) -> Any:
+        return _instantiate, (cls, {name: getattr(proxy, name) for name in names})
 
     return type(
         cls.__name__,
         (cls,),
         {
             "__slots__": ("_tree_",),
-            "__class__": property(lambda _view: cls),
+            "__class__": property(lambda _proxy: cls),
             "__setattr__": assign,
             "__delattr__": _reject_deletion,
             "__hash__": None,
@@ -249,15 +249,15 @@ def _make_proxy_class(
 
 
 def _instantiate(cls: type, contents: dict[str, Any]) -> Any:
-    """An object of the class of a view, with the same in it."""
-    made: Any = object.__new__(cls)
+    """Create an instance of ``cls`` with the given attributes, bypassing ``__init__`` and ``__setattr__``."""
+    instance: Any = object.__new__(cls)
     for name, value in contents.items():
-        object.__setattr__(made, name, value)
-    return made
+        object.__setattr__(instance, name, value)
+    return instance
 
 
 def _make_eq(cls: type) -> Any:
-    """An ``__eq__`` that compares field by field, and reads no more than it needs."""
+    """Return an ``__eq__`` that compares field by field and stops reading at the first difference."""
     names = [f.name for f in dataclasses.fields(cls) if f.compare]
 
     def equal(self: Any, other: object) -> bool:
@@ -266,18 +266,19 @@ def _make_eq(cls: type) -> Any:
     return equal
 
 
-def _set_cell_attribute(view: Any, name: str, value: Any) -> None:
-    """Assign to a cell: only to its value, so that nothing is kept outside the state."""
+def _set_cell_attribute(proxy: Any, name: str, value: Any) -> None:
+    """Implement ``__setattr__`` for cell proxies: only ``value`` may be assigned."""
     if name != "value":
         raise ContractError(
             f"{name} cannot be assigned",
             where=locate_caller(),
             remedy="a cell has nothing but its value and its operations",
         )
-    type(view).value.fset(view, value)
+    type(proxy).value.fset(proxy, value)
 
 
-def _reject_deletion(_view: Any, name: str) -> NoReturn:
+def _reject_deletion(_proxy: Any, name: str) -> NoReturn:
+    """Implement ``__delattr__`` for proxies by raising `ContractError`."""
     raise ContractError(
         f"{name} cannot be deleted",
         where=locate_caller(),
@@ -286,6 +287,7 @@ def _reject_deletion(_view: Any, name: str) -> NoReturn:
 
 
 def _reject_key_change(*_args: Any, **_kwargs: Any) -> NoReturn:
+    """Raise `ContractError` for an attempt to add or remove a key of a fixed-key map."""
     raise ContractError(
         "the keys of a family are fixed by the initial state",
         where=locate_caller(),
@@ -294,9 +296,9 @@ def _reject_key_change(*_args: Any, **_kwargs: Any) -> NoReturn:
 
 
 class Family(dict[Any, Any]):
-    """A view of a dict whose values are records, cells or families.
+    """The proxy of a fixed-key map whose values are records, cells or other maps.
 
-    Called as a class, as `dataclasses.asdict` does, it makes an ordinary dict.
+    Calling the class, as `dataclasses.asdict` does, creates an ordinary dict. Error messages show the class's name.
     """
 
     __slots__ = ("_place", "_tree_")
@@ -304,15 +306,14 @@ class Family(dict[Any, Any]):
     _tree_: StateAccessor
 
     def __new__(cls, *args: Any) -> Any:
-        """An ordinary dict."""
         return dict(*args)
 
     @staticmethod
-    def create(place: SchemaNode, tree: StateAccessor, members: dict[Any, Any]) -> Family:
-        """The view of a family with these members."""
+    def create(node: SchemaNode, accessor: StateAccessor, members: dict[Any, Any]) -> Family:
+        """Create the proxy of ``node`` from the proxies of its members."""
         family: Family = dict.__new__(Family)
         dict.update(family, members)
-        family._place, family._tree_ = place, tree
+        family._place, family._tree_ = node, accessor
         return family
 
     def __setitem__(self, key: Any, value: Any) -> None:
@@ -333,13 +334,13 @@ class Family(dict[Any, Any]):
 
 
 class FieldFamily(MutableMapping[Any, Any]):
-    """A view of a dict whose values are fields."""
+    """The proxy of a fixed-key map whose values are plain fields. Error messages show the class's name."""
 
     __slots__ = ("_fields", "_tree_")
 
-    def __init__(self, fields: dict[Any, int], tree: StateAccessor) -> None:
+    def __init__(self, fields: dict[Any, int], accessor: StateAccessor) -> None:
         self._fields = fields
-        self._tree_ = tree
+        self._tree_ = accessor
 
     def __iter__(self) -> Iterator[Any]:
         return iter(self._fields)
@@ -364,7 +365,7 @@ class FieldFamily(MutableMapping[Any, Any]):
     def __or__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
         return dict(self) | dict(other)
 
-    def __ior__(self, other: Any) -> FieldFamily:  # type: ignore[misc]  # noqa: PYI034 - this very one
+    def __ior__(self, other: Any) -> FieldFamily:  # type: ignore[misc]  # noqa: PYI034 - never subclassed
         self.update(other)
         return self
 
@@ -372,7 +373,7 @@ class FieldFamily(MutableMapping[Any, Any]):
         return dict, (dict(self),)
 
     def copy(self) -> dict[Any, Any]:
-        """An ordinary dict with the same in it."""
+        """Return an ordinary dict with the same items."""
         return dict(self)
 
     __delitem__ = pop = popitem = clear = _reject_key_change

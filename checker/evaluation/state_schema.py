@@ -1,9 +1,8 @@
-"""From a state made of ordinary Python objects to a numbered list of fields, and back to something like it.
+"""The mapping between a state tree of ordinary Python objects and a flat tuple of field values.
 
-A state is a tree: mutable dataclasses are records, dicts are families with fixed keys, cells and anything
-immutable are fields. `Shape` numbers the fields of that tree once; a state is then the tuple of their values. A
-*view* has the attributes of the original objects, methods included, and asks a `Tree` for the values behind
-them. Which tree decides what reading and writing means: plain evaluation, or learning.
+In the tree, mutable dataclasses are records and dicts are fixed-key maps; cells and immutable values are the fields.
+`StateSchema` numbers the fields once. It also builds proxies, which have the attributes and methods of the original
+objects and read and write the fields through a `StateAccessor`.
 """
 
 from __future__ import annotations
@@ -33,33 +32,31 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.primitives import StateAccessor
 
+# The label of the extra, last field of every state: the set of assertions and step properties that have failed.
 FAILED_ASSERTIONS = "failed assertions"
-"""The field that every state has besides the model's own: the names of the assertions that failed on the way."""
 
 
 @dataclasses.dataclass(frozen=True)
 class StateField:
-    """One field of the state: its path from the root, for people and for permuting, and its block.
+    """One field of the flattened state, identified by its path from the root.
 
-    A block is what belongs together: a record in a family, or all the single fields at the root. The native
-    engine stores states block by block.
+    ``block`` groups related fields: those of one record in a map, or all plain fields at the root. The native engine
+    interns states block by block.
     """
 
     path: tuple[Any, ...]
     block: tuple[Any, ...]
-    cell: type[Cell[Any]] = Cell
-    """the class that gives its value operations"""
-    durable: bool = False
-    """true if it was declared with `durable`, or is below something that was"""
+    cell: type[Cell[Any]] = Cell  # the class that defines the field's operations
+    durable: bool = False  # marked with @durable, directly or through an ancestor
 
     @property
     def key(self) -> bytes:
-        """The path in canonical form: different for different fields, and the same in every process."""
+        """The canonical encoding of the path: unique per field, and the same in every process."""
         return encode_canonical(self.path)
 
     @property
     def label(self) -> str:
-        """The path as one would write it: ``servers[s1].role``."""
+        """The path as a Python expression: ``servers[s1].role``."""
         first, *rest = self.path
         return str(first) + "".join(f".{p}" if isinstance(p, str) else f"[{p}]" for p in rest)
 
@@ -70,19 +67,22 @@ def _is_record(value: object) -> bool:
 
 
 def _is_inner_node(value: object) -> bool:
-    """True if ``value`` is a record, a family or a cell: a node of the tree that is no plain field."""
+    """Return whether ``value`` is a record, a dict or a cell, rather than a plain field value."""
     return _is_record(value) or isinstance(value, (dict, Cell))
 
 
 def _find_constant_fields(record: Any) -> frozenset[str]:
-    """The names of the fields of a record that were declared with `constant`, or are `optional` and absent."""
+    """Return the names of a record's fields that are declared `constant`, or are `optional` and ``None``."""
     return find_absent_fields(record) | {
         f.name for f in dataclasses.fields(record) if f.metadata.get("constant")
     }
 
 
 class StateSchema:
-    """The numbering of the fields of one model's states in one scope."""
+    """The numbered fields of one model's states in one scope, derived from the first initial state.
+
+    The schema also validates and interns the values that are written to the fields.
+    """
 
     def __init__(self, state: Any, scope: object, where: str, *, ignores: bool = True) -> None:
         self._where = where
@@ -93,8 +93,8 @@ class StateSchema:
         self._dynamic_dicts: set[tuple[Any, ...]] = set()
         self._classes: dict[str, type] = {}
         self._interned: dict[Exact, Any] = {}
+        # id() of each interned value. Most lookups hit this set, and so avoid hashing the value.
         self._interned_ids: set[int] = set()
-        """of these values: most that are asked about are among them, and need not be hashed"""
         self._root = state
         if not _is_record(state):
             raise ContractError(
@@ -108,16 +108,19 @@ class StateSchema:
         self.fields.append(StateField((FAILED_ASSERTIONS,), (FAILED_ASSERTIONS,)))
         self.failed_index = len(self.fields) - 1
         self.index = {f.path: i for i, f in enumerate(self.fields)}
+        # Index -> label of the ignored fields, which keep their first value in all states.
         self.ignored = {
             i: f.label for i, f in enumerate(self.fields) if ignores and self._is_marked("ignored", f.path)
         }
-        """the labels of the fields that keep their first value in all states, by number"""
         self._ignored_values: dict[int, Any] = {}
 
     def _walk_fields(
         self, node: Any, path: tuple[Any, ...], block: tuple[Any, ...]
     ) -> Iterator[tuple[tuple[Any, ...], tuple[Any, ...], Any]]:
-        """Every field below ``node``: path, block (the family member nearest the root), and the cell or value."""
+        """Yield ``(path, block, cell or value)`` for every field below ``node``.
+
+        The block is determined by the map key that is closest to the root.
+        """
         if _is_record(node):
             constants = _find_constant_fields(node)
             for mark, paths in self._marked.items():
@@ -142,16 +145,18 @@ class StateSchema:
         else:
             yield path, block, node
 
-    def _is_dynamic_dict(self, family: dict[Any, Any], path: tuple[Any, ...]) -> bool:
-        """True for a dict that is empty in the first initial state: it has no fields, so its keys come later."""
-        if not family:
+    def _is_dynamic_dict(self, mapping: dict[Any, Any], path: tuple[Any, ...]) -> bool:
+        """Return whether the dict at ``path`` was empty in the first initial state, and so is treated as a `DictOf`."""
+        if not mapping:
             self._dynamic_dicts.add(path)
         return path in self._dynamic_dicts
 
     def _is_marked(self, mark: str, path: tuple[Any, ...]) -> bool:
+        """Return whether the field at ``path``, or an ancestor, is marked ``durable`` or ``ignored`` (``mark``)."""
         return any(path[: length + 1] in self._marked[mark] for length in range(len(path)))
 
     def _require_constant(self, path: tuple[Any, ...], value: Any) -> None:
+        """Raise `ContractError` if a constant field differs between initial states."""
         if not is_same_value(self._constants.setdefault(path, value), value):
             raise ContractError(
                 f"{StateField(path, ()).label} is constant, but initial states differ in it",
@@ -159,25 +164,25 @@ class StateSchema:
                 remedy="make it an ordinary field",
             )
 
-    def flatten(self, state: Any, what: str = "an initial state") -> Exact:
-        """The values of ``state``'s fields, checked; errors call it ``what``."""
+    def flatten(self, state: Any, description: str = "an initial state") -> Exact:
+        """Validate a state tree and return its field values. Error messages refer to the state as ``description``."""
         values: list[Any] = []
         expected = iter(self.fields[:-1])
         remedy = "all states of a scope must have the same fields and keys"
         for path, _, node in self._walk_fields(state, (), ()):
             value = node.value if isinstance(node, Cell) else node
             if not is_same_value(next(expected, StateField((), ())).path, path):
-                place = StateField(path, ()).label if path else "its root"
-                raise ContractError(f"{what} has another shape at {place}", where=self._where, remedy=remedy)
+                location = StateField(path, ()).label if path else "its root"
+                raise ContractError(f"{description} has another shape at {location}", where=self._where, remedy=remedy)
             values.append(self.check_value(len(values), value, self._where))
         if next(expected, None):
-            raise ContractError(f"{what} lacks fields", where=self._where, remedy=remedy)
+            raise ContractError(f"{description} lacks fields", where=self._where, remedy=remedy)
         for index in self.ignored:
             values[index] = self._ignored_values.setdefault(index, values[index])
         return Exact((*values, frozenset()))
 
     def check_value(self, index: int, value: Any, where: str = "") -> Any:
-        """``value``, or the one like it that was seen first; refuses what a field may not hold."""
+        """Return ``value`` interned; raise `ContractError` if field ``index`` may not hold it."""
         try:
             return self._intern_value(value)
         except ValueError as reason:
@@ -188,11 +193,11 @@ class StateSchema:
             ) from None
 
     def check_arguments(self, index: int, args: tuple[Any, ...]) -> Exact:
-        """The arguments of an operation or view, which end up in the field, or in a table."""
+        """Validate and intern the arguments of an operation or projection: they end up in the field or in a table."""
         return Exact([self.check_value(index, argument) for argument in args])
 
     def check_result(self, function: Callable[..., Any], result: Any) -> Any:
-        """The result of a view, or the value like it that was seen first; refuses what is no value."""
+        """Return a projection's result interned; raise `ContractError` if it is not a valid value."""
         try:
             return self._intern_value(result)
         except ValueError as reason:
@@ -205,7 +210,7 @@ class StateSchema:
     def call_operation(
         self, function: Callable[..., Any], value: Any, args: tuple[Any, ...], where: str = ""
     ) -> Any:
-        """``function(value, *args)``; refuses what Python would take for another member of a set."""
+        """Return ``function(value, *args)``; reject an argument that equals a set member of a different type."""
         if isinstance(value, frozenset):
             for argument in args:
                 if argument in value and not is_same_value(
@@ -219,7 +224,7 @@ class StateSchema:
         return function(value, *args)
 
     def _intern_value(self, value: Any) -> Any:
-        """The first value that was like this one; a `ValueError` with the reason if it is no value."""
+        """Return the first-seen instance of ``value``; raise `ValueError` with the reason if it is invalid."""
         if value.__class__ in ATOMIC_TYPES or id(value) in self._interned_ids:
             return value
         try:
@@ -231,28 +236,29 @@ class StateSchema:
         self._interned_ids.add(id(value))
         return value
 
-    def build_proxy(self, tree: StateAccessor) -> Any:
-        """An object with the attributes of a state, backed by ``tree``."""
+    def build_proxy(self, accessor: StateAccessor) -> Any:
+        """Return an object that has the attributes of a state and is backed by ``accessor``."""
         return self._build_node(self._root, ()).build_proxy(
-            IgnoringAccessor(tree, self.ignored) if self.ignored else tree
+            IgnoringAccessor(accessor, self.ignored) if self.ignored else accessor
         )
 
     def _build_node(self, node: Any, path: tuple[Any, ...]) -> SchemaNode:
+        """Build the schema node of the record, dict or cell at ``path``."""
         label = StateField(path, ()).label if path else "the state"
         if _is_record(node):
             fields: dict[str, int] = {}
-            parts: dict[str, SchemaNode] = {}
+            children: dict[str, SchemaNode] = {}
             constants: dict[str, Any] = {}
-            never = _find_constant_fields(node)
+            constant_names = _find_constant_fields(node)
             for name in get_field_names(type(node)):
                 child = getattr(node, name)
-                if child is self._scope or name in never:
+                if child is self._scope or name in constant_names:
                     constants[name] = child
                 elif _is_inner_node(child):
-                    parts[name] = self._build_node(child, (*path, name))
+                    children[name] = self._build_node(child, (*path, name))
                 else:
                     fields[name] = self.index[*path, name]
-            return RecordNode(label, type(node), fields, parts, constants)
+            return RecordNode(label, type(node), fields, children, constants)
         if isinstance(node, dict) and self._is_dynamic_dict(node, path):
             return CellNode(label, DictOf, self.index[path], self.wrap_cell_accessor)
         if isinstance(node, dict):
@@ -269,10 +275,10 @@ class StateSchema:
             return FixedMapNode(label, {key: self.index[*path, key] for key in node}, {})
         return CellNode(label, type(node), self.index[path], self.wrap_cell_accessor)
 
-    def wrap_cell_accessor(self, tree: StateAccessor, _index: int) -> StateAccessor:
-        """The tree through which a cell has its value as one field."""
-        return tree
+    def wrap_cell_accessor(self, accessor: StateAccessor, _index: int) -> StateAccessor:
+        """Return the accessor through which a cell sees its value as one field. Partitioned schemas override this."""
+        return accessor
 
     def permute_fields(self, mapping: Mapping[Id, Id]) -> list[int]:
-        """The field in whose place each comes when the ids in the paths are replaced through ``mapping``."""
+        """Return, for each field, the index of the field that it becomes when ``mapping`` is applied to its path."""
         return [self.index[permute(f.path, mapping)] for f in self.fields]

@@ -1,7 +1,8 @@
-"""Symmetry: the permutations of ids that a search may apply, and the refusal of models that treat one id differently.
+"""Symmetry reduction: the permutation group on ids, and checks that a model respects it.
 
-A search with ``--symmetry`` looks at one of all states that differ only in which id is which. That is sound if every
-function does the same wherever ids have changed places.
+With ``--symmetry``, a search explores one representative of each orbit, that is, of the states that differ only by a
+permutation of ids. This is sound if the set of initial states is closed under the group and every model function
+commutes with every permutation.
 """
 
 from __future__ import annotations
@@ -23,19 +24,22 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.read_tracking import StateIds, ValueInterner
     from zabcheck.checker.evaluation.selection import Selection
 
+# Canonicalization tries every permutation, which does not pay off for more ids.
 MAX_PERMUTED_IDS = 6
-"""More ids than this have too many permutations to be worth it."""
 
+# With more ids, model functions are tested under a subset of the permutations.
 MAX_IDS_FULLY_COMPARED = 4
-"""With more ids than this, a function is compared under some of the permutations only."""
 
+# (field index, projection function or None for the whole value, the function's arguments)
 FieldRead = tuple[int, "Callable[..., Any] | None", Exact]
-"""A field that is read: as a whole, or the view of it that a function gives with these arguments."""
 NO_ARGUMENTS = Exact()
 
 
 def build_symmetry_group(evaluator: Evaluator, *, symmetry: bool) -> list[dict[Id, Id]]:
-    """The permutations of ids that the search may apply, the identity first; each id takes places of its kind."""
+    """Return all permutations that map each declared set of ids to itself, the identity first.
+
+    Without ``symmetry``, return only the identity.
+    """
     kinds = evaluator.model.identities_of(evaluator.scope)
     if not symmetry:
         return [{}]
@@ -50,16 +54,17 @@ def build_symmetry_group(evaluator: Evaluator, *, symmetry: bool) -> list[dict[I
 
 
 def require_symmetric_initial_states(evaluator: Evaluator) -> None:
-    """Refuse a model that singles out an id in the initial states."""
-    initial, shape = set(evaluator.initial), evaluator.schema
-    for one, other in chain(*map(pairwise, evaluator.model.identities_of(evaluator.scope))):
-        swap = {one: other, other: one}
-        places = shape.permute_fields(swap)
+    """Raise `UsageError` unless the set of initial states is closed under permutations of ids."""
+    initial, schema = set(evaluator.initial), evaluator.schema
+    # Swaps of adjacent ids generate the whole group.
+    for first, second in chain(*map(pairwise, evaluator.model.identities_of(evaluator.scope))):
+        swap = {first: second, second: first}
+        field_map = schema.permute_fields(swap)
         for state in initial:
             evaluator.poll()
             image = [None] * len(state)
             for index, value in enumerate(state):
-                image[places[index]] = permute(value, swap)
+                image[field_map[index]] = permute(value, swap)
             if Exact(image) not in initial:
                 raise UsageError(
                     "the initial states are not the same for all ids, so --symmetry would be wrong"
@@ -67,25 +72,25 @@ def require_symmetric_initial_states(evaluator: Evaluator) -> None:
 
 
 def _to_multiset(arguments: tuple[Any, ...]) -> frozenset[Any]:
-    """Arguments without their order: a property of two servers may be stated for each pair in one order only."""
+    """Return the arguments as a multiset: a property of two servers may be declared for each pair in one order only."""
     return frozenset(Counter(Exact((argument,)) for argument in arguments).items())
 
 
 def make_asymmetry_error(name: str) -> UsageError:
-    """The refusal of a function that does not treat all ids alike."""
+    """Return the error for a function that does not treat all ids alike."""
     return UsageError(f"{name} is not the same for all ids, so --symmetry would be wrong")
 
 
 def select_test_permutations(mappings: list[dict[Id, Id]]) -> list[dict[Id, Id]]:
-    """Permutations under which a function that singles out an id does something else; the identity is left out.
+    """Return the permutations under which model functions are tested for symmetry, without the identity.
 
-    They permute one kind of ids each: what is the same under these is so under all.
+    Each permutes a single set of ids. Together they generate permutations that move any id to any position of its set.
     """
-    unmoved = mappings[0]
-    places = {one: {mapping[one] for mapping in mappings} for one in unmoved}
-    kinds = {tuple(other for other in unmoved if other in places[one]) for one in unmoved}
+    identity = mappings[0]
+    orbits = {source: {mapping[source] for mapping in mappings} for source in identity}
+    kinds = {tuple(other for other in identity if other in orbits[source]) for source in identity}
     images = {
-        tuple({**unmoved, **dict(zip(kind, image, strict=True))}.values())
+        tuple({**identity, **dict(zip(kind, image, strict=True))}.values())
         for kind in kinds
         for image in _list_test_orders(kind)
     }
@@ -93,7 +98,7 @@ def select_test_permutations(mappings: list[dict[Id, Id]]) -> list[dict[Id, Id]]
 
 
 def _list_test_orders(ids: tuple[Id, ...]) -> Iterable[tuple[Id, ...]]:
-    """All orders of a few ids. Of more, those that take the i-th to place k*i + c: any id comes to any place."""
+    """Return all orders of a few ids; for more, the affine maps i -> k*i + c, which move any id to any position."""
     count = len(ids)
     if count <= MAX_IDS_FULLY_COMPARED:
         return permutations(ids)
@@ -106,62 +111,65 @@ def _list_test_orders(ids: tuple[Id, ...]) -> Iterable[tuple[Id, ...]]:
 
 
 class InternedPermutation:
-    """States and instances in which the ids have changed places by one permutation, by their numbers."""
+    """One permutation of ids, lifted to interned states, field reads and instances."""
 
-    def __init__(self, numbering: ValueInterner, selection: Selection, mapping: dict[Id, Id]) -> None:
-        self._interner = numbering
+    def __init__(self, interner: ValueInterner, selection: Selection, mapping: dict[Id, Id]) -> None:
+        self._interner = interner
         self._mapping = mapping
-        self._inverse = {there: here for here, there in mapping.items()}
-        self._field_map = numbering.schema.permute_fields(mapping)
-        self._inverse_field_map = numbering.schema.permute_fields(self._inverse)
+        self._inverse = {target: source for source, target in mapping.items()}
+        self._field_map = interner.schema.permute_fields(mapping)
+        self._inverse_field_map = interner.schema.permute_fields(self._inverse)
         self._value_maps = [cache(partial(self._permute_value, slot)) for slot in range(len(self._field_map))]
         self._projection_preimages: dict[tuple[int, int], FieldRead] = {}
         instances = selection.instances
-        known: dict[Any, int] = {}
+        index_by_call: dict[Any, int] = {}
         for number, instance in enumerate(instances):
             for arguments in (instance.arguments, _to_multiset(instance.arguments)):
-                known.setdefault((instance.name, instance.function, arguments), number)
+                index_by_call.setdefault((instance.name, instance.function, arguments), number)
+        # For each instance, the index of its image.
         self.instance_map: list[int] = []
-        """for each instance, the number of its image"""
         for instance in instances:
             arguments = permute(instance.arguments, mapping)
-            image = known.get((instance.name, instance.function, arguments))
+            image = index_by_call.get((instance.name, instance.function, arguments))
             if image is None:
-                image = known.get((instance.name, instance.function, _to_multiset(arguments)))
+                image = index_by_call.get((instance.name, instance.function, _to_multiset(arguments)))
             if image is None:
-                had, lacks = (", ".join(map(render, given)) for given in (instance.arguments, arguments))
-                raise make_asymmetry_error(f"{instance.name}, which ranges over {had} and not over {lacks},")
+                present, missing = (", ".join(map(render, given)) for given in (instance.arguments, arguments))
+                raise make_asymmetry_error(f"{instance.name}, which ranges over {present} and not over {missing},")
             self.instance_map.append(image)
 
-    def _permute_value(self, slot: int, identity: int) -> int:
-        """The number of the image of a value, in the field that comes in the place of its own."""
-        value = permute(self._interner.values[slot][identity], self._mapping)
+    def _permute_value(self, slot: int, value_id: int) -> int:
+        """Return the id of a value's image, interned in the image of its field."""
+        value = permute(self._interner.values[slot][value_id], self._mapping)
         return self._interner.intern(self._field_map[slot], value)
 
     def permute_state(self, ids: StateIds) -> StateIds:
-        """The image of a state."""
-        numbers = list(map(call, self._value_maps, ids))
-        return tuple(map(numbers.__getitem__, self._inverse_field_map))
+        """Return the image of a state."""
+        value_ids = list(map(call, self._value_maps, ids))
+        return tuple(map(value_ids.__getitem__, self._inverse_field_map))
 
     def permute_changes(self, changes: Iterable[tuple[int, int]]) -> frozenset[tuple[int, int]]:
-        """The image of what a step changes: fields with their new value."""
+        """Return the image of a step's writes, given as ``(field index, value id)`` pairs."""
         return frozenset(
-            (self._field_map[slot], self._value_maps[slot](identity)) for slot, identity in changes
+            (self._field_map[slot], self._value_maps[slot](value_id)) for slot, value_id in changes
         )
 
-    def find_read_preimage(self, slot: int, identity: int, ids: StateIds) -> FieldRead:
-        """The field or view to read in a state where ``slot``, which holds ``identity``, is read in its image."""
+    def find_read_preimage(self, slot: int, value_id: int, ids: StateIds) -> FieldRead:
+        """Return the read in state ``ids`` that corresponds to reading ``slot`` in the state's image.
+
+        ``value_id`` is the result in the image. Raise `UsageError` if a projection does not commute with the permutation.
+        """
         if slot < len(ids):
             return self._inverse_field_map[slot], None, NO_ARGUMENTS
-        numbering = self._interner
-        index, function, args = numbering.projections[slot]
+        interner = self._interner
+        index, function, args = interner.projections[slot]
         index = self._inverse_field_map[index]
-        if known := self._projection_preimages.get((slot, ids[index])):
-            return known
+        if cached := self._projection_preimages.get((slot, ids[index])):
+            return cached
         args = permute(args, self._inverse)
-        view, number = numbering.project(index, function, args, ids[index])
+        projection_slot, result_id = interner.project(index, function, args, ids[index])
         if not is_same_value(
-            permute(numbering.values[view][number], self._mapping), numbering.values[slot][identity]
+            permute(interner.values[projection_slot][result_id], self._mapping), interner.values[slot][value_id]
         ):
             raise make_asymmetry_error(function.__qualname__)
         return self._projection_preimages.setdefault((slot, ids[index]), (index, function, args))

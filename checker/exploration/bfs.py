@@ -1,6 +1,6 @@
-"""The plain search: breadth first, states in a dict, every function run by Python every time.
+"""The interpreted engine: breadth-first search with the states in a dict and no memoization.
 
-It is slow and short. It defines what the native engine must agree with, and works where that was not built.
+It is slow but simple. It is the reference for the native engine, and the fallback if the native core was not built.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ Parent = tuple["State", PathStep] | None
 
 
 class InterpretedSearch:
-    """One breadth-first search in plain Python."""
+    """One breadth-first search with the interpreter."""
 
     def __init__(self, problem: Problem) -> None:
         self.problem = problem
@@ -36,22 +36,22 @@ class InterpretedSearch:
         self.phase = ""
         self._stats = SearchStats("interpreted")
         self._poll_count = 0
+        # Properties that were decided at an earlier level, and need no further evaluation.
         self._decided: frozenset[str] = frozenset()
-        """properties that an earlier level has decided"""
 
     def run(self) -> SearchStats:
-        """Search to the end, to a violation, or to a limit."""
-        tally = self._stats
+        """Search until the state space is exhausted, a property is violated or a limit is hit; then check liveness."""
+        stats = self._stats
         with self.problem.enable_polling(self._get_progress):
             try:
                 self._explore()
-            except StopSearch as why:
-                tally.reason = why.reason
-            tally.states_by_depth = [n for n in self.level_sizes if n]
-            tally.varying_fields = self._find_varying_fields()
-            tally.checked_assertions = self.problem.evaluator.checked_assertions
-            check_liveness(self.problem, tally, self._build_graph)
-        return tally
+            except StopSearch as stop:
+                stats.reason = stop.reason
+            stats.states_by_depth = [n for n in self.level_sizes if n]
+            stats.varying_fields = self._find_varying_fields()
+            stats.checked_assertions = self.problem.evaluator.checked_assertions
+            check_liveness(self.problem, stats, self._build_graph)
+        return stats
 
     def _build_graph(self) -> LivenessGraph:
         from zabcheck.checker.exploration.liveness_graph import InterpretedGraph  # noqa: PLC0415 - networkx takes long to load
@@ -69,42 +69,45 @@ class InterpretedSearch:
         while frontier and not self.problem.should_stop(self._stats.hits):
             if limits.depth is not None and len(self.level_sizes) >= limits.depth:
                 raise StopSearch(f"the depth limit of {limits.depth} was reached")
-            following: list[State] = []
+            next_frontier: list[State] = []
             self.level_sizes.append(0)
             self._decided = frozenset(self._stats.hits)
             for state in frontier:
                 if limits.states is not None and len(self.visited) >= limits.states:
                     raise StopSearch(f"the limit of {limits.states:,} states was reached")
-                self._expand(state, following)
-            frontier = following
+                self._expand(state, next_frontier)
+            frontier = next_frontier
 
     def _find_varying_fields(self) -> set[int]:
+        """Return the indices of the fields that do not have the same value in all visited states."""
         states = iter(self.visited)
         first = next(states, ())
-        steady = set(range(len(first)))
+        constant = set(range(len(first)))
         for state in states:
-            steady -= {index for index in steady if not is_same_value(state[index], first[index])}
-        return set(range(len(first))) - steady
+            constant -= {index for index in constant if not is_same_value(state[index], first[index])}
+        return set(range(len(first))) - constant
 
-    def _expand(self, state: State, following: list[State]) -> None:
-        tally, generated = self._stats, self._stats.generated
+    def _expand(self, state: State, next_frontier: list[State]) -> None:
+        """Visit the successors of ``state``; if there are none, check for a deadlock."""
+        stats, generated = self._stats, self._stats.generated
         for instance in self.problem.selection.transitions:
             for choices, after in self.problem.evaluator.successors(state, instance):
-                tally.generated += 1
-                tally.fired[instance.name] += 1
-                self._visit(after, (state, PathStep(instance, choices)), following)
-        if tally.generated == generated:
-            tally.terminal += 1
+                stats.generated += 1
+                stats.fired[instance.name] += 1
+                self._visit(after, (state, PathStep(instance, choices)), next_frontier)
+        if stats.generated == generated:
+            stats.terminal += 1
             for name in self.problem.find_decided(state, at_end=True):
-                tally.deadlocks += 1
+                stats.deadlocks += 1
                 self._record_hit(name, state, len(self.level_sizes) - 1)
         self.poll()
 
-    def _visit(self, state: State, parent: Parent, following: list[State]) -> None:
+    def _visit(self, state: State, parent: Parent, next_frontier: list[State]) -> None:
+        """If ``state`` is new, add it to the next frontier and evaluate the properties on it."""
         if state in self.visited:
             return
         self.visited[state] = parent
-        following.append(state)
+        next_frontier.append(state)
         self.level_sizes[-1] += 1
         for name in self.problem.find_decided(state, self._decided):
             self._record_hit(name, state, len(self.level_sizes))
@@ -115,15 +118,15 @@ class InterpretedSearch:
         )
 
     def trace_path(self, state: State) -> tuple[State, list[PathStep]]:
-        """The way by which a state was found: its initial state and the steps."""
+        """Return the initial state and the steps by which the search first reached ``state``."""
         path = []
         while (parent := self.visited[state]) is not None:
-            state, taken = parent
-            path.append(taken)
+            state, step = parent
+            path.append(step)
         return state, path[::-1]
 
     def poll(self) -> None:
-        """Keep the limits on time and memory, and let the listener speak."""
+        """Enforce the memory and time limits and report progress; may raise `StopSearch`."""
         self._poll_count += 1
         limit = self.problem.options.limits.memory
         if limit is not None and self._poll_count % 256 == 0 and read_current_memory() >= 0.95 * limit:

@@ -1,7 +1,7 @@
-"""Liveness: what is demanded of whole runs, decided on the graph of all states after a search that left none out.
+"""Liveness checking on the complete state graph, after an exhaustive search.
 
-Nodes are the states that the search found, edges the steps that are no faults. A step that changes nothing is no
-step. The engines differ in how they hold the graph and take it apart; which run is shown is decided here, for both.
+The graph's edges are the non-fault steps, without self-loops. Each engine stores and decomposes the graph in its own
+way. This module selects the counterexample, so both engines report the same one.
 
 A state in which `require_bound` disables a step counts as a goal: the real system would continue from there, so a run
 that reaches such a state proves nothing.
@@ -26,127 +26,128 @@ if TYPE_CHECKING:
 
 
 class LivenessGraph(Protocol):
-    """The states of a search, numbered in the order in which they were found, and the steps between them."""
+    """The state graph of a finished search, with states numbered in discovery order."""
 
+    # True if the trigger of the instance last passed to find_violation() holds in some state.
     is_triggered: bool
-    """true if the goal that was asked for last is demanded in some state"""
 
-    def find_violation(self, demand: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
-        """The state that shows ``demand`` unfulfilled: of the first level with one, the least by fingerprint.
+    def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
+        """Return a state that violates ``liveness``: the one with the least fingerprint on the lowest level.
 
-        For a recovery, a state in which it is demanded and from which no goal can be reached. For "eventually", one
-        in which it is demanded and from which a fair run avoids all goals. The next methods refer to that run.
+        The state satisfies the trigger. For recovery, no goal is reachable from it; for "eventually", a fair run from
+        it avoids all goals. `can_avoid_goal` and `get_fair_component` refer to the latest call.
         With ``exempt_bounds``, the states that `mark_bounds` found count as goals.
         """
 
     def mark_bounds(self) -> bool:
-        """Find the states in which a bound disables a step; return whether there may be any. Call `ask` first."""
+        """Mark the states in which a bound disables a step; return whether any may exist. Call after `find_violation`."""
 
     def list_edges(self, state: int) -> list[tuple[int, int]]:
-        """The steps from a state: which instance, and the state it leads to."""
+        """Return ``(instance index, target state)`` for each outgoing edge."""
 
     def can_avoid_goal(self, state: int) -> bool:
-        """True if a fair run from here avoids all goals."""
+        """Return whether some fair run from ``state`` avoids all goals."""
 
     def get_fair_component(self, state: int) -> int | None:
-        """The strongly connected component in which a fair run can avoid all goals for ever, if it has the state."""
+        """Return the id of the fair, goal-free strongly connected component that contains ``state``, if any."""
 
     def get_state(self, state: int) -> State:
-        """The values of a state."""
+        """Return the field values of a state."""
 
     def get_depth(self, state: int) -> int:
-        """The level at which a state was found; that of the initial states is 1."""
+        """Return the BFS level of a state; initial states have level 1."""
 
     def defer_path(self, state: int) -> Callable[[], tuple[State, list[PathStep]]]:
-        """A function that makes the path to a state: that takes a search of its own."""
+        """Return a function that computes the path to a state. It is deferred because it may need another search."""
 
 
-def check_liveness(problem: Problem, tally: SearchStats, build: Callable[[], LivenessGraph]) -> None:
-    """Add to the tally of a search what becomes of the demands; ``build`` makes the graph.
+def check_liveness(problem: Problem, stats: SearchStats, build_graph: Callable[[], LivenessGraph]) -> None:
+    """Decide the selected liveness properties and record the outcomes in ``stats``.
 
-    A search that left something out, for a limit or since it ended with a violation, decides none.
+    Do nothing if a limit or a violation ended the search early, since the graph would be incomplete.
     """
-    left = list(problem.selection.liveness_instances)
-    if not left or tally.reason or problem.should_stop(tally.hits):
+    pending = list(problem.selection.liveness_instances)
+    if not pending or stats.reason or problem.should_stop(stats.hits):
         return
     undecided: dict[str, str] = {}
     try:
-        graph = build()
-        while left:
-            if (state := _find_violation(tally, graph, left[0])) is not None:
-                tally.record_hit(left[0].prop.name, _build_hit(problem, graph, left[0], state))
+        graph = build_graph()
+        while pending:
+            if (state := _find_violation(stats, graph, pending[0])) is not None:
+                stats.record_hit(pending[0].prop.name, _build_hit(problem, graph, pending[0], state))
             if graph.is_triggered:
-                tally.triggered.add(left[0].prop.name)
-            if why := _explain_undecided(problem, tally, graph, left[0]):
-                undecided[left[0].prop.name] = why
-            left.pop(0)
+                stats.triggered.add(pending[0].prop.name)
+            if why := _explain_undecided(problem, stats, graph, pending[0]):
+                undecided[pending[0].prop.name] = why
+            pending.pop(0)
     except StopSearch as why:
-        undecided |= {demand.prop.name: why.reason for demand in left}
-    tally.undecided = {name: why for name, why in undecided.items() if name not in tally.hits}
+        undecided |= {liveness.prop.name: why.reason for liveness in pending}
+    stats.undecided = {name: why for name, why in undecided.items() if name not in stats.hits}
 
 
-def _find_violation(tally: SearchStats, graph: LivenessGraph, demand: LivenessInstance) -> int | None:
-    """Find a state that violates ``demand`` without reaching a bound. Bounds are examined only if they matter."""
-    state = graph.find_violation(demand)
+def _find_violation(stats: SearchStats, graph: LivenessGraph, liveness: LivenessInstance) -> int | None:
+    """Find a state that violates ``liveness`` without reaching a bound. Bounds are examined only if they matter."""
+    state = graph.find_violation(liveness)
     if state is not None and graph.mark_bounds():
-        state = graph.find_violation(demand, exempt_bounds=True)
+        state = graph.find_violation(liveness, exempt_bounds=True)
         if state is None:
-            tally.bounded.add(demand.prop.name)
+            stats.bounded.add(liveness.prop.name)
     return state
 
 
 def _explain_undecided(
-    problem: Problem, tally: SearchStats, graph: LivenessGraph, demand: LivenessInstance
+    problem: Problem, stats: SearchStats, graph: LivenessGraph, liveness: LivenessInstance
 ) -> str:
-    """The reason why a demand is not decided, if a constraint ends a run that may fulfil it later."""
-    ending = problem.count_constraint_hits(tally.fired)
-    if not ending or demand.strict_goal is None or demand.prop.name in tally.hits:
+    """Return why ``liveness`` is undecided, if a constraint cuts off a run that might still reach the goal."""
+    constraints = problem.count_constraint_hits(stats.fired)
+    if not constraints or liveness.strict_goal is None or liveness.prop.name in stats.hits:
         return ""
-    if _find_violation(tally, graph, replace(demand, goal=demand.strict_goal)) is None:
+    if _find_violation(stats, graph, replace(liveness, goal=liveness.strict_goal)) is None:
         return ""
-    return f"{' and '.join(ending)}, a constraint, ends runs on which {demand.prop.name} is still false"
+    return f"{' and '.join(constraints)}, a constraint, ends runs on which {liveness.prop.name} is still false"
 
 
-def _build_hit(problem: Problem, graph: LivenessGraph, demand: LivenessInstance, state: int) -> PropertyHit:
+def _build_hit(problem: Problem, graph: LivenessGraph, liveness: LivenessInstance, state: int) -> PropertyHit:
+    """Return the hit for a violating state. For "eventually", its path continues into a fair lasso."""
     depth, path = graph.get_depth(state), graph.defer_path(state)
-    found = PropertyHit(depth, problem.fingerprint(graph.get_state(state)), path)
-    if demand.prop.kind is PropertyKind.RECOVERY:
-        found.liveness_violation = LivenessViolation(demand, depth - 1)
-        return found
+    hit = PropertyHit(depth, problem.fingerprint(graph.get_state(state)), path)
+    if liveness.prop.kind is PropertyKind.RECOVERY:
+        hit.liveness_violation = LivenessViolation(liveness, depth - 1)
+        return hit
     fair = collect_fairness(problem.model, problem.selection)
     lasso = find_fair_lasso(graph, state, fair)
     tail = _resolve_choices(problem, graph, state, lasso)
 
-    def whole() -> tuple[State, list[PathStep]]:
+    def build_full_path() -> tuple[State, list[PathStep]]:
         root, prefix = path()
         return root, prefix + tail
 
-    found.build_path = whole
-    overtaken = tuple(
+    hit.build_path = build_full_path
+    starved = tuple(
         str(problem.selection.transitions[i])
         for i in sorted(_find_starved_instances(graph, state, lasso, fair))
     )
-    found.liveness_violation = LivenessViolation(demand, depth - 1, depth - 1 + lasso.cycle_from, overtaken)
-    return found
+    hit.liveness_violation = LivenessViolation(liveness, depth - 1, depth - 1 + lasso.cycle_from, starved)
+    return hit
 
 
 def _find_starved_instances(graph: LivenessGraph, start: int, lasso: Lasso, fair: Fairness) -> set[int]:
-    """The fair instances that the cycle of a lasso enables in some state and never takes."""
+    """Return the fair instances that are enabled somewhere in a lasso's cycle and never taken in it."""
     cycle = [start, *(state for _, state in lasso.steps)][lasso.cycle_from :]
-    possible = {instance for state in cycle for instance, _ in graph.list_edges(state)}
-    return possible & fair.fair - {instance for instance, _ in lasso.steps[lasso.cycle_from :]}
+    enabled = {instance for state in cycle for instance, _ in graph.list_edges(state)}
+    return enabled & fair.fair - {instance for instance, _ in lasso.steps[lasso.cycle_from :]}
 
 
 def _resolve_choices(problem: Problem, graph: LivenessGraph, state: int, lasso: Lasso) -> list[PathStep]:
-    """The steps of a lasso with the options that they choose."""
-    taken = []
+    """Convert a lasso's edges to path steps, recovering the choices by evaluating each transition again."""
+    steps = []
     before = graph.get_state(state)
     for number, target in lasso.steps:
         instance, after = problem.selection.transitions[number], graph.get_state(target)
-        ways = problem.evaluator.successors(before, instance)
-        choices = next((choices for choices, made in ways if made == after), None)
+        successors = problem.evaluator.successors(before, instance)
+        choices = next((choices for choices, successor in successors if successor == after), None)
         if choices is None:
             raise ReplayError(f"{instance} does not lead where the graph says; please report this")
-        taken.append(PathStep(instance, choices))
+        steps.append(PathStep(instance, choices))
         before = after
-    return taken
+    return steps

@@ -1,4 +1,4 @@
-"""The graph of a plain search, taken apart with networkx. It defines what the demands of liveness mean."""
+"""The interpreted engine's liveness graph, built on networkx. It is the reference semantics of liveness."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.selection import LivenessInstance
     from zabcheck.checker.exploration.bfs import InterpretedSearch
 
+# An extra node that all target states point to, so that one ancestors() call finds every state that reaches a target.
 SINK = -1
-"""A node beyond those that are looked for: what can reach one of them can reach it."""
 
 
 class InterpretedGraph:
-    """All states of a finished search, with the steps between them that are no faults."""
+    """The `LivenessGraph` of a finished interpreted search: all states and the non-fault steps between them."""
 
     def __init__(self, search: InterpretedSearch) -> None:
         self._search = search
@@ -50,25 +50,25 @@ class InterpretedGraph:
             if after != state
         ]
 
-    def find_violation(self, demand: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
-        """The state that shows ``demand`` unfulfilled, or ``None``."""
-        goals = self._find_satisfying_states(demand.goal).union(
+    def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
+        """Return the first state that violates ``liveness``, or ``None``; see `LivenessGraph.find_violation`."""
+        goals = self._find_satisfying_states(liveness.goal).union(
             self._states_at_bound if exempt_bounds else ()
         )
-        demanded = (
+        triggered = (
             set(range(len(self._states)))
-            if demand.when is None
-            else self._find_satisfying_states(demand.when)
+            if liveness.when is None
+            else self._find_satisfying_states(liveness.when)
         )
-        self.is_triggered = bool(demanded)
+        self.is_triggered = bool(triggered)
         graph: nx.DiGraph[Any] = nx.DiGraph()
         graph.add_nodes_from([*range(len(self._states)), SINK])
         graph.add_edges_from(
             (source, target) for source in range(len(self._edges)) for _, target in self.list_edges(source)
         )
-        if demand.prop.kind is PropertyKind.RECOVERY:
+        if liveness.prop.kind is PropertyKind.RECOVERY:
             graph.add_edges_from((goal, SINK) for goal in goals)
-            return self._pick_first(demanded - nx.ancestors(graph, SINK))
+            return self._pick_first(triggered - nx.ancestors(graph, SINK))
         graph.remove_nodes_from([*goals, SINK])
         components = {
             state: number
@@ -79,7 +79,7 @@ class InterpretedGraph:
         graph.add_edges_from((state, SINK) for state in components)
         avoiding = nx.ancestors(graph, SINK)
         self.can_avoid_goal, self.get_fair_component = avoiding.__contains__, components.get
-        return self._pick_first(demanded & avoiding)
+        return self._pick_first(triggered & avoiding)
 
     def mark_bounds(self) -> bool:
         """Find the states in which a bound disables a step, once; return whether there are any."""
@@ -91,6 +91,7 @@ class InterpretedGraph:
         return [number for number, state in enumerate(self._states) if is_at_bound(state)]
 
     def _find_satisfying_states(self, predicate: int) -> set[int]:
+        """Return the states that satisfy the predicate with this index in the selection."""
         prop, instance = self._problem.selection.predicates[predicate]
         holds = self._problem.evaluator.evaluate
         numbers = set()
@@ -101,21 +102,23 @@ class InterpretedGraph:
         return numbers
 
     def _find_fair_components(self, graph: nx.DiGraph[Any]) -> Iterator[set[int]]:
-        """The strongly connected parts of ``graph`` in which a fair run can stay.
+        """Yield the strongly connected components of ``graph`` in which a fair run can stay forever.
 
-        A component may neglect instances: then a fair run can stay at most where none of them is enabled.
+        If a component starves some instances, remove the states that enable them and decompose the rest again
+        (the Emerson-Lei method).
         """
         for members in nx.strongly_connected_components(graph):
             self._search.poll()
             enabled = {state: {instance for instance, _ in self._edges[state]} for state in members}
             taken = {i for state in members for i, target in self._edges[state] if target in members}
-            neglected = self._fairness.find_starved(enabled.values(), taken)
-            if not neglected:
+            starved = self._fairness.find_starved(enabled.values(), taken)
+            if not starved:
                 yield members
-            elif rest := [state for state in members if neglected.isdisjoint(enabled[state])]:
+            elif rest := [state for state in members if starved.isdisjoint(enabled[state])]:
                 yield from self._find_fair_components(graph.subgraph(rest).copy())
 
     def _pick_first(self, states: set[int]) -> int | None:
+        """Return the state with the least fingerprint on the lowest level, so that both engines pick the same one."""
         if not states:
             return None
         first = min(self._levels[state] for state in states)
@@ -123,18 +126,16 @@ class InterpretedGraph:
         return min(candidates, key=lambda state: self._problem.fingerprint(self._states[state]))
 
     def list_edges(self, state: int) -> list[tuple[int, int]]:
-        """The steps from a state: which instance, and the state it leads to."""
+        """Return ``(instance index, target state)`` for each outgoing edge."""
         self._search.poll()
         return self._edges[state]
 
     def get_state(self, state: int) -> State:
-        """The values of a state."""
         return self._states[state]
 
     def get_depth(self, state: int) -> int:
-        """The level at which a state was found."""
         return self._levels[state]
 
     def defer_path(self, state: int) -> Callable[[], tuple[State, list[PathStep]]]:
-        """A function that makes the path to a state."""
+        """Return a function that computes the path from an initial state to ``state``."""
         return lambda: self._search.trace_path(self._states[state])

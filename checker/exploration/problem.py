@@ -1,4 +1,4 @@
-"""Questions to a search, and the parts of an answer that do not depend on the engine."""
+"""The inputs and outputs that all engines share: options, limits, the prepared problem and the search statistics."""
 
 from __future__ import annotations
 
@@ -28,21 +28,21 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import PathStep
     from zabcheck.checker.result import Progress
 
+# Seconds between checks of the time limit, progress reports and signal handling.
 POLL_INTERVAL = 0.1
-"""Seconds between two looks at the clock, the listener and signals."""
 
 MAX_WORKERS = 1024
 
 
+# Symmetry reduction renames ids along a path, so per-instance fairness and per-id goals cannot be tracked.
 UNDECIDED_UNDER_SYMMETRY = "with --symmetry one cannot tell who is who along a run"
-"""The reason why symmetry leaves liveness undecided: to whom a run is fair, or for whom something becomes true."""
 
 
 @dataclass(frozen=True)
 class Limits:
-    """Limits of a search, each ``None`` for none. Stopping at one makes the verdict ``incomplete``.
+    """The limits of a search; ``None`` means unlimited. Reaching a limit makes the verdict ``incomplete``.
 
-    ``depth`` counts levels, the initial states being level 1; ``memory`` is in bytes, of the whole process.
+    ``depth`` counts BFS levels, the initial states being level 1. ``memory`` is in bytes, for the whole process.
     """
 
     depth: int | None = None
@@ -53,9 +53,9 @@ class Limits:
 
 @dataclass(frozen=True)
 class Options:
-    """Options of a search: properties (all when empty), limits, workers, store, symmetry, liveness, checkpoint.
+    """The options of a search: properties (all if empty), limits, workers, store, symmetry, liveness and checkpoints.
 
-    With ``all_violations`` it goes on after the first one, to find the shortest run to each.
+    With ``all_violations``, the search continues after the first violation and finds a shortest trace to each.
     """
 
     properties: tuple[str, ...] = ()
@@ -88,27 +88,27 @@ Options.__init__ = _accept_former_positions(Options.__init__)  # type: ignore[me
 
 
 class StopSearch(Exception):  # noqa: N818 - a request, not an error
-    """The end of a search with what it has: raised by a progress listener (Ctrl-C), or with the limit reached."""
+    """Ends a search early with a partial result. Raised at a limit, or by a progress listener on Ctrl-C."""
 
     @property
     def reason(self) -> str:
-        """The reason for a verdict that is incomplete."""
+        """The text of the stop reason."""
         return str(self) or "interrupted"
 
 
 @dataclass
 class PropertyHit:
-    """The state that decides a property, at the first level that has one: the least by fingerprint."""
+    """The state that violates a property or reaches a goal: the one with the least fingerprint on the lowest level."""
 
     depth: int
     fingerprint: int
+    # Returns the initial state and the steps to the state; for liveness, the steps continue into the cycle.
     build_path: Callable[[], tuple[State, list[PathStep]]]
-    """makes the path to the state: its initial state and the steps; for liveness, perhaps on into a cycle"""
     liveness_violation: LivenessViolation | None = None
 
 
 def _validate_options(options: Options) -> None:
-    """Refuse what no engine can do, in one line."""
+    """Raise `UsageError` for an invalid worker count, store or limit."""
     if options.workers < 1:
         raise UsageError(f"there must be at least 1 worker, not {options.workers}")
     if options.workers > MAX_WORKERS:
@@ -122,7 +122,7 @@ def _validate_options(options: Options) -> None:
 
 
 class Problem:
-    """One question: a model in a scope, with the properties asked for and how to go about it."""
+    """A model in a scope, prepared for an engine: the selected properties, an evaluator and the options."""
 
     def __init__(
         self,
@@ -143,8 +143,8 @@ class Problem:
         names = options.properties
         if names and options.witness and options.witness not in names:
             names = (*names, options.witness)
+        # Goals that are searched for only because they exercise a selected property.
         self.coverage_goals: tuple[str, ...] = ()
-        """goals that are searched for only because they exercise a selected property"""
         if coverage and not walking:
             selected = [name for name in map(model.property_name, names) if name in model.properties]
             goals = (model.find_coverage_goal(name) for name in selected)
@@ -172,18 +172,18 @@ class Problem:
         }
 
     def _explain_exclusion(self, prop: Property) -> str:
-        """The reason why a property cannot be decided in this way, or nothing."""
+        """Return why this search cannot decide a property, or ``""`` if it can."""
         if prop.kind not in LIVENESS_KINDS:
             return ""
         if self.is_simulation:
             return "random walks say nothing about all runs"
         if not self.options.liveness:
             return "--no-liveness leaves it out"
-        is_about_one = prop.kind is PropertyKind.EVENTUALLY or prop.over is not None
-        return UNDECIDED_UNDER_SYMMETRY if self.options.symmetry and is_about_one else ""
+        depends_on_ids = prop.kind is PropertyKind.EVENTUALLY or prop.over is not None
+        return UNDECIDED_UNDER_SYMMETRY if self.options.symmetry and depends_on_ids else ""
 
     def fingerprint(self, state: State) -> int:
-        """The 128-bit content fingerprint of ``state``, the same in every engine and process."""
+        """Return the 128-bit fingerprint of ``state``, which is the same in every engine and process."""
         result = 0
         for f, value in zip(self.schema.fields, state, strict=True):
             result ^= hash_field(f.key, value)
@@ -192,9 +192,9 @@ class Problem:
     def find_decided(
         self, state: State, known: Container[str] = (), *, at_end: bool = False
     ) -> Iterator[str]:
-        """The names of the properties that a state decides, except ``known`` ones: true goals, false others.
+        """Yield the names of the goals that ``state`` reaches and the properties that it violates, skipping ``known``.
 
-        Those that only a state without successors can decide are asked with ``at_end``, and alone.
+        With ``at_end``, for a state without successors, evaluate only the deadlock check.
         """
         for prop, instance in self._state_predicates[at_end]:
             if prop.name not in known:
@@ -206,37 +206,37 @@ class Problem:
             yield from state[self.schema.failed_index]
 
     def has_violation(self, decided: Iterable[str]) -> bool:
-        """True if one of the properties that were decided is no goal."""
+        """Return whether any of the ``decided`` properties is a violation rather than a reached goal."""
         return any(self.model.properties[name].kind is not PropertyKind.GOAL for name in decided)
 
     def should_stop(self, decided: Iterable[str]) -> bool:
-        """True if the search ends with what was decided: at the first violation, unless all are asked for."""
+        """Return whether the search should end: at the first violation, unless ``all_violations`` is set."""
         return not self.options.all_violations and self.has_violation(decided)
 
     def count_constraint_hits(self, fired: Mapping[str, int]) -> dict[str, int]:
-        """The constraints that are false somewhere, each with how often that ended the search, or held up a walk."""
+        """Return how often each constraint cut off the search or a walk, omitting those that never did."""
         return {c.name: fired[c.name] for c in self.selection.constraints if fired.get(c.name)}
 
     @contextmanager
-    def enable_polling(self, progress: Callable[[], Progress]) -> Iterator[None]:
-        """While entered, `pause` keeps the limit on time and tells the listener of the ``progress``."""
-        self._get_progress = progress
+    def enable_polling(self, get_progress: Callable[[], Progress]) -> Iterator[None]:
+        """Make `poll` enforce the time limit and pass ``get_progress()`` to the listener while the block runs."""
+        self._get_progress = get_progress
         try:
             yield
         finally:
             self._get_progress = None
 
     def poll(self) -> None:
-        """Let the listener and the clock speak, some ten times a second; called between any two evaluations.
+        """Report progress and check the deadline, at most once per `POLL_INTERVAL`. Call this between evaluations.
 
         Raises:
-            Stop: The listener said so, or time is up.
+            StopSearch: the listener requested a stop, or the time limit was reached.
         """
         if self._get_progress and time.monotonic() >= self._next_poll:
             self.poll_now()
 
     def poll_now(self) -> None:
-        """Do at once what `pause` does now and then."""
+        """Report progress and check the deadline immediately."""
         limit, listener = self.options.limits.seconds, self.options.on_progress
         if listener and self._get_progress:
             listener(self._get_progress())
@@ -245,18 +245,19 @@ class Problem:
         self._next_poll = self._compute_next_poll()
 
     def _compute_next_poll(self) -> float:
+        """Return the monotonic time of the next poll, which is no later than the deadline."""
         limit = self.options.limits.seconds
         return min(time.monotonic() + POLL_INTERVAL, self.started + (math.inf if limit is None else limit))
 
     @property
     def seconds(self) -> float:
-        """Seconds since the question was put."""
+        """The wall-clock seconds since the problem was created."""
         return time.monotonic() - self.started
 
 
 @dataclass
 class SearchStats:
-    """The numbers of a search, while it runs and once it has ended."""
+    """The counters and hits that an engine collects during a search."""
 
     engine: str
     workers: int = 1
@@ -267,43 +268,42 @@ class SearchStats:
     terminal: int = 0
     deadlocks: int = 0
     hits: dict[str, PropertyHit] = field(default_factory=dict)
+    # The limit or interruption that ended the search early; unset if the search was exhaustive.
     reason: str = ""
-    """the limit or the interruption that ended the search early; empty if it left out no state"""
+    # Properties that an exhaustive search could not decide, each with the reason.
     undecided: dict[str, str] = field(default_factory=dict)
-    """properties that the search could not decide although it left out no state, each with the reason"""
     bytes_per_state: float = 0.0
     collision_bound: float = 0.0
     evaluations: dict[str, int] = field(default_factory=dict)
     advice: dict[str, str] = field(default_factory=dict)
     symmetric_states: int | None = None
     notes: tuple[str, ...] = ()
+    # Indices of the fields that do not have the same value in all states.
     varying_fields: set[int] = field(default_factory=set)
-    """fields that do not have the same value in all states"""
+    # Assertions that some step evaluated.
     checked_assertions: set[str] = field(default_factory=set)
-    """assertions that some step has checked"""
+    # Liveness properties whose trigger is true in some state.
     triggered: set[str] = field(default_factory=set)
-    """liveness properties that are demanded in some state"""
+    # Liveness properties that some runs fail to satisfy only because they reach a bound.
     bounded: set[str] = field(default_factory=set)
-    """liveness properties that some runs leave unfulfilled only because they reach a bound"""
 
-    def record_hit(self, name: str, found: PropertyHit) -> None:
-        """Keep the state that decides a property, if it is the first by level and then by fingerprint."""
-        known = self.hits.get(name)
-        if known is None or (found.depth, found.fingerprint) < (known.depth, known.fingerprint):
-            self.hits[name] = found
+    def record_hit(self, name: str, hit: PropertyHit) -> None:
+        """Keep ``hit`` if it precedes the property's current hit, by level and then by fingerprint."""
+        current = self.hits.get(name)
+        if current is None or (hit.depth, hit.fingerprint) < (current.depth, current.fingerprint):
+            self.hits[name] = hit
 
 
 def count_usable_cpus() -> int:
-    """The processors that this process may use, at most `MOST_WORKERS`."""
+    """Return the number of CPUs that this process may use, at most `MAX_WORKERS`."""
     usable = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return min(usable, MAX_WORKERS)
 
 
 def read_peak_memory() -> int:
-    """The largest resident size that this process has had, in bytes."""
-    with suppress(
-        OSError, ValueError, IndexError
-    ):  # Linux: what getrusage tells includes the parent's before exec
+    """Return the peak resident set size of this process, in bytes."""
+    # On Linux, getrusage() includes the parent's peak from before exec, so prefer /proc.
+    with suppress(OSError, ValueError, IndexError):
         status = Path("/proc/self/status").read_text(encoding="ascii")
         return int(status.split("VmHWM:")[1].split()[0]) * 1024
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
@@ -311,7 +311,7 @@ def read_peak_memory() -> int:
 
 
 def read_current_memory() -> int:
-    """The resident size of this process, in bytes."""
+    """Return the resident set size of this process, in bytes."""
     try:
         pages = int(Path("/proc/self/statm").read_text(encoding="ascii").split()[1])
     except (OSError, ValueError, IndexError):

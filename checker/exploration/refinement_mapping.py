@@ -1,6 +1,6 @@
-"""Refinement between two models: seen through a mapping, one does nothing that the other forbids (Abadi and Lamport).
+"""Checks that one model implements another under a refinement mapping (Abadi and Lamport), for safety only.
 
-It is two ordinary properties, of the initial states and of each step, so every engine and every report has it.
+Refinement is expressed as an invariant on initial states and a step property, so every engine and report supports it.
 """
 
 from __future__ import annotations
@@ -22,28 +22,29 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import State
 
 SUCCESSOR_CACHE_SIZE = 1 << 16
-"""States of the specification whose successors are kept."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class RefinementProperty(Property):
-    """One half of a refinement; its function is the mapping."""
+    """The initial-state or the step condition of a refinement. Its ``function`` is the refinement mapping."""
 
     model: Model[Any]
     specification: Model[Any]
     map_scope: Callable[[Any], Any] | None
 
     def instantiate(self, scope: object) -> list[Instance]:
-        """The one predicate, made for this scope."""
+        """Return the single predicate that checks this condition in ``scope``."""
         mapped = _MappedSpecification(
             self.specification, (self.map_scope or self._copy_shared_options)(scope), self.function
         )
         if self.kind is PropertyKind.STEP:
             return [Instance(self.name, mapped.check_step, ())]
-        strange = set(map(mapped.map_state, self.model.initial_states(scope))) - set(mapped.evaluator.initial)
-        return [Instance(self.name, lambda state: mapped.check_initial_state(state, strange), ())]
+        # An invariant cannot tell whether a state is initial, so it forbids the images of the offending initial states.
+        illegal_initial = set(map(mapped.map_state, self.model.initial_states(scope))) - set(mapped.evaluator.initial)
+        return [Instance(self.name, lambda state: mapped.check_initial_state(state, illegal_initial), ())]
 
     def _copy_shared_options(self, scope: object) -> Any:
+        """Return the specification's scope, with the values of the options that both scopes have."""
         names = (option.name for option in list_options(self.specification.scope))
         return self.specification.scope(
             **{name: getattr(scope, name) for name in names if hasattr(scope, name)}
@@ -51,7 +52,7 @@ class RefinementProperty(Property):
 
 
 class _MappedSpecification:
-    """A specification in one scope, without its properties and constraints, and the mapping to its states."""
+    """The transitions of a specification in one scope, and the mapping from concrete states to its states."""
 
     def __init__(self, specification: Model[Any], scope: Any, mapping: Callable[..., Any]) -> None:
         steps = [
@@ -64,13 +65,13 @@ class _MappedSpecification:
         self._cached_successors = lru_cache(SUCCESSOR_CACHE_SIZE)(self._successors)
 
     def map_state(self, concrete: Any) -> State:
-        """The state of the specification that a state stands for."""
+        """Return the specification state to which a concrete state maps."""
         mapped = self._mapping(concrete, self.evaluator.scope)
         return self.evaluator.schema.flatten(mapped, f"the result of {self._mapping.__name__}")
 
-    def check_initial_state(self, concrete: Any, strange: set[State]) -> bool | because:
-        """True unless the state stands for one of those with which only the model begins."""
-        if (state := self.map_state(concrete)) not in strange:
+    def check_initial_state(self, concrete: Any, illegal_initial: set[State]) -> bool | because:
+        """Return true unless the state maps to one of ``illegal_initial``, which the specification cannot start in."""
+        if (state := self.map_state(concrete)) not in illegal_initial:
             return True
         differing = diff_states(self.evaluator, self.evaluator.initial[0], state)
         return because(
@@ -78,14 +79,14 @@ class _MappedSpecification:
         )
 
     def check_step(self, before: Any, after: Any) -> bool | because:
-        """True if a step is one of the specification, or changes nothing there."""
+        """Return true if a concrete step maps to a step of the specification, or stutters there."""
         source, target = self.map_state(before), self.map_state(after)
         if source == target or target in self._cached_successors(source):
             return True
-        made = ", ".join(
+        description = ", ".join(
             f"{c.field} from {c.before} to {c.after}" for c in diff_states(self.evaluator, source, target)
         )
-        return because(f"here no step of {self._name} takes {made}")
+        return because(f"here no step of {self._name} takes {description}")
 
     def _successors(self, state: State) -> set[State]:
         evaluator = self.evaluator

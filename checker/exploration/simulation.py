@@ -1,7 +1,7 @@
-"""Seeded random walks: the same properties on spaces too large to explore.
+"""Seeded random simulation, for state spaces that are too large to explore.
 
-At each state one of the enabled steps is taken, each as likely as the other. A walk depends on the seed and on its
-number only, and is the same in both engines. Walks can find a violation; they can never show that there is none.
+Each step is drawn uniformly from the enabled steps. A walk depends only on the seed and the walk's number, and is the
+same in both engines. Simulation can find a violation, but cannot show that there is none.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ UINT64_MASK = 2**64 - 1
 
 @dataclass(frozen=True)
 class Simulation:
-    """Bounds of random walks: the seed, the number of walks, and the most states of each."""
+    """The parameters of a random simulation: the seed, the number of walks, and the maximum states per walk."""
 
     seed: int = 0
     walks: int = 1000
@@ -46,13 +46,13 @@ class Simulation:
 
 
 class SplitMix64:
-    """splitmix64, as in the native core."""
+    """The splitmix64 generator, seeded per walk. It must produce the same numbers as the native core's."""
 
     def __init__(self, seed: int, walk: int) -> None:
         self._state = seed ^ (walk * 0xD1342543DE82EF95 & UINT64_MASK)
 
     def draw_below(self, count: int) -> int:
-        """A number from 0 to ``count`` - 1."""
+        """Return a pseudo-random integer in ``range(count)``."""
         self._state = x = (self._state + 0x9E3779B97F4A7C15) & UINT64_MASK
         x = (x ^ x >> 30) * 0xBF58476D1CE4E5B9 & UINT64_MASK
         x = (x ^ x >> 27) * 0x94D049BB133111EB & UINT64_MASK
@@ -60,7 +60,7 @@ class SplitMix64:
 
 
 class RandomSimulation:
-    """Random walks in plain Python; the native engine takes its own."""
+    """Random walks with the interpreter. The native engine's subclass runs the same walks in C."""
 
     engine = "interpreted"
 
@@ -71,17 +71,17 @@ class RandomSimulation:
         self.stats = SearchStats(self.engine, store="none")
 
     def run(self) -> SearchStats:
-        """Walk until all walks are done, a property is violated, or a limit is reached."""
-        tally = self.stats
+        """Run walks until all are done, a property is violated or a limit is hit."""
+        stats = self.stats
         with self.problem.enable_polling(self._get_progress):
             try:
                 self._run_walks()
-            except StopSearch as why:
-                tally.reason = why.reason
-        steps = tally.generated - sum(self.problem.count_constraint_hits(tally.fired).values())
+            except StopSearch as stop:
+                stats.reason = stop.reason
+        steps = stats.generated - sum(self.problem.count_constraint_hits(stats.fired).values())
         done = f"{self.walk_count:,} random walks with {steps:,} steps are not a proof"
-        tally.reason = f"{tally.reason}; {done}" if tally.reason else done
-        return tally
+        stats.reason = f"{stats.reason}; {done}" if stats.reason else done
+        return stats
 
     def _run_walks(self) -> None:
         while self.walk_count < self.simulation.walks and not self.problem.has_violation(self.stats.hits):
@@ -89,11 +89,11 @@ class RandomSimulation:
             self._walk_once(SplitMix64(self.simulation.seed, self.walk_count))
 
     def _walk_once(self, random: SplitMix64) -> None:
-        problem, tally, evaluator = self.problem, self.stats, self.problem.evaluator
+        problem, stats, evaluator = self.problem, self.stats, self.problem.evaluator
         root = state = evaluator.initial[random.draw_below(len(evaluator.initial))]
         path: list[PathStep] = []
-        self._record_hits(problem.find_decided(state, tally.hits), root, path)
-        while len(path) + 1 < self.simulation.length and not problem.has_violation(tally.hits):
+        self._record_hits(problem.find_decided(state, stats.hits), root, path)
+        while len(path) + 1 < self.simulation.length and not problem.has_violation(stats.hits):
             problem.poll()
             enabled = [
                 (PathStep(instance, choices), after)
@@ -101,23 +101,23 @@ class RandomSimulation:
                 for choices, after in evaluator.successors(state, instance)
             ]
             if not enabled:
-                tally.terminal += 1
+                stats.terminal += 1
                 deadlocks = list(problem.find_decided(state, at_end=True))
-                tally.deadlocks += len(deadlocks)
+                stats.deadlocks += len(deadlocks)
                 self._record_hits(deadlocks, root, path)
                 break
-            taken, state = enabled[random.draw_below(len(enabled))]
-            path.append(taken)
-            tally.generated += 1
-            tally.fired[taken.instance.name] += 1
-            self._record_hits(problem.find_decided(state, tally.hits), root, path)
+            step, state = enabled[random.draw_below(len(enabled))]
+            path.append(step)
+            stats.generated += 1
+            stats.fired[step.instance.name] += 1
+            self._record_hits(problem.find_decided(state, stats.hits), root, path)
         problem.poll()
 
     def _record_hits(self, decided: Iterable[str], root: State, path: list[PathStep]) -> None:
-        """Note the properties that are decided at the end of ``path``."""
-        way = list(path)
+        """Record a hit at the end of ``path`` for each ``decided`` property that has none yet."""
+        steps = list(path)
         for name in decided:
-            self.stats.hits.setdefault(name, PropertyHit(len(way) + 1, 0, lambda: (root, way)))
+            self.stats.hits.setdefault(name, PropertyHit(len(steps) + 1, 0, lambda: (root, steps)))
 
     def _get_progress(self) -> Progress:
         return Progress(

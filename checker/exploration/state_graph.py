@@ -1,6 +1,6 @@
-"""The graph of all reachable states of a small scope, for drawing: whole, or with states that look alike made one.
+"""Builds the reachable state graph of a small scope for drawing, optionally merging states that agree in some fields.
 
-It is made by plain Python. What is too large to be looked at is refused.
+The graph is built with the interpreter, and is rejected if it is too large to draw.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ MAX_GRAPH_NODES = 2_000
 
 
 def build_state_graph(model: Model[Any], scope: Any, patterns: Sequence[str] = ()) -> StateGraph:
-    """The graph of ``model`` in ``scope``. States that agree in all fields that match ``patterns`` are one node.
+    """Return the graph of ``model`` in ``scope``. States that agree in all fields that match ``patterns`` are one node.
 
-    Patterns are those of a shell, for the fields' labels (``servers[*].role``). Without any, every state is a node.
+    Patterns are shell globs over field labels (``servers[*].role``). Without patterns, every state is a node.
 
     Raises:
-        UsageError: a pattern matches no field, or there are more than `MOST_STATES` states or `MOST_NODES` nodes.
+        UsageError: a pattern matches no field, or the graph exceeds `MAX_GRAPH_STATES` or `MAX_GRAPH_NODES`.
     """
     validate_scope(scope)
     evaluator = Evaluator(model, scope, build_selection(model, scope))
@@ -40,7 +40,7 @@ def build_state_graph(model: Model[Any], scope: Any, patterns: Sequence[str] = (
 
 
 def _select_fields(evaluator: Evaluator, patterns: Sequence[str]) -> list[int]:
-    """The numbers of the fields that tell nodes apart."""
+    """Return the indices of the fields that match ``patterns``, or of all fields if there are no patterns."""
     labels = [field.label for field in evaluator.schema.fields]
     for pattern in patterns:
         if not any(_matches(label, pattern) for label in labels):
@@ -50,14 +50,16 @@ def _select_fields(evaluator: Evaluator, patterns: Sequence[str]) -> list[int]:
 
 
 def _matches(label: str, pattern: str) -> bool:
-    """True if a pattern matches; brackets are those of labels, and stand for themselves."""
+    """Return whether a label matches a glob in which brackets are literal."""
     return fnmatchcase(label, pattern.replace("[", "[[]"))
 
 
 class _GraphBuilder:
-    def __init__(self, evaluator: Evaluator, shown: list[int]) -> None:
+    """A breadth-first search that merges states into one node if they agree in ``key_fields``."""
+
+    def __init__(self, evaluator: Evaluator, key_fields: list[int]) -> None:
         self._evaluator = evaluator
-        self._key_fields = shown
+        self._key_fields = key_fields
         self._node_ids: dict[Exact, int] = {}
         self._levels: list[int] = []
         self._state_counts: list[int] = []
@@ -67,21 +69,21 @@ class _GraphBuilder:
         ]
 
     def build(self) -> StateGraph:
-        """Search breadth first, and put states that look alike together."""
+        """Explore all reachable states and return the merged graph."""
         evaluator, model = self._evaluator, self._evaluator.model
         edges: dict[GraphEdge, None] = {}
-        seen = dict.fromkeys(evaluator.initial)
-        frontier, level = list(seen), 1
+        visited = dict.fromkeys(evaluator.initial)
+        frontier, level = list(visited), 1
         for state in frontier:
             self._add_state(state, level)
         while frontier:
-            level, following = level + 1, []
+            level, next_frontier = level + 1, []
             for state in frontier:
                 for instance in evaluator.selection.transitions:
                     for _, after in evaluator.successors(state, instance):
-                        if after not in seen:
-                            seen[after] = None
-                            following.append(after)
+                        if after not in visited:
+                            visited[after] = None
+                            next_frontier.append(after)
                             self._add_state(after, level)
                         step = format_step_name(
                             instance.name, map(evaluator.render_value, instance.arguments)
@@ -90,8 +92,8 @@ class _GraphBuilder:
                         edges[GraphEdge(self._get_node_id(state), self._get_node_id(after), step, fault)] = (
                             None
                         )
-            frontier = following
-            if len(seen) > MAX_GRAPH_STATES:
+            frontier = next_frontier
+            if len(visited) > MAX_GRAPH_STATES:
                 raise UsageError(
                     f"there are more than {MAX_GRAPH_STATES:,} states, too many for a graph: choose smaller bounds"
                 )
@@ -104,9 +106,10 @@ class _GraphBuilder:
         return self._node_ids[self._get_key(state)]
 
     def _add_state(self, state: State, level: int) -> None:
-        place = self._node_ids.setdefault(self._get_key(state), len(self._levels))
-        if place == len(self._levels):
-            if place == MAX_GRAPH_NODES:
+        """Count ``state`` in its node, creating the node if needed, and record the properties that it violates."""
+        node_id = self._node_ids.setdefault(self._get_key(state), len(self._levels))
+        if node_id == len(self._levels):
+            if node_id == MAX_GRAPH_NODES:
                 raise UsageError(
                     f"there are more than {MAX_GRAPH_NODES:,} nodes, too many to look at: choose smaller bounds, "
                     "or let states that agree in some fields be one (--collapse FIELD)"
@@ -114,20 +117,20 @@ class _GraphBuilder:
             self._levels.append(level)
             self._state_counts.append(0)
             self._violated.append({})
-        self._state_counts[place] += 1
-        false = sorted(state[self._evaluator.schema.failed_index])
-        false += [p.name for p, i in self._invariants if not self._evaluator.evaluate(state, p, i)]
-        self._violated[place] |= dict.fromkeys(false)
+        self._state_counts[node_id] += 1
+        violated = sorted(state[self._evaluator.schema.failed_index])
+        violated += [p.name for p, i in self._invariants if not self._evaluator.evaluate(state, p, i)]
+        self._violated[node_id] |= dict.fromkeys(violated)
 
     def _build_nodes(self) -> tuple[GraphNode, ...]:
         fields = self._evaluator.schema.fields
         labels = [(i, fields[i].label) for i in self._key_fields if i != self._evaluator.schema.failed_index]
         return tuple(
             GraphNode(
-                level=self._levels[place],
+                level=self._levels[node_id],
                 fields=tuple((label, render(value)) for (_, label), value in zip(labels, key, strict=False)),
-                states=self._state_counts[place],
-                false=tuple(self._violated[place]),
+                states=self._state_counts[node_id],
+                false=tuple(self._violated[node_id]),
             )
-            for key, place in self._node_ids.items()
+            for key, node_id in self._node_ids.items()
         )

@@ -17,65 +17,64 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
 
 MAX_NAMES_SHOWN = 4
-"""Names in a remark; the others are counted."""
 
 
-def find_vacuous(problem: Problem, tally: SearchStats) -> dict[str, str]:
+def find_vacuous(problem: Problem, stats: SearchStats) -> dict[str, str]:
     """Return the properties that hold vacuously, each with the reason.
 
-    ``tally`` is that of a search that left out no state and found none of these properties violated.
+    ``stats`` must come from an exhaustive search. Violated and undecided properties are skipped.
     """
     selection = problem.selection
     instances: dict[str, list[Instance]] = {}
-    demands = [(demand.prop, demand.instance) for demand in selection.liveness_instances]
+    liveness = [(each.prop, each.instance) for each in selection.liveness_instances]
     others = [(prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS_KINDS]
-    for prop, instance in (*others, *selection.step_properties, *demands):
+    for prop, instance in (*others, *selection.step_properties, *liveness):
         instances.setdefault(prop.name, []).append(instance)
     evaluator = problem.evaluator
 
-    def is_settled(prop: Property, instance: Instance) -> bool:
-        """True if a property looks in the initial state only at what is the same in all states.
+    def reads_only_constants(prop: Property, instance: Instance) -> bool:
+        """Return whether a property reads, in the first initial state, only fields that never vary.
 
-        It is deterministic, so it looks at nothing else in any other state.
+        The property is deterministic, so it then reads the same fields, with the same result, in every state.
         """
         try:
-            return tally.varying_fields.isdisjoint(
+            return stats.varying_fields.isdisjoint(
                 evaluator.list_fields_read(evaluator.initial[0], prop, instance)
             )
-        except ContractError:  # a step property need not bear a step that changes nothing
+        except ContractError:  # a step property need not be defined on a stuttering step
             return False
 
-    def why(prop: Property) -> str:
-        if (goal := describe_coverage(problem, tally, prop)) and not goal.reached:
+    def explain_vacuity(prop: Property) -> str:
+        if (goal := describe_coverage(problem, stats, prop)) and not goal.reached:
             hint = f"; try {format_flags(goal.unmet)}" if goal.unmet else ""
             return f"vacuous (its coverage goal {goal.name} was not reached{hint})"
         if prop.kind is PropertyKind.ASSERTION:
-            is_tested = prop.unreachable or prop.name in tally.checked_assertions
+            is_tested = prop.unreachable or prop.name in stats.checked_assertions
             return "" if is_tested else "vacuous (no step evaluates it)"
         if prop.name not in instances:
             return "vacuous (its domain is empty in this scope)"
-        if prop.kind in LIVENESS_KINDS and prop.name not in tally.triggered:
+        if prop.kind in LIVENESS_KINDS and prop.name not in stats.triggered:
             return "vacuous (its condition is never true)"
-        if all(is_settled(prop, instance) for instance in instances[prop.name]):
+        if all(reads_only_constants(prop, instance) for instance in instances[prop.name]):
             return "vacuous (no step changes the fields that it reads)"
         return ""
 
-    not_holding = tally.hits.keys() | tally.undecided.keys()
+    not_holding = stats.hits.keys() | stats.undecided.keys()
     holding = [
         p
         for p in selection.checked
         if p.kind not in (PropertyKind.GOAL, PropertyKind.FINAL) and p.name not in not_holding
     ]
-    return {prop.name: reason for prop in holding if (reason := why(prop))}
+    return {prop.name: reason for prop in holding if (reason := explain_vacuity(prop))}
 
 
-def describe_coverage(problem: Problem, tally: SearchStats, prop: Property) -> CoverageGoal | None:
+def describe_coverage(problem: Problem, stats: SearchStats, prop: Property) -> CoverageGoal | None:
     """Return the outcome of a property's coverage goal; ``None`` if it has none, or the search left the goal out."""
     goal, selection = problem.model.find_coverage_goal(prop.name), problem.selection
     if goal is None or (goal not in selection.checked and goal.name not in selection.unchecked):
         return None
     unmet = find_unmet(problem.scope, {**goal.needs, **goal.reached_with})
-    return CoverageGoal(goal.name, goal.sentence, goal.name in tally.hits, unmet)
+    return CoverageGoal(goal.name, goal.sentence, goal.name in stats.hits, unmet)
 
 
 def select_prominent(
@@ -97,15 +96,15 @@ def select_prominent(
 
 
 def group_by_reason(reasons: Mapping[str, str]) -> tuple[str, ...]:
-    """A line for each reason, with the names that have it."""
+    """Return one line per distinct reason, listing the names that have it."""
     names: dict[str, list[str]] = {}
     for name, reason in reasons.items():
         names.setdefault(reason, []).append(name)
-    return tuple(f"{reason}: {abbreviate_names(having)}" for reason, having in names.items())
+    return tuple(f"{reason}: {abbreviate_names(group)}" for reason, group in names.items())
 
 
 def abbreviate_names(names: list[str]) -> str:
-    """Names in a line: the first of them, and how many more there are."""
+    """Join names with commas; shorten a long list to its first names and a count of the rest."""
     if len(names) <= MAX_NAMES_SHOWN + 1:
         return ", ".join(names)
     return f"{', '.join(names[:MAX_NAMES_SHOWN])} and {len(names) - MAX_NAMES_SHOWN} more"

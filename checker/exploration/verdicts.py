@@ -1,4 +1,4 @@
-"""The result that follows from the numbers of a search: verdicts, remarks, and the run that shows a violation."""
+"""Converts search statistics to a `CheckResult`: verdicts, remarks and replayed counterexamples."""
 
 from __future__ import annotations
 
@@ -36,60 +36,60 @@ if TYPE_CHECKING:
 EXEMPT_AT_BOUND = "not required of runs that exhaust a bound"
 
 
-def build_result(problem: Problem, tally: SearchStats) -> CheckResult:
-    """The result that follows from a tally: verdicts, and the replayed counterexample or witness."""
-    selection, found = problem.selection, tally.hits
-    violated = [p for p in selection.checked if p.kind is not PropertyKind.GOAL and p.name in found]
-    notes = {} if _is_partial(tally, problem) else find_vacuous(problem, tally)
-    idle = (f"{p.name} is not decided: {p.idle}" for p in selection.checked if p.idle and p.name in notes)
+def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
+    """Return the result of a finished search, replaying its counterexamples and witness."""
+    selection, hits = problem.selection, stats.hits
+    violated = [p for p in selection.checked if p.kind is not PropertyKind.GOAL and p.name in hits]
+    vacuity_reasons = {} if _is_partial(stats, problem) else find_vacuous(problem, stats)
+    idle = (f"{p.name} is not decided: {p.idle}" for p in selection.checked if p.idle and p.name in vacuity_reasons)
     reason = (
-        tally.reason
-        or next(chain(tally.undecided.values(), idle), "")
+        stats.reason
+        or next(chain(stats.undecided.values(), idle), "")
         or _explain_symmetry_exclusions(problem)
     )
     verdict: Verdict = "violated" if violated else "incomplete" if reason else "holds"
     explicit = {*problem.options.properties, problem.options.witness}
     if verdict == "holds" and any(
-        p.kind is PropertyKind.GOAL and p.name in explicit and p.name not in found for p in selection.checked
+        p.kind is PropertyKind.GOAL and p.name in explicit and p.name not in hits for p in selection.checked
     ):
         verdict = "violated"
-    cut = sum(problem.count_constraint_hits(tally.fired).values())
-    violated.sort(key=lambda p: (p.kind in LIVENESS_KINDS, found[p.name].depth))
-    shown = violated if problem.options.all_violations else violated[:1]
-    runs = tuple(_build_hit_trace(problem, p, found[p.name]) for p in shown)
-    counterexample = runs[0] if runs else None
+    cut = sum(problem.count_constraint_hits(stats.fired).values())
+    violated.sort(key=lambda p: (p.kind in LIVENESS_KINDS, hits[p.name].depth))
+    reported = violated if problem.options.all_violations else violated[:1]
+    traces = tuple(_build_hit_trace(problem, p, hits[p.name]) for p in reported)
+    counterexample = traces[0] if traces else None
     witness = None
-    if (name := problem.options.witness) is not None and name in found:
-        witness = _build_hit_trace(problem, problem.model.properties[name], found[name])
-    example = (
+    if (name := problem.options.witness) is not None and name in hits:
+        witness = _build_hit_trace(problem, problem.model.properties[name], hits[name])
+    violation = (
         build_violation_context(problem.model, counterexample, problem.variants) if counterexample else None
     )
-    said = problem.model.remarks_on(problem.scope, example)
+    model_remarks = problem.model.remarks_on(problem.scope, violation)
     on_pass = (
         problem.model.remark_on_pass(problem.scope, problem.options.properties) if verdict == "holds" else ()
     )
-    properties = _build_property_results(problem, tally, notes)
+    properties = _build_property_results(problem, stats, vacuity_reasons)
     holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
     return CheckResult(
         model=problem.model.name,
         scope={f.name: getattr(problem.scope, f.name) for f in list_options(type(problem.scope))},
         variants=problem.variants,
-        engine=tally.engine,
-        workers=tally.workers,
-        store=tally.store,
+        engine=stats.engine,
+        workers=stats.workers,
+        store=stats.store,
         verdict=verdict,
         reason=reason if verdict == "incomplete" else "",
-        distinct_states=sum(tally.states_by_depth),
-        generated_states=tally.generated - cut,
+        distinct_states=sum(stats.states_by_depth),
+        generated_states=stats.generated - cut,
         cut_states=0 if problem.is_simulation else cut,
-        depth=len(tally.states_by_depth),
-        states_by_depth=tuple(tally.states_by_depth),
+        depth=len(stats.states_by_depth),
+        states_by_depth=tuple(stats.states_by_depth),
         transitions={
             t.name: TransitionCoverage(
-                tally.fired.get(t.name, 0),
-                tally.evaluations.get(t.name, 0),
+                stats.fired.get(t.name, 0),
+                stats.evaluations.get(t.name, 0),
                 t.sentence,
-                tally.advice.get(t.name, ""),
+                stats.advice.get(t.name, ""),
                 t.where,
             )
             for t in problem.model.transitions.values()
@@ -98,28 +98,28 @@ def build_result(problem: Problem, tally: SearchStats) -> CheckResult:
         properties=properties,
         counterexample=counterexample,
         witness=witness,
-        other_violations=runs[1:],
-        terminal_states=tally.terminal,
-        deadlocks=tally.deadlocks,
+        other_violations=traces[1:],
+        terminal_states=stats.terminal,
+        deadlocks=stats.deadlocks,
         seconds=problem.seconds,
         peak_memory_bytes=read_peak_memory(),
-        bytes_per_state=tally.bytes_per_state,
-        collision_bound=tally.collision_bound,
-        evaluations=sum(tally.evaluations.values()),
-        symmetric_states=tally.symmetric_states,
-        notes=tally.notes,
+        bytes_per_state=stats.bytes_per_state,
+        collision_bound=stats.collision_bound,
+        evaluations=sum(stats.evaluations.values()),
+        symmetric_states=stats.symmetric_states,
+        notes=stats.notes,
         remarks=(
             *(remark for remark in on_pass if isinstance(remark, str)),
             *_describe_unchecked(problem, verdict),
-            *_describe_low_coverage(problem, tally, notes),
+            *_describe_low_coverage(problem, stats, vacuity_reasons),
             *group_by_reason(
-                {name: EXEMPT_AT_BOUND for name in properties if name in holding & tally.bounded}
+                {name: EXEMPT_AT_BOUND for name in properties if name in holding & stats.bounded}
             ),
-            *_describe_constraints(problem, tally),
-            *_describe_starvation(found[p.name] for p in shown),
-            *map(str, said),
+            *_describe_constraints(problem, stats),
+            *_describe_starvation(hits[p.name] for p in reported),
+            *map(str, model_remarks),
         ),
-        known_bugs=tuple(remark for remark in said if isinstance(remark, KnownBug)),
+        known_bugs=tuple(remark for remark in model_remarks if isinstance(remark, KnownBug)),
         bounds=list_main_bounds(problem.scope),
         guarantees={name: claim for name, claim in problem.model.guarantees.items() if name in holding},
         suggestions=tuple(remark for remark in on_pass if isinstance(remark, Suggestion)),
@@ -127,9 +127,9 @@ def build_result(problem: Problem, tally: SearchStats) -> CheckResult:
 
 
 def _explain_symmetry_exclusions(problem: Problem) -> str:
-    """The reason why properties that were asked for are not decided, if symmetry is that."""
+    """Return why selected properties are undecided, if symmetry reduction excluded any."""
     unchecked = problem.selection.unchecked
-    if names := [name for name, why in unchecked.items() if why == UNDECIDED_UNDER_SYMMETRY]:
+    if names := [name for name, reason in unchecked.items() if reason == UNDECIDED_UNDER_SYMMETRY]:
         return (
             f"--symmetry keeps {abbreviate_names(names)} from being decided: leave it out, or ask less with --no-liveness or "
             "--property"
@@ -138,42 +138,42 @@ def _explain_symmetry_exclusions(problem: Problem) -> str:
 
 
 def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[str, ...]:
-    """Properties that a reader might take for checked, by the reason why they were not."""
+    """Return remarks that list, for a pass, the properties that were not checked, grouped by reason."""
     if verdict != "holds":
         return ()
     properties, unchecked = problem.model.properties, problem.selection.unchecked
     return group_by_reason(
         {
-            name: f"not asked ({why})"
-            for name, why in unchecked.items()
+            name: f"not asked ({reason})"
+            for name, reason in unchecked.items()
             if properties[name].kind is not PropertyKind.GOAL
         }
     )
 
 
-def _describe_low_coverage(problem: Problem, tally: SearchStats, notes: dict[str, str]) -> tuple[str, ...]:
-    """Remarks on a search that had little to look at: no property, no step, or vacuous properties."""
-    if _is_partial(tally, problem):
+def _describe_low_coverage(problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]) -> tuple[str, ...]:
+    """Return remarks on an exhaustive search that exercised little: no property, few transitions, or vacuous passes."""
+    if _is_partial(stats, problem):
         return ()
     if not problem.model.properties:
         return ("the model has no property, so nothing was decided",)
     steps = [t.name for t in problem.model.transitions.values() if not t.is_constraint]
-    transitions, never = len(steps), sum(not tally.fired[name] for name in steps)
+    transitions, never = len(steps), sum(not stats.fired[name] for name in steps)
     if never == transitions:
         return ("no transition ever fired, so only initial states were looked at",)
     is_preset = problem.model.base is not problem.model  # leaves out transitions on purpose
-    most = (
+    mostly_unfired = (
         (f"{never} of {transitions} transitions never fired",)
         if 2 * never > transitions and not is_preset
         else ()
     )
-    return (*most, *group_by_reason(notes))
+    return (*mostly_unfired, *group_by_reason(vacuity_reasons))
 
 
-def _describe_constraints(problem: Problem, tally: SearchStats) -> Iterator[str]:
-    """The states in which a constraint ended the search."""
-    for name, many in problem.count_constraint_hits(tally.fired).items():
-        states = "1 state, which was" if many == 1 else f"{many:,} states, which were"
+def _describe_constraints(problem: Problem, stats: SearchStats) -> Iterator[str]:
+    """Yield a remark for each constraint that cut off the search."""
+    for name, count in problem.count_constraint_hits(stats.fired).items():
+        states = "1 state, which was" if count == 1 else f"{count:,} states, which were"
         yield (
             f"walks end where constraint {name} is false"
             if problem.is_simulation
@@ -182,29 +182,30 @@ def _describe_constraints(problem: Problem, tally: SearchStats) -> Iterator[str]
 
 
 def _build_property_results(
-    problem: Problem, tally: SearchStats, notes: dict[str, str]
+    problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]
 ) -> dict[str, PropertyResult]:
-    stopped = _is_partial(tally, problem)
-    unfinished = tally.reason if problem.options.all_violations else ""
+    """Return the verdict on each selected property. ``vacuity_reasons`` maps vacuous properties to their notes."""
+    is_partial = _is_partial(stats, problem)
+    unfinished = stats.reason if problem.options.all_violations else ""
 
-    def judge(prop: Property) -> PropertyResult:
-        hit, undecided = tally.hits.get(prop.name), tally.undecided.get(prop.name, "")
+    def build_property_result(prop: Property) -> PropertyResult:
+        hit, undecided = stats.hits.get(prop.name), stats.undecided.get(prop.name, "")
         decided, opposite = (
             ("reached", "unreached") if prop.kind is PropertyKind.GOAL else ("violated", "holds")
         )
-        word = decided if hit else "incomplete" if stopped or undecided else opposite
-        holds = word == "holds"
-        bounded = EXEMPT_AT_BOUND if holds and prop.name in tally.bounded else ""
+        verdict = decided if hit else "incomplete" if is_partial or undecided else opposite
+        holds = verdict == "holds"
+        bounded = EXEMPT_AT_BOUND if holds and prop.name in stats.bounded else ""
         return PropertyResult(
-            cast("PropertyVerdict", word),
+            cast("PropertyVerdict", verdict),
             prop.kind.value,
             prop.sentence,
             hit.depth if hit else None,
-            undecided or notes.get(prop.name, "") or bounded or unfinished * (word == "incomplete"),
+            undecided or vacuity_reasons.get(prop.name, "") or bounded or unfinished * (verdict == "incomplete"),
             prop.where,
             problem.model.glossary.entries.get(prop.name, NO_ENTRY).fault,
-            vacuous=holds and prop.name in notes,
-            coverage_goal=describe_coverage(problem, tally, prop) if holds else None,
+            vacuous=holds and prop.name in vacuity_reasons,
+            coverage_goal=describe_coverage(problem, stats, prop) if holds else None,
         )
 
     results = AliasedDict[PropertyResult](problem.model.glossary, {})
@@ -212,32 +213,32 @@ def _build_property_results(
         if prop.name in problem.coverage_goals:
             continue
         if prop in problem.selection.checked:
-            results[prop.name] = judge(prop)
-        elif why := problem.selection.unchecked.get(prop.name):
-            word: PropertyVerdict = "incomplete" if why == UNDECIDED_UNDER_SYMMETRY else "not checked"
+            results[prop.name] = build_property_result(prop)
+        elif reason := problem.selection.unchecked.get(prop.name):
+            verdict: PropertyVerdict = "incomplete" if reason == UNDECIDED_UNDER_SYMMETRY else "not checked"
             results[prop.name] = PropertyResult(
-                word, prop.kind.value, prop.sentence, note=why, where=prop.where
+                verdict, prop.kind.value, prop.sentence, note=reason, where=prop.where
             )
     return results
 
 
-def _is_partial(tally: SearchStats, problem: Problem) -> bool:
-    """True if part of the space was left out, be it for a limit or because a violation ended the search."""
-    return bool(tally.reason) or problem.should_stop(
-        p.name for p in problem.selection.checked if p.kind not in LIVENESS_KINDS and p.name in tally.hits
+def _is_partial(stats: SearchStats, problem: Problem) -> bool:
+    """Return whether a limit or a violation ended the search before it was exhaustive."""
+    return bool(stats.reason) or problem.should_stop(
+        p.name for p in problem.selection.checked if p.kind not in LIVENESS_KINDS and p.name in stats.hits
     )
 
 
-def _describe_starvation(found: Iterable[PropertyHit]) -> tuple[str, ...]:
-    """A remark on steps that runs leave out although they are possible again and again: a false alarm for a lock."""
-    runs = [each.liveness_violation for each in found if each.liveness_violation]
-    if not (steps := list(dict.fromkeys(step for run in runs for step in run.starved_steps))):
+def _describe_starvation(hits: Iterable[PropertyHit]) -> tuple[str, ...]:
+    """Return a remark on steps that a lasso enables infinitely often and never takes: it may need strong fairness."""
+    violations = [hit.liveness_violation for hit in hits if hit.liveness_violation]
+    if not (steps := list(dict.fromkeys(step for violation in violations for step in violation.starved_steps))):
         return ()
     return (
         f'never taken, though possible again and again: {abbreviate_names(steps)} (fair="strongly" rules such a run out)',
     )
 
 
-def _build_hit_trace(problem: Problem, prop: Property, found: PropertyHit) -> Trace:
-    root, path = found.build_path()
-    return build_counterexample(problem.evaluator, prop, root, path, found.liveness_violation)
+def _build_hit_trace(problem: Problem, prop: Property, hit: PropertyHit) -> Trace:
+    root, path = hit.build_path()
+    return build_counterexample(problem.evaluator, prop, root, path, hit.liveness_violation)

@@ -1,7 +1,7 @@
-"""Looking around in a model: a place is an initial state and the names of the steps from there.
+"""The model side of the interactive explorer.
 
-No answer depends on the questions before it, so a place can be shared as text, and means the same in another process
-with the same model and scope.
+Every request identifies a state by the index of an initial state and the names of the steps from there. Requests are
+stateless, so such a path can be shared as text and means the same in any process with the same model and scope.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.result import FieldChange, Trace
 
+# Steps are cached because consecutive requests share most of their path.
 _STEP_CACHE_SIZE = 4096
-"""Steps of paths that are remembered: from one question to the next, a path is mostly the same."""
 
 
 @dataclass(frozen=True)
 class EnabledStep:
-    """A step that can be taken, and what it would change."""
+    """An enabled step, and the fields that it would change."""
 
     name: str
     transition: str
@@ -43,28 +43,26 @@ class EnabledStep:
 
 @dataclass(frozen=True)
 class PathState:
-    """The state to which a path leads, as far as it can be followed, with the steps that are enabled there."""
+    """The state that a path reaches before its first disabled step, with its enabled steps and property values."""
 
     taken: tuple[str, ...]
-    stopped: str
-    """the reason why the path goes no further than ``taken``; empty if all of it was taken"""
+    stopped: str  # why only the prefix `taken` could be followed; empty if the whole path was
     fields: tuple[tuple[str, str], ...]
-    changed: tuple[FieldChange, ...]
-    """by the last step"""
+    changed: tuple[FieldChange, ...]  # by the last step
     enabled: tuple[EnabledStep, ...]
     statuses: tuple[PropertyStatus, ...]
 
 
 @dataclass(frozen=True)
 class PathSearchResult:
-    """The steps that lead from a place to a state that was looked for, or the reason why there are none to show."""
+    """The names of the steps to a state that was searched for, or ``None`` and the reason why none was found."""
 
     steps: tuple[str, ...] | None
     reason: str = ""
 
 
 class Explorer:
-    """Answers questions about places of one model in one scope."""
+    """Describes, extends and searches from paths through one model in one scope."""
 
     def __init__(
         self, model: Model[Any], scope: Any, properties: Iterable[str] = (), variants: Iterable[str] = ()
@@ -76,7 +74,7 @@ class Explorer:
         self._scope = model.varied(scope, variants)
 
     def describe_state(self, root: int, path: Sequence[str]) -> PathState:
-        """The place to which ``path`` leads from the initial state number ``root``."""
+        """Describe the state that ``path`` reaches from the initial state with index ``root``."""
         states, _, stopped = self._follow_path(root, path)
         evaluator, state = self.stepper.evaluator, states[-1]
         return PathState(
@@ -84,87 +82,87 @@ class Explorer:
             stopped=stopped,
             fields=render_state(evaluator, state),
             changed=diff_states(evaluator, states[-2], state) if len(states) > 1 else (),
-            enabled=tuple(self._describe_step(state, move) for move in self.stepper.list_successors(state)),
+            enabled=tuple(self._describe_step(state, successor) for successor in self.stepper.list_successors(state)),
             statuses=self.stepper.evaluate_properties(state),
         )
 
-    def _describe_step(self, state: State, move: Successor) -> EnabledStep:
+    def _describe_step(self, state: State, successor: Successor) -> EnabledStep:
         return EnabledStep(
-            move.name, move.step.instance.name, diff_states(self.stepper.evaluator, state, move.state)
+            successor.name, successor.step.instance.name, diff_states(self.stepper.evaluator, state, successor.state)
         )
 
     def build_trace(self, root: int, path: Sequence[str]) -> Trace:
-        """The run to a place, with its messages: what a diagram shows."""
-        states, moves, _ = self._follow_path(root, path)
-        return build_trace(self.stepper.evaluator, states, [move.step for move in moves])
+        """Return the trace of a path, with its messages, for a diagram."""
+        states, successors, _ = self._follow_path(root, path)
+        return build_trace(self.stepper.evaluator, states, [successor.step for successor in successors])
 
     def _follow_path(self, root: int, path: Sequence[str]) -> tuple[list[State], list[Successor], str]:
-        """The states along a path, the moves between them, and why it could not be followed further."""
+        """Return the states along a path, the steps between them, and why the path ended early (or ``""``)."""
         if not 0 <= root < len(self.stepper.initial):
             raise UsageError(f"there is no initial state {root}; there are {len(self.stepper.initial)}")
-        states, moves = [self.stepper.initial[root]], []
+        states, successors = [self.stepper.initial[root]], []
         for number, name in enumerate(path, 1):
             try:
-                moves.append(self._take_step(states[-1], name))
+                successors.append(self._take_step(states[-1], name))
             except (StepNotEnabled, UsageError) as reason:
-                return states, moves, f"step {number}, {name}, is not possible: {reason}"
-            states.append(moves[-1].state)
-        return states, moves, ""
+                return states, successors, f"step {number}, {name}, is not possible: {reason}"
+            states.append(successors[-1].state)
+        return states, successors, ""
 
     def walk_randomly(self, root: int, path: Sequence[str], steps: int, seed: int) -> tuple[str, ...]:
-        """At most ``steps`` random steps from a place on: less where nothing is enabled or a property is violated."""
+        """Extend a path by up to ``steps`` random steps and return their names. Stop at a dead end or a violation."""
         state, names = self._follow_path(root, path)[0][-1], []
-        chance = random.Random(seed)
+        rng = random.Random(seed)
         for _ in range(steps):
-            moves = self.stepper.list_successors(state)
-            if not moves:
+            successors = self.stepper.list_successors(state)
+            if not successors:
                 break
-            move = chance.choice(moves)
-            names.append(move.name)
-            state = move.state
-            if any(judgement.violated for judgement in self.stepper.evaluate_properties(state)):
+            successor = rng.choice(successors)
+            names.append(successor.name)
+            state = successor.state
+            if any(status.violated for status in self.stepper.evaluate_properties(state)):
                 break
         return tuple(names)
 
     def find_shortest_path(
         self, root: int, path: Sequence[str], name: str, seconds: float, stopped: Callable[[], bool] = bool
     ) -> PathSearchResult:
-        """A shortest way from a place to a state that violates property ``name``, or in which that goal is true.
+        """Search breadth first from the end of ``path`` for a state that violates the property or reaches the goal.
 
-        The search is given up after ``seconds``, or when ``stopped`` says so.
+        The search ends after ``seconds``, or when ``stopped()`` returns true.
         """
         prop = self.model.properties.get(name)
         if prop is None or prop not in self.stepper.evaluator.selection.checked:
             raise UsageError(f"model {self.model.name} has no property {name} that is decided in this scope")
 
-        def listen(_: object) -> None:
+        def check_cancelled(_: object) -> None:
             if stopped():
                 raise StopSearch
 
-        sought = copy.copy(self.model)
-        sought.properties = {name: prop if prop.kind in SAFETY_KINDS else _negate_goal(prop)}
+        restricted = copy.copy(self.model)
+        restricted.properties = {name: prop if prop.kind in SAFETY_KINDS else _negate_goal(prop)}
         limits = Limits(seconds=seconds)
-        options = Options(limits=limits, liveness=False, cache=False, on_progress=listen)
-        problem = Problem(sought, self._scope, options)
+        options = Options(limits=limits, liveness=False, cache=False, on_progress=check_cancelled)
+        problem = Problem(restricted, self._scope, options)
         problem.evaluator.initial = [self._follow_path(root, path)[0][-1]]
-        tally = run_search(problem)
-        if name not in tally.hits:
+        stats = run_search(problem)
+        if name not in stats.hits:
             return PathSearchResult(
-                None, tally.reason or "there is no such state from here on within this scope"
+                None, stats.reason or "there is no such state from here on within this scope"
             )
-        _, way = tally.hits[name].build_path()
+        _, steps = stats.hits[name].build_path()
         return PathSearchResult(
-            tuple(self.stepper.format_step(taken.instance, taken.choices) for taken in way)
+            tuple(self.stepper.format_step(step.instance, step.choices) for step in steps)
         )
 
 
 def _negate_goal(prop: Property) -> Property:
-    """The claim that what a goal describes is never so: the search ends where that is violated."""
+    """Return an invariant that negates a goal, so that the search ends at the first state that reaches the goal."""
 
     def never(*arguments: Any) -> bool:
         try:
             return not prop.function(*arguments)
-        except NotEnabled:  # a guard that is false makes a predicate false
+        except NotEnabled:  # a false guard makes the goal false
             return True
 
     return dataclasses.replace(

@@ -1,6 +1,6 @@
-"""Any model as a state machine of Hypothesis: it draws the steps, and shrinks a run that violates a property.
+"""Wraps a model as a Hypothesis state machine, which draws random steps and shrinks a violating run.
 
-Hypothesis is not needed for anything else in this package, so it is loaded when a machine is asked for.
+Hypothesis is an optional dependency, and is imported only when a machine is built.
 """
 
 from __future__ import annotations
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import State
 
 _STATE_CACHE_SIZE = 4096
-"""States whose steps are remembered."""
 
 
 def state_machine(
@@ -30,77 +29,77 @@ def state_machine(
     variant: str | Sequence[str] = (),
     properties: Iterable[str] = (),
 ) -> Any:
-    """A `RuleBasedStateMachine` that takes the steps of ``model`` in ``scope``.
+    """Return a `RuleBasedStateMachine` class that takes the steps of ``model`` in ``scope``.
 
-    ``state_machine(model).TestCase`` is what pytest and unittest collect. Its rule ``take`` draws an instance of a
-    transition that is enabled, and what it chooses. After each step, every property that a state or a step can
-    violate must be true (of ``properties``, or of all); goals and liveness are not decided by single runs.
+    pytest and unittest collect ``state_machine(model).TestCase``. Its rule ``take`` draws an enabled transition
+    instance and its choices. The safety properties are checked after each step; a single run cannot decide goals or
+    liveness.
 
     Args:
-        model: what to walk through.
+        model: the model to run.
         scope: the bounds, as `check` takes them.
-        variant: the name of a variant of the model, or several, applied in turn.
-        properties: the names of those to check; all when empty.
+        variant: the name of a variant of the model, or several, applied in order.
+        properties: the names of the properties to check; all if empty.
 
     Raises:
-        UsageError: Hypothesis is not installed, an unknown name, or a scope that makes no sense.
+        UsageError: Hypothesis is not installed, a name is unknown, or the scope is invalid.
     """
     try:
         from hypothesis import stateful  # noqa: PLC0415 - optional
         from hypothesis import strategies as st  # noqa: PLC0415
     except ImportError as error:
         raise UsageError("state_machine() needs Hypothesis: pip install hypothesis") from error
-    asked = build_query(model, scope, Options(properties=tuple(properties)), variant)
-    walk = Stepper(model, asked.scope, asked.options.properties, asked.variants)
-    instances = walk.evaluator.selection.transitions
+    query = build_query(model, scope, Options(properties=tuple(properties)), variant)
+    stepper = Stepper(model, query.scope, query.options.properties, query.variants)
+    instances = stepper.evaluator.selection.transitions
 
     @lru_cache(_STATE_CACHE_SIZE)
-    def ways(state: State) -> dict[Instance, dict[str, State]]:
-        """The steps that are enabled: for each instance their names, and the states that they lead to."""
-        found: dict[Instance, dict[str, State]] = {}
-        for move in walk.list_successors(state):
-            found.setdefault(move.step.instance, {})[move.name] = move.state
-        return found
+    def group_successors(state: State) -> dict[Instance, dict[str, State]]:
+        """Map each enabled instance to its successors by step name."""
+        grouped: dict[Instance, dict[str, State]] = {}
+        for successor in stepper.list_successors(state):
+            grouped.setdefault(successor.step.instance, {})[successor.name] = successor.state
+        return grouped
 
     @st.composite
     def steps(draw: Any) -> str:
-        # One rule, and a draw from all instances rather than from those that are enabled: what was drawn means the
-        # same after an earlier step is left out, so that shrinking comes down to the steps that matter.
-        enabled = ways(draw(st.runner()).state)
+        # Use one rule, and draw from all instances rather than from the enabled ones. A draw then keeps its meaning
+        # when an earlier step is deleted, which lets shrinking reach a minimal run.
+        enabled = group_successors(draw(st.runner()).state)
         instance = draw(st.sampled_from(instances).filter(enabled.__contains__))
         return str(draw(st.sampled_from(list(enabled[instance]))))
 
     class Machine(stateful.RuleBasedStateMachine):
-        """One run of the model: the state it has come to."""
+        """One run of the model. Hypothesis prints the method names in its counterexamples."""
 
         def __init__(self) -> None:
             super().__init__()
-            self.state: State = walk.initial[0]
+            self.state: State = stepper.initial[0]
 
-        @stateful.precondition(lambda self: bool(ways(self.state)))
+        @stateful.precondition(lambda self: bool(group_successors(self.state)))
         @stateful.rule(step=steps())
         def take(self, step: str) -> None:
-            """Take a step by its name."""
-            self.state = walk.take_step(self.state, step).state
+            """Take the step with this name."""
+            self.state = stepper.take_step(self.state, step).state
 
-        @stateful.precondition(lambda self: not ways(self.state))
+        @stateful.precondition(lambda self: not group_successors(self.state))
         @stateful.rule()
         def nothing_is_enabled(self) -> None:
-            """Let a run end where the model has no step."""
+            """Do nothing; Hypothesis requires an applicable rule in a terminal state."""
 
         @stateful.invariant()
         def properties_hold(self) -> None:
-            """Refuse a state, or a step, that violates a property."""
-            if false := [
-                str(judgement) for judgement in walk.evaluate_properties(self.state) if judgement.violated
+            """Fail if the current state or the last step violates a property."""
+            if violations := [
+                str(status) for status in stepper.evaluate_properties(self.state) if status.violated
             ]:
-                raise AssertionError("; ".join(false))
+                raise AssertionError("; ".join(violations))
 
-    if len(walk.initial) > 1:
+    if len(stepper.initial) > 1:
 
         def begin(self: Any, root: int) -> None:
-            self.state = walk.initial[root]
+            self.state = stepper.initial[root]
 
-        choosing = stateful.initialize(root=st.sampled_from(range(len(walk.initial))))
-        Machine.begin = choosing(begin)
+        initialize = stateful.initialize(root=st.sampled_from(range(len(stepper.initial))))
+        Machine.begin = initialize(begin)
     return Machine

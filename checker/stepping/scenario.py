@@ -1,7 +1,7 @@
-"""A run that is written down: what happens, act by act, and what must be true at its end.
+"""Scenarios: worked examples that run fixed steps of a model and check claims about the final state.
 
-A script is an example that people read. It is played with the model's own transitions from a prepared state, one
-named step after the other, and every property of the model is checked after each.
+A scenario (`Script`) starts from a prepared state and uses the model's own transitions. The model's safety properties
+are checked after each step.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
 
+# A Let that takes this many steps is assumed not to terminate.
 MAX_LET_STEPS = 1_000
-"""After so many steps, a `Let` counts as one that does not come to rest."""
 
 
 @dataclass(frozen=True)
 class Do:
-    """One step: a transition with its arguments."""
+    """A scenario move that takes one step: a transition with its arguments."""
 
     transition: str
     arguments: tuple[Any, ...]
@@ -37,16 +37,16 @@ class Do:
 
 @dataclass(frozen=True)
 class Let:
-    """Everything that can happen among ``members``, in the order of the model's transitions, until nothing can.
+    """A scenario move that takes enabled steps among ``members``, in declaration order, until none is enabled.
 
-    What is named in ``without`` does not happen.
+    The transitions named in ``without`` are not taken.
     """
 
     members: frozenset[Any]
     without: frozenset[str]
 
     def allows(self, instance: Instance) -> bool:
-        """True for a step among the members that may happen."""
+        """Return whether all the instance's arguments are members and its transition is not excluded."""
         return instance.name not in self.without and self.members.issuperset(_flatten(instance.arguments))
 
 
@@ -60,7 +60,7 @@ def _flatten(arguments: tuple[Any, ...]) -> Iterator[Any]:
 
 @dataclass(frozen=True)
 class Act:
-    """Steps that belong together, and a remark on them."""
+    """A stage of a scenario: related moves, and a remark that explains them."""
 
     remark: str
     moves: tuple[Do | Let, ...] = ()
@@ -68,7 +68,7 @@ class Act:
 
 @dataclass(frozen=True)
 class Claim:
-    """A sentence that must be true at the end of a script."""
+    """A statement that must be true in the final state of a scenario, and the predicate that checks it."""
 
     sentence: str
     holds: Callable[[Any], object]
@@ -76,23 +76,23 @@ class Claim:
 
 @dataclass(frozen=True)
 class Script:
-    """A worked example: a scope, how its initial state is prepared, what happens, and what is true in the end."""
+    """A scenario: a scope, a prepared initial state, the acts to run, and claims about the final state."""
 
     name: str
     sentence: str
     scope: Any
     prepare: Callable[[Any], None]
-    """changes the initial state of the scope, in place"""
+    """Modifies the scope's initial state in place."""
     acts: tuple[Act, ...]
     claims: tuple[Claim, ...]
 
 
 class _ScenarioStopped(Exception):  # noqa: N818 - an outcome, not an error
-    """The script cannot go on, or what it led to must not be."""
+    """Ends a scenario early: a step is unknown or disabled, a `Let` does not terminate, or a property is violated."""
 
 
 class _ScenarioRunner:
-    """The run that a script has come to: its steps, and the states before and after them."""
+    """Runs the moves of a scenario, and records the path and its states."""
 
     def __init__(self, model: Model[Any], scope: Any, prepare: Callable[[Any], None]) -> None:
         self.evaluator = Evaluator(model, scope, build_selection(model, scope))
@@ -102,7 +102,7 @@ class _ScenarioRunner:
         self.path: list[PathStep] = []
 
     def run_move(self, move: Do | Let) -> None:
-        """Make one move of a script."""
+        """Take the step of a `Do`, or the steps of a `Let` until none is enabled."""
         if isinstance(move, Do):
             self._run_named_step(move)
         else:
@@ -126,59 +126,59 @@ class _ScenarioRunner:
         raise _ScenarioStopped(f"there is no {move.transition}({', '.join(map(str, move.arguments))})")
 
     def _try_step(self, instance: Instance) -> bool:
-        """Take a step if it is enabled, and check the state that it leads to."""
-        way = next(self.evaluator.successors(self.states[-1], instance), None)
-        if way is None:
+        """Take a step with its first enabled choices and check the new state; return whether it was enabled."""
+        successor = next(self.evaluator.successors(self.states[-1], instance), None)
+        if successor is None:
             return False
-        choices, after = way
+        choices, after = successor
         self.path.append(PathStep(instance, choices))
         self.states.append(after)
         self._check_safety()
         return True
 
     def _check_safety(self) -> None:
-        """Stop where a property of the model is false; whether goals are reached is no matter here."""
+        """Raise `_ScenarioStopped` if an assertion, step property or invariant is false in the latest state."""
         for name in sorted(self.states[-1][self.evaluator.schema.failed_index]):
             raise _ScenarioStopped(f"{name} is false in step {len(self.path)}")
         for prop, instance in self.evaluator.selection.predicates:
             if prop.kind is PropertyKind.INVARIANT:
-                said = self.evaluator.evaluate(self.states[-1], prop, instance)
-                if not said:
-                    reason = f": {said}" if isinstance(said, str) else ""
+                result = self.evaluator.evaluate(self.states[-1], prop, instance)
+                if not result:
+                    reason = f": {result}" if isinstance(result, str) else ""
                     raise _ScenarioStopped(f"{prop.name} is false after step {len(self.path)}{reason}")
 
     def holds(self, claim: Claim) -> bool:
-        """True if a claim is true in the state that was reached."""
+        """Return whether a claim is true in the latest state."""
         prop = Property(claim.sentence, claim.holds, None, PropertyKind.INVARIANT)
         return bool(self.evaluator.evaluate(self.states[-1], prop, Instance(prop.name, claim.holds, ())))
 
 
 def play(model: Model[Any], script: Script, scope: Any = None) -> ScenarioResult:
-    """Play ``script``, in a ``scope`` of its own or in a changed one, as far as that can be done."""
-    stage = _ScenarioRunner(model, scope or script.scope, script.prepare)
-    ends = [0]
+    """Run a scenario in its own scope, or in ``scope`` if given, until it ends or cannot continue."""
+    runner = _ScenarioRunner(model, scope or script.scope, script.prepare)
+    act_ends = [0]
     stopped = ""
     for act in script.acts:
         try:
             for move in act.moves:
-                stage.run_move(move)
+                runner.run_move(move)
         except _ScenarioStopped as reason:
             stopped = str(reason)
-        ends.append(len(stage.path))
+        act_ends.append(len(runner.path))
         if stopped:
             break
-    run = build_trace(stage.evaluator, stage.states, stage.path)
+    trace = build_trace(runner.evaluator, runner.states, runner.path)
     return ScenarioResult(
         name=script.name,
         sentence=script.sentence,
-        initial=run.initial,
+        initial=trace.initial,
         acts=tuple(
-            ActResult(act.remark, run.steps[start:end])
-            for act, (start, end) in zip(script.acts, pairwise(ends), strict=False)
+            ActResult(act.remark, trace.steps[start:end])
+            for act, (start, end) in zip(script.acts, pairwise(act_ends), strict=False)
         ),
         stopped=stopped,
-        claims=tuple(ClaimResult(claim.sentence, stage.holds(claim)) for claim in script.claims),
-        lanes=run.lanes,
-        messages=run.messages,
-        followed=build_lifecycle(stage.evaluator, stage.states, run),
+        claims=tuple(ClaimResult(claim.sentence, runner.holds(claim)) for claim in script.claims),
+        lanes=trace.lanes,
+        messages=trace.messages,
+        followed=build_lifecycle(runner.evaluator, runner.states, trace),
     )

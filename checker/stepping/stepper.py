@@ -1,7 +1,7 @@
-"""A model gone through one step at a time: what can be done in a state, what it leads to, and what is true there.
+"""Steps through a model one named step at a time, and evaluates its properties on each state.
 
-For whoever chooses the steps: a person who explores, a schedule that is written down, a test that draws them. Steps
-have names that outlive a run, so that a path can be kept as text. A model that has changed since may lack one.
+The caller chooses the steps: an interactive user, a stored schedule or a property-based test. Step names are stable
+across processes, so a path can be stored as text; a model that has changed since may lack one of its steps.
 """
 
 from __future__ import annotations
@@ -26,12 +26,11 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import State
 
 _STATE_CACHE_SIZE = 4096
-"""States whose steps and judgements are remembered."""
 
 
 @dataclass(frozen=True)
 class Successor:
-    """A step that can be taken in a state."""
+    """An enabled step, its name, and the state that it leads to."""
 
     step: PathStep
     state: State
@@ -40,38 +39,37 @@ class Successor:
 
 @dataclass(frozen=True)
 class PropertyStatus:
-    """The verdict of a property on a state, or on the steps on the way there.
+    """The value of a property in one state or, for assertions and step properties, on the steps that led there.
 
-    Liveness and goals are no demand on a single state: for them, ``holds`` says whether the predicate is true now.
+    A single state cannot violate a goal or a liveness property; ``holds`` is then the predicate's current value.
     """
 
     prop: Property
     holds: bool
-    arguments: dict[str, str]
-    """for whom it is false; for a goal, for whom it is true"""
-    clause: str
+    arguments: dict[str, str]  # of the instance that is false; for a goal, of the one that is true
+    clause: str  # the reason that the property gave through because()
 
     @property
     def violated(self) -> bool:
-        """True if this contradicts the property."""
+        """True if this is a safety property and it is false."""
         return not self.holds and self.prop.kind in SAFETY_KINDS
 
     def __str__(self) -> str:
-        whom = ", ".join(f"{name} = {value}" for name, value in self.arguments.items())
-        said = f": {self.clause or self.prop.sentence}" if self.clause or self.prop.sentence else ""
-        return f"{self.prop.name} is {str(self.holds).lower()}{whom and f' for {whom}'}{said}"
+        arguments = ", ".join(f"{name} = {value}" for name, value in self.arguments.items())
+        detail = f": {self.clause or self.prop.sentence}" if self.clause or self.prop.sentence else ""
+        return f"{self.prop.name} is {str(self.holds).lower()}{arguments and f' for {arguments}'}{detail}"
 
 
+# The kinds that a single state or step can violate.
 SAFETY_KINDS = (PropertyKind.INVARIANT, PropertyKind.STEP, PropertyKind.ASSERTION, PropertyKind.FINAL)
-"""The kinds that a single state or step can violate."""
 
 
-class StepNotEnabled(Exception):  # noqa: N818 - an outcome of following a path, not a mistake
-    """A step that the model has, but not in the state that a path has come to."""
+class StepNotEnabled(Exception):  # noqa: N818 - an expected outcome of following a path
+    """A step that the model defines is disabled in the current state."""
 
 
 class Stepper:
-    """A model in a scope, with the properties that are named or else all, to be gone through step by step."""
+    """Lists and takes the steps of a model by name, and evaluates the selected properties (all if none is named)."""
 
     def __init__(
         self, model: Model[Any], scope: Any, properties: Iterable[str] = (), variants: Iterable[str] = ()
@@ -88,16 +86,16 @@ class Stepper:
         self.evaluate_properties = lru_cache(_STATE_CACHE_SIZE)(self._evaluate_properties)
 
     def format_step(self, instance: Instance, choices: tuple[int, ...] = ()) -> str:
-        """The name of a step, as `step_name` makes it."""
+        """Return the stable name of a step; see `format_step_name`."""
         return format_step_name(instance.name, map(self.evaluator.render_value, instance.arguments), choices)
 
     def find_initial_index(self, initial: tuple[tuple[str, str], ...]) -> int | None:
-        """The number of the initial state with these fields, as a trace shows them; none if there is no such."""
+        """Return the index of the initial state with these rendered fields, or ``None``."""
         roots = (render_state(self.evaluator, root) for root in self.initial)
         return next((number for number, fields in enumerate(roots) if fields == initial), None)
 
     def _list_successors(self, state: State) -> tuple[Successor, ...]:
-        """Every step that can be taken in ``state``, in the order of the model's transitions."""
+        """Return every enabled step of ``state``, in declaration order."""
         return tuple(
             Successor(PathStep(instance, choices), after, self.format_step(instance, choices))
             for instance in self.evaluator.selection.transitions
@@ -105,42 +103,41 @@ class Stepper:
         )
 
     def take_step(self, state: State, name: str) -> Successor:
-        """The step called ``name`` in ``state``.
+        """Take the step called ``name`` in ``state``.
 
         Raises:
             UsageError: the model has no such step in this scope.
-            Impossible: it has, but not in this state; the message says which guard is false.
+            StepNotEnabled: the step is disabled; the message names the false guard.
         """
         instances = self.resolve_step(name)
         for instance in instances:
             for choices, after in self.evaluator.successors(state, instance):
                 if self.format_step(instance, choices) == name:
                     return Successor(PathStep(instance, choices), after, name)
-        if end := find_false_constraint(
+        if constraint := find_false_constraint(
             self.evaluator.selection.constraints, self.evaluator.load_proxy(state)
         ):
-            raise StepNotEnabled(f"constraint {end.name} is false there, so nothing follows")
+            raise StepNotEnabled(f"constraint {constraint.name} is false there, so nothing follows")
         guard = find_false_guard(self.evaluator, state, instances[0])
         raise StepNotEnabled(str(guard) if guard else "the options among which it chose are not there")
 
     def resolve_step(self, name: str) -> list[Instance]:
-        """The instances that the step called ``name`` may be of; a `UsageError` if there is none in this scope."""
+        """Return the instances that a step name may denote; raise `UsageError` if there are none in this scope."""
         instances = self._instances.get(name.rpartition(" #")[0]) or self._instances.get(name)
         if not instances:
             raise UsageError(f"model {self.model.name} has no step {name} in this scope")
         return instances
 
     def get_status(self, state: State, name: str) -> PropertyStatus:
-        """The verdict of the property called ``name`` on ``state`` and on the step that led there."""
+        """Return the status of the property ``name`` in ``state``; raise `UsageError` if it is not checked."""
         name = self.model.property_name(name)
-        for judgement in self.evaluate_properties(state):
-            if judgement.prop.name == name:
-                return judgement
-        why = self.evaluator.selection.unchecked.get(name, "the model does not have it")
-        raise UsageError(f"property {name} cannot be decided: {why}")
+        for status in self.evaluate_properties(state):
+            if status.prop.name == name:
+                return status
+        reason = self.evaluator.selection.unchecked.get(name, "the model does not have it")
+        raise UsageError(f"property {name} cannot be decided: {reason}")
 
     def _evaluate_properties(self, state: State) -> tuple[PropertyStatus, ...]:
-        """The verdict of each property on ``state`` and on the step that led there."""
         return tuple(self._evaluate_property(state, prop) for prop in self.evaluator.selection.checked)
 
     def _evaluate_property(self, state: State, prop: Property) -> PropertyStatus:
@@ -148,11 +145,11 @@ class Stepper:
             return PropertyStatus(prop, prop.name not in state[self.evaluator.schema.failed_index], {}, "")
         if prop.kind is PropertyKind.FINAL and self.list_successors(state):
             return PropertyStatus(prop, True, {}, "")
-        wanted = prop.kind is PropertyKind.GOAL
+        is_goal = prop.kind is PropertyKind.GOAL
         for candidate, instance in self.evaluator.selection.predicates:
             if candidate is prop:
-                said = self.evaluator.evaluate(state, prop, instance)
-                if bool(said) == wanted:
-                    clause = str(said) if isinstance(said, str) else ""
-                    return PropertyStatus(prop, wanted, self.evaluator.render_arguments(instance), clause)
-        return PropertyStatus(prop, not wanted, {}, "")
+                result = self.evaluator.evaluate(state, prop, instance)
+                if bool(result) == is_goal:
+                    clause = str(result) if isinstance(result, str) else ""
+                    return PropertyStatus(prop, is_goal, self.evaluator.render_arguments(instance), clause)
+        return PropertyStatus(prop, not is_goal, {}, "")

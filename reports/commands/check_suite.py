@@ -1,4 +1,4 @@
-"""The properties of a check as cases for CI."""
+"""Converts the result of ``check`` or ``simulate`` to a CI suite with one case per property."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ _STATUSES: dict[str, Status] = {
 
 
 def build_check_suite(result: CheckResult, title: str, asked: str = "", command: str = "") -> Suite:
-    """The properties of a check. A goal that is not reached fails only where it was the reason of the verdict.
+    """Return one case per property. An unreached goal fails only if it caused the verdict.
 
     Args:
         result: the result of a search or a simulation.
-        title: the question in a line.
-        asked: the model, by its name or the path of its file.
-        command: the command line that asks it again.
+        title: the query, on one line.
+        asked: the model's name or the path of its file.
+        command: the command line that reproduces the result.
     """
     cases = [_build_case(result, name, outcome, command) for name, outcome in result.properties.items()]
     if result.verdict == "incomplete":
@@ -48,9 +48,10 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
 
 
 def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command: str) -> Case:
-    runs = [run for run in (result.counterexample, *result.other_violations) if run]
-    trace = next((run for run in runs if run.property == name), None)
-    unreached: Status = "failed" if result.verdict == "violated" and not runs else "skipped"
+    """Return the case of one property, with its counterexample and source locations if it is violated."""
+    traces = [candidate for candidate in (result.counterexample, *result.other_violations) if candidate]
+    trace = next((candidate for candidate in traces if candidate.property == name), None)
+    unreached: Status = "failed" if result.verdict == "violated" and not traces else "skipped"
     status = _STATUSES.get(outcome.verdict, unreached)
     message = outcome.note or ("" if status == "passed" else outcome.sentence)
     details, locations = "", parse_location(outcome.where)
@@ -61,13 +62,13 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
     if trace:
         is_first = trace is result.counterexample
         message = describe_verdict(result) if is_first else message
-        known = list_known_bug_remarks(result) if is_first else ()
-        others = [remark for remark in result.remarks if remark not in known]
+        bug_remarks = list_known_bug_remarks(result) if is_first else ()
+        other_remarks = [remark for remark in result.remarks if remark not in bug_remarks]
         details = join_paragraphs(
-            wrap_sentences(known), _describe_trace(trace), wrap_sentences(others), command=command
+            wrap_sentences(bug_remarks), _describe_trace(trace), wrap_sentences(other_remarks), command=command
         )
-        last = result.transitions.get(trace.steps[-1].transition) if trace.steps else None
-        locations += parse_location(last.where) if last else ()
+        last_transition = result.transitions.get(trace.steps[-1].transition) if trace.steps else None
+        locations += parse_location(last_transition.where) if last_transition else ()
     elif status == "failed":
         details = join_paragraphs(wrap_sentences(result.remarks), command=command)
     vacuous = name in result.vacuous
@@ -75,12 +76,12 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
 
 
 def _describe_trace(trace: Trace) -> list[str]:
-    """The fault, and the course of what the run is about; where the model does not say what to follow, its steps."""
-    followed = trace.followed
-    says = [] if trace.clause in ("", followed and followed.reason) else wrap_sentences([trace.clause])
-    if followed and followed.moments:
-        return [*says, *format_lifecycle(followed, DETAILS_WIDTH)]
+    """Return the lines that explain a counterexample: its lifecycle if there is one, otherwise its steps."""
+    lifecycle = trace.followed
+    clause_lines = [] if trace.clause in ("", lifecycle and lifecycle.reason) else wrap_sentences([trace.clause])
+    if lifecycle and lifecycle.moments:
+        return [*clause_lines, *format_lifecycle(lifecycle, DETAILS_WIDTH)]
     steps = [f"{number}. {step.story or step.name}" for number, step in enumerate(trace.steps, 1)]
-    if followed and followed.turning_point:
-        steps[followed.turning_point - 1] += f"  <- {format_root_cause(followed)}"
-    return [*steps, *says, *(f"{field} = {value}" for field, value in trace.evidence)]
+    if lifecycle and lifecycle.turning_point:
+        steps[lifecycle.turning_point - 1] += f"  <- {format_root_cause(lifecycle)}"
+    return [*steps, *clause_lines, *(f"{field} = {value}" for field, value in trace.evidence)]

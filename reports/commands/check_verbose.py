@@ -1,4 +1,4 @@
-"""The whole result of a search on the terminal: its properties by kind, transitions, numbers, and the full run."""
+"""The ``--verbose`` report of a search: properties by kind, transition counts, statistics and full traces."""
 
 from __future__ import annotations
 
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, PropertyResult, Trace
 
 _UNDECIDED_VERDICTS = ("incomplete", "not checked")
+# Property kind -> (heading, explanation), in display order.
 _KIND_HEADINGS = {
     "invariant": ("Invariants", "true in every state"),
     "step property": ("Step properties", "true of every step"),
@@ -42,19 +43,18 @@ _KIND_HEADINGS = {
     "recovery": ("Recovery", "can become true from every state, without faults"),
     "eventually": ("Liveness", "becomes true on every fair run without faults"),
 }
-"""The heading of each kind of property, and the meaning of the kind."""
 
 
 def show_result(console: Console, result: CheckResult, *, walks: str = "") -> None:
-    """Print all there is to say about ``result``, which comes from random ``walks`` or an exhaustive search."""
-    brief = summarize_check(result, walks)
-    print_verdict(console, brief)
+    """Print the full report. ``walks`` describes the simulation, and is empty for an exhaustive search."""
+    summary = summarize_check(result, walks)
+    print_verdict(console, summary)
     for remark in (*describe_guarantees(result), *result.remarks):
         print_wrapped(console, Text(remark), hanging=2)
     for note in result.notes:
         print_wrapped(console, Text(f"note: {note}"), hanging=2)
-    if brief.print_body and result.counterexample and result.counterexample.followed:
-        brief.print_body(console)
+    if summary.print_body and result.counterexample and result.counterexample.followed:
+        summary.print_body(console)
     if result.scope:
         print_wrapped(console, Text(f"bounds: {format_flags(result.scope)}"), hanging=2)
     _show_properties(console, result)
@@ -71,8 +71,8 @@ def show_result(console: Console, result: CheckResult, *, walks: str = "") -> No
     )
     if result.witness:
         _show_trace(console, "Witness", result.witness, result)
-    for run in (result.counterexample, *result.other_violations) if result.counterexample else ():
-        _show_trace(console, "Counterexample", run, result)
+    for trace in (result.counterexample, *result.other_violations) if result.counterexample else ():
+        _show_trace(console, "Counterexample", trace, result)
 
 
 def _show_search_statistics(console: Console, result: CheckResult) -> None:
@@ -114,7 +114,7 @@ def _show_simulation_statistics(console: Console, result: CheckResult) -> None:
 
 
 def _show_properties(console: Console, result: CheckResult) -> None:
-    """The decided properties by kind, and the others in a line for each reason."""
+    """Print the decided properties by kind, then the undecided ones grouped by reason."""
     decided = {
         name: outcome
         for name, outcome in result.properties.items()
@@ -134,8 +134,8 @@ def _show_properties(console: Console, result: CheckResult) -> None:
             undecided.setdefault(_explain_undecided(outcome, result), []).append(name)
     if undecided:
         print_heading(console, "Undecided")
-    for why, names in undecided.items():
-        print_wrapped(console, Text(f"{why}: ").append(", ".join(names), style="dim"), hanging=2)
+    for reason, names in undecided.items():
+        print_wrapped(console, Text(f"{reason}: ").append(", ".join(names), style="dim"), hanging=2)
 
 
 def _explain_undecided(outcome: PropertyResult, result: CheckResult) -> str:
@@ -147,40 +147,41 @@ def _explain_undecided(outcome: PropertyResult, result: CheckResult) -> str:
 
 
 def _show_kind(console: Console, kind: str, outcomes: dict[str, PropertyResult]) -> None:
+    """Print the properties of one kind as a table of verdict, name and description."""
     print_heading(console, *_KIND_HEADINGS.get(kind, (kind, "")))
-    verdict_wide = max(len(outcome.verdict) for outcome in outcomes.values())
-    name_wide = max(map(len, outcomes))
+    verdict_width = max(len(outcome.verdict) for outcome in outcomes.values())
+    name_width = max(map(len, outcomes))
     for name, outcome in outcomes.items():
-        line = Text(f"{outcome.verdict:<{verdict_wide}}", style=VERDICT_STYLES[outcome.verdict])
+        line = Text(f"{outcome.verdict:<{verdict_width}}", style=VERDICT_STYLES[outcome.verdict])
         line.append(
-            f"  {name:<{name_wide}}  ", style="not dim bold" if outcome.verdict == "violated" else "none"
+            f"  {name:<{name_width}}  ", style="not dim bold" if outcome.verdict == "violated" else "none"
         )
-        said = Text("" if outcome.depth is None else f"level {outcome.depth}: ")
-        said.append(outcome.note or outcome.sentence, style="" if outcome.note else "dim")
-        print_with_prefix(console, line, said)
+        detail = Text("" if outcome.depth is None else f"level {outcome.depth}: ")
+        detail.append(outcome.note or outcome.sentence, style="" if outcome.note else "dim")
+        print_with_prefix(console, line, detail)
 
 
 def _show_transitions(console: Console, result: CheckResult) -> None:
-    """The times that each transition fired, in as many columns as fit."""
+    """Print how often each transition fired, in as many columns as fit."""
     if not result.transitions:
         return
     print_heading(console, "Transitions", "how often each fired")
-    names = max(map(len, result.transitions))
-    numbers = max(len(format_count(c.fired)) for c in result.transitions.values())
+    name_width = max(map(len, result.transitions))
+    count_width = max(len(format_count(c.fired)) for c in result.transitions.values())
     cells = [
-        Text(f"  {name:<{names}}  ").append(
-            f"{format_count(coverage.fired):>{numbers}}", style="cyan" if coverage.fired else "bold yellow"
+        Text(f"  {name:<{name_width}}  ").append(
+            f"{format_count(coverage.fired):>{count_width}}", style="cyan" if coverage.fired else "bold yellow"
         )
         for name, coverage in result.transitions.items()
     ]
-    columns = max(console.width // (names + numbers + 4), 1)
+    columns = max(console.width // (name_width + count_width + 4), 1)
     rows = -(-len(cells) // columns)
     for row in range(rows):
         print_truncated(console, Text().join(cells[row::rows]))
-    if never := [name for name, coverage in result.transitions.items() if not coverage.fired]:
+    if unfired := [name for name, coverage in result.transitions.items() if not coverage.fired]:
         where = "so far" if result.verdict == "incomplete" else "in this scope"
         print_wrapped(
-            console, Text(f"never fired {where}: ", style="yellow").append(", ".join(never)), hanging=2
+            console, Text(f"never fired {where}: ", style="yellow").append(", ".join(unfired)), hanging=2
         )
     for name, coverage in result.transitions.items():
         if coverage.advice:

@@ -1,7 +1,10 @@
-"""Models and recordings in a user's own tests: the fixtures ``zabcheck`` and ``recording`` of pytest.
+"""The pytest plugin, which checks models and validates recordings from a user's tests, and `exclusive`.
 
-Whatever a claim is about is asked in the words of the command line, and decided by the same functions. A claim that
-is not met, or that could not be decided, is a failure of the test, in words and without a traceback of ours.
+The fixtures ``zabcheck`` and ``recording`` take the options of the command line and call the same functions. A *claim*
+is an assertion such as ``.holds()``. A false or undecided claim fails the test with a report and without a traceback.
+
+May import: `checker`, `model`, `traces`, `reports`, the top-level API modules and pytest. This module imports only the
+standard library, because production code may call `exclusive`.
 """
 
 from __future__ import annotations
@@ -12,16 +15,16 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+# While a client's code is explored, exclusive() calls observer(resource, is_shared, is_entering).
 observer: Callable[[str, bool, bool], None] | None = None
-"""Told by `exclusive` who comes and goes, while ``zabcheck check`` explores a client's code."""
 
 
 @contextmanager
 def exclusive(what: str, *, shared: bool = False) -> Iterator[None]:
-    """A block of code in which nobody else may have ``what``.
+    """Mark a critical section: no other client may hold the resource ``what`` at the same time.
 
-    ``zabcheck check`` looks for runs in which two clients are in such blocks at once; anywhere else this does nothing.
-    Those with ``shared=True``, such as readers, may be there together.
+    ``zabcheck check`` searches for runs in which two clients are inside at once; in any other context this does nothing.
+    Sections with ``shared=True``, such as those of readers, may overlap each other.
     """
     if observer:
         observer(what, shared, True)

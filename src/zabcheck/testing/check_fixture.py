@@ -1,4 +1,4 @@
-"""Claims about a model: that it holds, that a property is violated, that a goal is reached, where a schedule leads."""
+"""The ``zabcheck`` fixture: assertions that a model holds, violates a property, reaches a goal or follows a schedule."""
 
 from __future__ import annotations
 
@@ -35,71 +35,72 @@ if TYPE_CHECKING:
 
 
 class CheckFixture:
-    """The fixture ``zabcheck``: called with a model and options, it gives something to make a claim about."""
+    """The value of the ``zabcheck`` fixture. Call it with a model and options to get `Claims`."""
 
     def __init__(self, folder: Path, item: pytest.Item) -> None:
         self._folder = folder
         self._item = item
 
     def __call__(self, model: ModelSource, **options: Any) -> Claims:
-        """Ask ``model`` what ``zabcheck check`` would be asked with the same options.
+        """Prepare the query that ``zabcheck check`` would run with the same options.
 
         Args:
-            model: the name of a model, the path of a file (relative to that of the test), a module, a `Model`,
+            model: a model's name, the path of a file (relative to the test file), a module, a `Model`,
                 or a function ``(client, me)`` that uses kazoo.
-            options: those of ``zabcheck check`` with ``_`` for ``-``: ``servers=3``, ``release="3.8.0"``,
-                ``symmetry=True``, ``bug=["ZOOKEEPER-4643"]``. Paths are relative to the file of the test.
+            options: those of ``zabcheck check``, with ``_`` for ``-``: ``servers=3``, ``release="3.8.0"``,
+                ``symmetry=True``, ``bug=["ZOOKEEPER-4643"]``. Paths are relative to the test file.
         """
         with fail_on_checker_error():
             if isinstance(model, str):
                 model = resolve_dotted_name(model, self._folder)
             is_file = isinstance(model, (str, Path)) and is_model_path(str(model))
-            found = load_model(self._folder / str(model) if is_file else model)
-            bounds = {*(f.name for f in scope_options(found.scope)), "quorum"}
+            loaded = load_model(self._folder / str(model) if is_file else model)
+            bounds = {*(f.name for f in scope_options(loaded.scope)), "quorum"}
             for name in REPORTING_OPTIONS & set(options):
                 raise UsageError(f"check() takes no {name}: a claim such as .holds() says what is expected")
             require_known_options(options, {*bounds, *SEARCH_OPTIONS, "variant", "bug", "engine"})
             scope = {name: value for name, value in options.items() if name in bounds}
             if "quorum" in scope:
                 scope["quorum"] = str(self._folder / scope["quorum"])
-            word = model if isinstance(model, str) else ""
+            model_argument = model if isinstance(model, str) else ""
             if is_file:
-                word = os.path.relpath(self._folder / str(model))
-            return Claims(found, scope, options, self._item, word)
+                model_argument = os.path.relpath(self._folder / str(model))
+            return Claims(loaded, scope, options, self._item, model_argument)
 
 
 @dataclass(frozen=True)
 class Claims:
-    """A model with a scope and options. Nothing is explored before something is claimed."""
+    """The assertions on one model with a scope and options. Each assertion runs its own search."""
 
     model: Model[Any]
     scope: dict[str, Any]
     words: dict[str, Any]
+    """The options passed to the fixture."""
     item: pytest.Item
     word: str = ""
-    """the model as the command line names it, where it can"""
+    """The model's command-line argument; empty if the model was passed as an object."""
 
     def holds(self) -> CheckResult:
-        """Every property that was asked for (by default all) holds in the whole scope."""
-        asked, result = self._run_query()
+        """Assert that every selected property (by default all) holds in the whole scope."""
+        query, result = self._run_query()
         if result.verdict != "holds":
-            _fail_check(self, asked, result, "hold")
+            _fail_check(self, query, result, "hold")
         if result.vacuous:  # appears in pytest's JUnit XML
             self.item.user_properties.append(("vacuous", ", ".join(result.vacuous)))
         return result
 
     def violated_by(self, name: str) -> CheckResult:
-        """The property ``name`` is violated in the scope; others are not looked at, unless asked for."""
-        asked, result = self._run_query(name)
+        """Assert that the property ``name`` is violated in the scope. Others are checked only if selected."""
+        query, result = self._run_query(name)
         if result.properties[self.model.property_name(name)].verdict not in ("violated", "unreached"):
-            _fail_check(self, asked, result, f"violate {name}")
+            _fail_check(self, query, result, f"violate {name}")
         return result
 
     def reaches(self, name: str) -> CheckResult:
-        """The goal ``name`` is reached in the scope, or in as much of it as was explored."""
-        asked, result = self._run_query(name, witness=name)
+        """Assert that the search reaches the goal ``name``, even if a limit ends it early."""
+        query, result = self._run_query(name, witness=name)
         if result.properties[self.model.property_name(name)].verdict != "reached":
-            _fail_check(self, asked, result, f"reach {name}")
+            _fail_check(self, query, result, f"reach {name}")
         return result
 
     def along(self, *steps: str, initial: int = 0, search: bool = False) -> Schedule:
@@ -122,18 +123,18 @@ class Claims:
 
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
         with fail_on_checker_error():
-            asked = self._build_query(*properties, witness=witness)
-            return asked, run_and_explain(asked, self.words.get("engine"))
+            query = self._build_query(*properties, witness=witness)
+            return query, run_and_explain(query, self.words.get("engine"))
 
 
-def _fail_check(claims: Claims, asked: Query, result: CheckResult, claim: str) -> NoReturn:
-    """Fail the test, because the model does not do what was claimed, or because that was not decided."""
+def _fail_check(claims: Claims, query: Query, result: CheckResult, claim: str) -> NoReturn:
+    """Fail the test for a false or undecided ``claim``, with the result's details and a command that reproduces it."""
     command = ""
     if claims.word:
-        words = format_title(quote(claims.word), asked.chosen, asked.variants)
+        arguments = format_title(quote(claims.word), query.chosen, query.variants)
         command = " ".join(
-            ["zabcheck check", words, *(f"--property {name}" for name in asked.options.properties)]
+            ["zabcheck check", arguments, *(f"--property {name}" for name in query.options.properties)]
         )
-    suite = build_check_suite(result, asked.title, command=command)
-    told = join_paragraphs(*([case.details] for case in suite.cases if case.status in LEVEL_BY_STATUS))
-    fail_test(claim, describe_verdict(result), told or asked.title, undecided=result.verdict == "incomplete")
+    suite = build_check_suite(result, query.title, command=command)
+    details = join_paragraphs(*([case.details] for case in suite.cases if case.status in LEVEL_BY_STATUS))
+    fail_test(claim, describe_verdict(result), details or query.title, undecided=result.verdict == "incomplete")

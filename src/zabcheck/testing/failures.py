@@ -1,4 +1,4 @@
-"""The failure of a claim: the claim, the truth, and what shows it."""
+"""Reports failed claims and checker errors as pytest failures without tracebacks."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ _PLUGIN_DIR = Path(__file__).parent
 
 
 def locate_assertion() -> str:
-    """``file:line`` of the innermost caller outside this package: the claim that is being decided."""
-    frame = sys._getframe()  # noqa: SLF001 - documented, and the only way to a caller's line
+    """Return ``file:line`` of the innermost caller outside the plugin, which is the test's assertion."""
+    frame = sys._getframe()  # noqa: SLF001 - documented, despite the underscore
     while frame.f_back is not None and Path(frame.f_code.co_filename).parent == _PLUGIN_DIR:
         frame = frame.f_back
     path = Path(frame.f_code.co_filename)
-    shown = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
-    return f"{shown}:{frame.f_lineno}"
+    display_path = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
+    return f"{display_path}:{frame.f_lineno}"
 
 
-def fail_test(claim: str, why: str, told: str = "", *, undecided: bool = False) -> NoReturn:
-    """Fail the test: a claim, such as ``hold``, is false or was not decided, and ``why``.
+def fail_test(claim: str, reason: str, details: str = "", *, undecided: bool = False) -> NoReturn:
+    """Fail the test because ``claim``, a verb phrase such as ``hold``, is false or undecided.
 
-    That comes first, since the summary of pytest has room for nothing else. ``told`` is what shows that it is not so.
+    ``reason`` goes on the first line, the only one that pytest's summary shows. ``details`` follows the location.
     """
-    what = "not decided whether it does" if undecided else "it does not"
-    pytest.fail(f"{what} {claim}: {why}\n{locate_assertion()}\n\n{told}".rstrip(), pytrace=False)
+    prefix = "not decided whether it does" if undecided else "it does not"
+    pytest.fail(f"{prefix} {claim}: {reason}\n{locate_assertion()}\n\n{details}".rstrip(), pytrace=False)
 
 
 class fail_on_checker_error:  # noqa: N801 - used like a function
-    """Lets a mistake of the caller or of the model fail the test in its own words."""
+    """A context manager that turns a `CheckerError` into a one-line test failure."""
 
     def __enter__(self) -> None:
         pass

@@ -1,4 +1,4 @@
-"""The plugin itself, which pytest loads wherever zabcheck is installed: it imports nothing else of it until used."""
+"""The pytest entry point. pytest loads it wherever zabcheck is installed, so all other imports are deferred."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ RECORDINGS_MARKER = "recordings"
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Declare the marker."""
+    """Register the ``recordings`` marker."""
     config.addinivalue_line(
         "markers",
         f"{RECORDINGS_MARKER}(*patterns, **options): run the test with each recording that matches, as the fixture 'recording'; "
@@ -23,14 +23,14 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Make a test of each recording that a test asks for."""
+    """Parametrize a marked test with each recording that matches its patterns."""
     mark = metafunc.definition.get_closest_marker(RECORDINGS_MARKER)
     if mark is not None and "recording" in metafunc.fixturenames:
         from zabcheck.testing.recording_fixture import find_recordings  # noqa: PLC0415 - only where it is used
 
         folder = metafunc.definition.path.parent
-        found = find_recordings(folder, mark.args)
-        metafunc.parametrize("recording", found, indirect=True, ids=[path.name for path in found])
+        paths = find_recordings(folder, mark.args)
+        metafunc.parametrize("recording", paths, indirect=True, ids=[path.name for path in paths])
 
 
 @pytest.fixture

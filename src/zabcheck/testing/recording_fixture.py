@@ -1,4 +1,4 @@
-"""Claims about a recording: that it conforms to the model, or that the validator rejects it."""
+"""The ``recording`` fixture: assertions that a recording conforms to the model or violates a property."""
 
 from __future__ import annotations
 
@@ -25,20 +25,20 @@ if TYPE_CHECKING:
 
 
 def find_recordings(folder: Path, patterns: Sequence[str]) -> list[Path]:
-    """The files and folders that ``patterns`` name, each pattern at least one: no tests would be no failure."""
-    found: dict[Path, None] = {}
+    """Return the files and folders that match ``patterns``. A pattern without a match is a collection error."""
+    paths: dict[Path, None] = {}
     for pattern in patterns:
         matched = sorted(path for path in folder.glob(pattern) if not path.name.startswith("."))
         if not matched:
             raise pytest.Collector.CollectError(f"no recording matches {pattern} in {folder}")
-        found |= dict.fromkeys(matched)
-    if not found:
+        paths |= dict.fromkeys(matched)
+    if not paths:
         raise pytest.Collector.CollectError("@pytest.mark.recordings names no recording")
-    return list(found)
+    return list(paths)
 
 
 class RecordingFixture:
-    """A recording, which is read when something is claimed about it."""
+    """The value of the ``recording`` fixture: one recording, validated on first use."""
 
     def __init__(self, path: Path, options: Mapping[str, Any]) -> None:
         self.path = Path(os.path.normpath(path))
@@ -53,19 +53,20 @@ class RecordingFixture:
             return validate(self.path, release, config=config, limits=parse_limits(self._options))
 
     def conforms(self) -> Outcome:
-        """The recording is one that the model allows, and nothing in it is lost; an outage is a warning."""
-        found = self.outcome
-        self._require(met=found.verdict == "conforms" and not found.has_lost, claim="conform")
-        if found.incident is not None and found.incident.needs_help:
-            warnings.warn(f"{self.path.name}: {describe_incident(found)[0]}", stacklevel=2)
-        return found
+        """Assert that the recording conforms to the model and shows no data loss. An outage only causes a warning."""
+        outcome = self.outcome
+        self._require(met=outcome.verdict == "conforms" and not outcome.has_lost, claim="conform")
+        if outcome.incident is not None and outcome.incident.needs_help:
+            warnings.warn(f"{self.path.name}: {describe_incident(outcome)[0]}", stacklevel=2)
+        return outcome
 
     def rejected_by(self, name: str) -> Outcome:
-        """The property ``name`` is violated in the recording, beyond doubt."""
+        """Assert that the recording conclusively violates the property ``name``."""
         self._require(met=self.outcome.violates(name), claim=f"violate {name}")
         return self.outcome
 
     def _require(self, *, met: bool, claim: str) -> None:
+        """Fail the test with the validation report unless ``met`` is true."""
         if not met:
             command = f"zabcheck validate {quote(os.path.relpath(self.path))}"
             suite = build_validation_suite(self.outcome, (self.path.name,), command)

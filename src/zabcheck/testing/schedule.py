@@ -1,4 +1,4 @@
-"""Claims about one run that is written down, step by step, such as a counterexample that was found earlier."""
+"""Assertions on a fixed sequence of steps, such as a counterexample kept as a regression test."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class _SearchAssertions(Protocol):
-    """The claims that a search of the whole scope decides."""
+    """The assertions that a search of the whole scope decides; implemented by `Claims`."""
 
     def holds(self) -> object: ...
 
@@ -25,24 +25,24 @@ class _SearchAssertions(Protocol):
 
 
 class Schedule:
-    """A run of a model by the names of its steps, to be taken as far as it is possible."""
+    """A run of a model given by step names, replayed up to its first disabled step."""
 
     def __init__(
         self,
-        asked: Query,
+        query: Query,
         steps: tuple[str, ...],
         initial: int,
         item: pytest.Item,
-        select: Callable[[str], _SearchAssertions],
+        restrict_to: Callable[[str], _SearchAssertions],
         *,
         search: bool = False,
     ) -> None:
-        self._restrict_to = select
+        self._restrict_to = restrict_to
         self._search = search
-        self._query = asked
+        self._query = query
         self._steps = steps
         self._item = item
-        self._stepper = Stepper(asked.model, asked.scope, variants=asked.variants)
+        self._stepper = Stepper(query.model, query.scope, variants=query.variants)
         if not 0 <= initial < len(self._stepper.initial):
             raise UsageError(f"there is no initial state {initial}; there are {len(self._stepper.initial)}")
         self._initial = initial
@@ -74,12 +74,13 @@ class Schedule:
             fail_test(f"violate {name}", blocked or f"true after all {reached} steps", self._query.title)
 
     def _report_blocked(self, reached: int, blocked: str) -> None:
+        """Add a note to the test's report if the schedule stopped at a disabled step."""
         if blocked:
             note = f"step {reached + 1} of {len(self._steps)} is not possible any more: {blocked}"
             self._item.add_report_section("call", "zabcheck", note)
 
     def _replay(self, name: str) -> tuple[PropertyStatus | None, int, str]:
-        """The judgement that contradicts the property, or `None`; the steps taken; the reason why no more were."""
+        """Return the first violation of ``name`` or ``None``, the number of steps taken, and why replay stopped early."""
         with fail_on_checker_error():
             self._require_known_steps()
             state = self._stepper.initial[self._initial]
@@ -88,8 +89,8 @@ class Schedule:
                     state = self._stepper.take_step(state, step).state if number else state
                 except StepNotEnabled as reason:
                     return None, number - 1, f"{step}: {reason}"
-                if (judgement := self._stepper.get_status(state, name)).violated:
-                    return judgement, number, ""
+                if (status := self._stepper.get_status(state, name)).violated:
+                    return status, number, ""
             return None, len(self._steps), ""
 
     def _require_known_steps(self) -> None:

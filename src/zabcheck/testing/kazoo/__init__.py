@@ -1,1 +1,8 @@
-"""Blocking code that was written for kazoo, unchanged, as a client of the model of ZooKeeper's recipes."""
+"""Model checking of unmodified, blocking kazoo code, as clients of the ZooKeeper service model.
+
+Each client runs the real `KazooClient` over a `ModelConnection`, with its threads on a cooperative `Scheduler`. Python
+cannot copy a running function, so every state is reached by replaying the client from the start, as in stateless model
+checking. A *state hash* of the suspended threads merges replays that reach the same state.
+
+May import: `checker`, `model`, `zabcheck.testing`, kazoo and greenlet.
+"""

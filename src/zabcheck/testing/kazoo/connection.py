@@ -1,7 +1,7 @@
-"""The far end of a `KazooClient`: its requests as those of the model, and the model's answers as those of a server.
+"""Connects a `KazooClient` to the model, translating kazoo's requests and the model's replies.
 
-All of kazoo runs but its socket: the queue of requests, the state of the session with its listeners, and the tables of
-watches. On a lost connection kazoo drops all watches, and calls them with an event of type NONE.
+Only kazoo's socket is replaced. Its request queue, session state, listeners and watch tables run unchanged. When the
+connection is lost, kazoo drops all watches and calls them with an event of type NONE.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from kazoo import exceptions
 from kazoo.client import KazooClient
 from kazoo.handlers.threading import SequentialThreadingHandler
-from kazoo.protocol import serialization as asked
+from kazoo.protocol import serialization as wire
 from kazoo.protocol.states import KeeperState, ZnodeStat
 
 from zabcheck.model.recipes.requests import (
@@ -44,32 +44,30 @@ KAZOO_ERRORS = {
     "NotEmpty": exceptions.NotEmptyError,
     "NoChildrenForEphemerals": exceptions.NoChildrenForEphemeralsError,
 }
+# Watcher.Event.EventType
 EVENT_TYPE_CODES = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
-"""The types of events on the wire (``Watcher.Event.EventType``)."""
 
-ROOT_EXISTS = asked.Exists("/", None)
-"""A request that kazoo makes before it creates a path, with an answer that never changes: no server is asked."""
+# kazoo sends this request before it creates a path. The reply never changes, so it is answered without a model step.
+ROOT_EXISTS = wire.Exists("/", None)
 
+# A model request, and the function that converts the model's answer to kazoo's result.
 Translation = tuple[Any, "Callable[[Any], Any]"]
-"""A request of the model, and what kazoo is answered for the model's answer."""
 
 
 class OrderedSet(list[Any]):
-    """A set that is gone through in the order in which it was filled, so that all runs are alike."""
+    """A set that iterates in insertion order, so that replays are deterministic."""
 
     def add(self, item: Any) -> None:
-        """Put ``item`` in."""
         if item not in self:
             self.append(item)
 
     def discard(self, item: Any) -> None:
-        """Take ``item`` out, if it is in."""
         if item in self:
             self.remove(item)
 
 
 class CooperativeHandler(SequentialThreadingHandler):  # type: ignore[misc] # kazoo has no types
-    """kazoo's handler and its two workers, over threads that take turns."""
+    """kazoo's threading handler, with its completion and callback workers on the cooperative scheduler."""
 
     queue_impl = Queue
 
@@ -83,7 +81,7 @@ class CooperativeHandler(SequentialThreadingHandler):  # type: ignore[misc] # ka
 
 
 class ModelConnection(StateHashable):
-    """A client that is connected, with the requests that it waits for, in their order."""
+    """A connected `KazooClient` whose socket is the model. ``requests`` are its outstanding requests, in order."""
 
     def __init__(self, scheduler: Scheduler) -> None:
         self.client = KazooClient(handler=CooperativeHandler(scheduler))
@@ -97,65 +95,65 @@ class ModelConnection(StateHashable):
         self._connect()
 
     def _connect(self) -> None:
+        """Start a new session."""
         self._session += 1
         self.client._session_id = self._session
         self._set_session_state(KeeperState.CONNECTING)
         self._set_session_state(KeeperState.CONNECTED)
 
     def _set_session_state(self, state: str) -> None:
-        """Tell kazoo of a new state of the session; in all but `CONNECTED`, it has no watches any more."""
+        """Notify kazoo of a new session state. In any state but ``CONNECTED``, reset the watch tables."""
         self.client._session_callback(state)
         if state != KeeperState.CONNECTED:
             self.client._data_watchers = defaultdict(OrderedSet)
             self.client._child_watchers = defaultdict(OrderedSet)
 
     def list_state(self) -> list[Any]:
-        """The client, and what it waits for."""
         return [self.client, self.requests]
 
     def send(self, _wake: bytes) -> None:
-        """Take a request out of kazoo's queue, as its connection's thread does to write it to the socket."""
+        """Move a request from kazoo's queue to the outstanding ones. kazoo calls this to wake its connection thread."""
         self._scheduler.raise_if_shut_down()
         request, result = self.client._queue.popleft()
-        if isinstance(request, asked.Exists) and request == ROOT_EXISTS:
+        if isinstance(request, wire.Exists) and request == ROOT_EXISTS:
             result.set(build_stat(Node("")))
             return
-        wanted, reply = translate_request(request)
-        self.requests.append(wanted)
+        model_request, reply = translate_request(request)
+        self.requests.append(model_request)
         self._reply_converters.append(reply)
         self.client._pending.append((request, result, 0))
 
     def deliver_reply(self, answer: Answer) -> None:
-        """The server answers the first request."""
+        """Complete the oldest outstanding request with the model's ``answer``."""
         self.requests.pop(0)
         reply = self._reply_converters.pop(0)
         request = self.client._pending[0][0]
         error = (
             KAZOO_ERRORS[answer.error].code
-            if answer.error and not isinstance(request, asked.Transaction)
+            if answer.error and not isinstance(request, wire.Transaction)
             else 0
         )
         if not error:
             value = reply(answer)
-            request.deserialize = lambda *_: value  # it is no bytes that would have to be read
+            request.deserialize = lambda *_: value  # there are no bytes to parse
             if value is None:
-                error = exceptions.NoNodeError.code  # how a server answers that nothing exists
-        self.client._connection._read_response(asked.ReplyHeader(0, 0, error), b"", 0)
+                error = exceptions.NoNodeError.code  # the wire form of a negative exists()
+        self.client._connection._read_response(wire.ReplyHeader(0, 0, error), b"", 0)
 
     def deliver_event(self, event: Event) -> None:
-        """A watch has fired."""
-        message = struct.pack("!ii", EVENT_TYPE_CODES[event.kind], 3) + asked.write_string(
+        """Pass a watch event to kazoo."""
+        message = struct.pack("!ii", EVENT_TYPE_CODES[event.kind], 3) + wire.write_string(
             str(event.path) or "/"
         )
         self.client._connection._read_watch_event(message, 0)
 
     def lose_connection(self) -> None:
-        """The connection breaks, and the client finds another server."""
+        """Drop the connection and reconnect within the same session."""
         self._disconnect()
         self._set_session_state(KeeperState.CONNECTED)
 
     def expire_session(self) -> None:
-        """The connection breaks, and the next server says that the session is over."""
+        """Drop the connection, report the session as expired, and start a new session."""
         self._disconnect()
         self.requests.clear()
         self._reply_converters.clear()
@@ -169,45 +167,41 @@ class ModelConnection(StateHashable):
 
 
 class Stat(ZnodeStat):  # type: ignore[misc] # as above
-    """The ``Stat`` of a node, as far as there is one; the model has no clocks, and zxids only to compare."""
+    """A node's ``Stat`` that rejects access to the fields which the model lacks: times, czxid and the child count."""
 
     __slots__ = ()
 
     @property
     def ctime(self) -> int:
-        """When the node was made."""
         raise Refused("the time at which a node was made differs from run to run", "compare versions")
 
     @property
     def mtime(self) -> int:
-        """When the node was changed."""
         raise Refused("the time at which a node was changed differs from run to run", "compare versions")
 
     @property
     def czxid(self) -> int:
-        """The transaction that made the node."""
         raise Refused("the model does not number transactions", "use the number of a sequential node")
 
     @property
     def numChildren(self) -> int:  # noqa: N802 - kazoo's name
-        """The number of children."""
         raise Refused("the model's servers do not count children", "use get_children()")
 
 
 def build_stat(node: Node) -> Stat:
-    """A node's properties. Its mzxid is a number that differs after each change, and says nothing about the order."""
+    """Return a node's ``Stat``. The mzxid is a checksum: it changes with the node, but its order is meaningless."""
     owner = int(node.owner.client.name[1:]) << 16 | node.owner.number if node.owner else 0
     mzxid = zlib.crc32(repr((node.data, node.version, owner)).encode())
     return Stat(0, mzxid, 0, 0, node.version, 0, 0, owner, len(encode_data(node)), 0, 0)
 
 
 def decode_data(content: bytes | None) -> str:
-    """Data as the model keeps it, for people to read; `data` is the way back."""
+    """Convert kazoo's bytes to the string that the model stores; `encode_data` is the inverse."""
     return (content or b"").decode("utf-8", "surrogateescape")
 
 
 def encode_data(node: Node) -> bytes:
-    """The data of a node as kazoo has it."""
+    """Return a model node's data as bytes."""
     return str.encode(node.data, "utf-8", "surrogateescape")
 
 
@@ -216,61 +210,61 @@ def _to_model_path(path: str) -> str:
 
 
 def _list_child_names(answer: Answer) -> list[str]:
-    """The names of children; a server has them in no order."""
+    """Return the child names in an answer to ``GetChildren``, sorted. A real server guarantees no order."""
     return sorted(str(path).rpartition("/")[2] for path in answer.value if path)
 
 
 def translate_request(request: Any) -> Translation:
-    """A request of kazoo in the words of the model, and the way back for the answer."""
+    """Return the model's request for a kazoo request, and the converter for its answer."""
     match request:
-        case asked.Create(path=path, data=content, flags=flags) if flags < 4:
-            wanted = Create(
+        case wire.Create(path=path, data=content, flags=flags) if flags < 4:
+            model_request = Create(
                 _to_model_path(path),
                 decode_data(content),
                 ephemeral=bool(flags & 1),
                 sequential=bool(flags & 2),
             )
-            return wanted, lambda answer: answer.value
-        case asked.Delete(path=path, version=version):
+            return model_request, lambda answer: answer.value
+        case wire.Delete(path=path, version=version):
             return Delete(_to_model_path(path), version), lambda _: True
-        case asked.SetData(path=path, data=content, version=version):
+        case wire.SetData(path=path, data=content, version=version):
             new = decode_data(content)
             return SetData(_to_model_path(path), new, version), lambda answer: build_stat(
                 Node(path, new, answer.value)
             )
-        case asked.CheckVersion(path=path, version=version):
+        case wire.CheckVersion(path=path, version=version):
             return Check(_to_model_path(path), version), lambda _: True
-        case asked.Sync(path=path):
+        case wire.Sync(path=path):
             return Sync(), lambda _: path
-        case asked.Exists(path=path, watcher=watcher):
+        case wire.Exists(path=path, watcher=watcher):
             return Exists(
                 _to_model_path(path), bool(watcher)
             ), lambda answer: answer.value and build_stat(answer.value)
-        case asked.GetData(path=path, watcher=watcher):
+        case wire.GetData(path=path, watcher=watcher):
             return GetData(_to_model_path(path), bool(watcher)), lambda answer: (
                 encode_data(answer.value),
                 build_stat(answer.value),
             )
-        case asked.GetChildren(path=path, watcher=watcher):
+        case wire.GetChildren(path=path, watcher=watcher):
             return GetChildren(_to_model_path(path), bool(watcher)), _list_child_names
-        case asked.Transaction(operations=operations):
+        case wire.Transaction(operations=operations):
             parts = [translate_request(operation) for operation in operations]
-            return Multi(tuple(wanted for wanted, _ in parts)), lambda answer: _convert_multi_results(
+            return Multi(tuple(model_request for model_request, _ in parts)), lambda answer: _convert_multi_results(
                 parts, answer
             )
     raise Refused(f"the model does not know the request {request}", "leave it out of what is checked")
 
 
 def _convert_multi_results(parts: list[Translation], answer: Answer) -> list[Any]:
-    """The results of a transaction: of one that was refused, an error for each request (``MultiResponse``)."""
+    """Return a transaction's results; if it was rejected, one error per operation, as in ``MultiResponse``."""
     if not answer.error:
         return [reply(type(answer)(value)) for value, (_, reply) in zip(answer.value, parts, strict=True)]
     failed = answer.value or 0
     return [
         exceptions.RolledBackError()
-        if at < failed
+        if index < failed
         else KAZOO_ERRORS[answer.error]()
-        if at == failed
+        if index == failed
         else exceptions.RuntimeInconsistency()
-        for at in range(len(parts))
+        for index in range(len(parts))
     ]

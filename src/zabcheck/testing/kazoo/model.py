@@ -1,4 +1,7 @@
-"""Models of a user's own code: a function of a `KazooClient` and of a client's name, which several clients run."""
+"""Builds a model in which several clients run a user's function ``work(client, me)`` against ZooKeeper.
+
+The names and docstrings of the transitions and properties in this module are shown to users.
+"""
 
 from __future__ import annotations
 
@@ -34,13 +37,13 @@ SETUP_REMEDY = "it has ZooKeeper for itself, and nothing to wait for"
 def build_kazoo_model(
     work: Function, before: Function | None = None, after: Function | None = None
 ) -> Model[Any]:
-    """A model of clients that each run ``work(client, me)``.
+    """Return a model of clients that each run ``work(client, me)``.
 
     Args:
-        work: what a client does; it ends.
-        before: makes what is there from the start, as ``before(client)``.
-        after: looks at what is left when all have ended, as ``after(client, results)``; ``results`` are what ``work``
-            has returned, by the names of the clients, and ``None`` of one that ended with an error.
+        work: the code of one client. It must terminate.
+        before: creates the initial nodes, as ``before(client)``.
+        after: checks the final nodes once all clients have ended, as ``after(client, results)``. ``results`` maps each
+            client's name to the value that ``work`` returned, or to ``None`` if it ended with an error.
     """
     if work.__code__.co_flags & (inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
         raise ContractError(
@@ -50,7 +53,7 @@ def build_kazoo_model(
         )
     sentence = (inspect.getdoc(work) or f"The clients run {work.__name__}(client, me)").partition("\n")[0]
     model: Model[Any] = Model(work.__name__, sentence, Bounds, MODEL_GLOSSARY)
-    code = KazooProcess(work)
+    process = KazooProcess(work)
     tree = Tree(frozenset({Node("")}))
     if before:
         tree, task = run_in_isolation(KazooProcess(lambda client, _: before(client)), Id("c0"), tree)
@@ -61,11 +64,11 @@ def build_kazoo_model(
 
     @model.initial
     def initial(scope: Bounds) -> State:
-        """Every client is connected, and about to begin."""
-        s = State(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, code)
+        """Return the state in which every client is connected and at its first request."""
+        s = State(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
         for c in clients(scope):
-            run_in_isolation(code, c, tree)  # refuses what never ends, before there are many states of it
-            s.clients[c] = client = Client(code.begin(c), Session(c), Server(Replica(tree.nodes)), c)
+            run_in_isolation(code, c, tree)  # rejects non-terminating code before it causes a state explosion
+            s.clients[c] = client = Client(process.begin(c), Session(c), Server(Replica(tree.nodes)), c)
             set_task(client, client.task)
         if all(client.ended == "returned" for client in s.clients.values()):
             raise ContractError(
@@ -93,52 +96,52 @@ def build_kazoo_model(
                 return True
             ends = {c.name: client.task.answers for c, client in s.clients.items()}
             results = {name: pickle.loads(end[0].value) if end else None for name, end in ends.items()}  # noqa: S301 - our own
-            look = KazooProcess(lambda client, _: after(client, results))
-            _, task = run_in_isolation(look, Id("c0"), s.leader.value)
+            final_check = KazooProcess(lambda client, _: after(client, results))
+            _, task = run_in_isolation(final_check, Id("c0"), s.leader.value)
             return task.place == "returned" or because(str(task).removeprefix(FAILURE_PREFIX).strip())
 
     return model
 
 
 def references_exclusive(work: Function) -> bool:
-    """True if a function, or a function or class of its file that it leads to, names `exclusive`."""
-    ahead: list[Any] = [work.__code__]
+    """Return whether ``work``, or a function or class reachable from it by global names, refers to `exclusive`."""
+    worklist: list[Any] = [work.__code__]
     seen = set()
-    while ahead:
-        code = ahead.pop()
+    while worklist:
+        code = worklist.pop()
         if code in seen:
             continue
         seen.add(code)
-        ahead += [part for part in code.co_consts if isinstance(part, CodeType)]
-        for thing in (work.__globals__.get(name) for name in code.co_names):
-            if thing is testing or thing is testing.exclusive:
+        worklist += [part for part in code.co_consts if isinstance(part, CodeType)]
+        for value in (work.__globals__.get(name) for name in code.co_names):
+            if value is testing or value is testing.exclusive:
                 return True
-            parts = vars(thing).values() if isinstance(thing, type) else (thing,)
-            ahead += [part.__code__ for part in parts if isinstance(part, FunctionType)]
+            parts = vars(value).values() if isinstance(value, type) else (value,)
+            worklist += [part.__code__ for part in parts if isinstance(part, FunctionType)]
     return False
 
 
-def run_in_isolation(code: KazooProcess, me: Id, tree: Tree) -> tuple[Tree, Task]:
-    """The nodes when a client that has ZooKeeper for itself is gone, and where it has got, if it waits for others."""
+def run_in_isolation(process: KazooProcess, me: Id, tree: Tree) -> tuple[Tree, Task]:
+    """Run a client alone until it ends or blocks, and close its session; return the resulting tree and its task."""
     leader = Leader(tree)
-    task, seen = code.begin(me), set()
+    task, seen = process.begin(me), set()
     while not task.ended and (task.place, leader.value) not in seen:
         seen.add((task.place, leader.value))
         request = task.request
         if isinstance(request, Turn):
-            task = code.resume(task, Answer(request.threads[0]), me)
+            task = process.resume(task, Answer(request.threads[0]), me)
         elif isinstance(request, WRITES):
-            task = code.resume(task, Answer((leader.decide(Session(me), request).answer,)), me)
+            task = process.resume(task, Answer((leader.decide(Session(me), request).answer,)), me)
         elif isinstance(request, READS):
-            task = code.resume(task, Answer((answer_read(leader.nodes, request),)), me)
+            task = process.resume(task, Answer((answer_read(leader.nodes, request),)), me)
         elif isinstance(request, Use):
-            task = code.resume(task, Answer((Answer(),)), me)
+            task = process.resume(task, Answer((Answer(),)), me)
     leader.end(Session(me))
     return leader.value, task
 
 
 def set_task(client: Client, task: Any) -> None:
-    """A client has come to its next request, or to its end."""
+    """Store a client's new task and the resources that it holds; disconnect the client if the task has ended."""
     client.task = task
     client.beliefs = frozenset() if task.ended else task.beliefs
     if task.ended:
@@ -147,7 +150,7 @@ def set_task(client: Client, task: Any) -> None:
 
 
 def resume_client(s: State, client: Client, *messages: Answer) -> None:
-    """A client goes on with what it was told; where several of its threads can, any of them is the first."""
+    """Deliver ``messages`` and run the client until it blocks, choosing nondeterministically among runnable threads."""
     task = client.task
     if messages:
         task = s.process.resume(task, Answer(messages), client.name)
@@ -166,15 +169,15 @@ def listen(s: State, c: Id, *then: Answer) -> None:
         return
     messages: tuple[Answer, ...] = ()
     if client.asked:
-        found, events = server.answer_write()
+        reply, events = server.answer_write()
         client.asked = False
-        narrate(partial(_describe_reply, c, request, found))
-        messages = (*map(Answer, events), found)
+        narrate(partial(_describe_reply, c, request, reply))
+        messages = (*map(Answer, events), reply)
     elif isinstance(request, READS):
-        found, events = server.read(client.session, request)
+        reply, events = server.read(client.session, request)
         client.late = None
-        narrate(partial(_describe_read, c, request, found, server))
-        messages = (*map(Answer, events), found)
+        narrate(partial(_describe_read, c, request, reply, server))
+        messages = (*map(Answer, events), reply)
     else:
         require(isinstance(request, Idle))
     if not messages or (not then and choose((False, True))):
@@ -184,13 +187,13 @@ def listen(s: State, c: Id, *then: Answer) -> None:
     resume_client(s, client, *messages, *then)
 
 
-def _describe_reply(c: Id, request: Any, found: Answer) -> str:
-    return f"{c} gets the answer: {describe_response(found, request)}"
+def _describe_reply(c: Id, request: Any, reply: Answer) -> str:
+    return f"{c} gets the answer: {describe_response(reply, request)}"
 
 
-def _describe_read(c: Id, request: Any, found: Answer, server: Server) -> str:
+def _describe_read(c: Id, request: Any, reply: Answer, server: Server) -> str:
     return (
-        f"{describe_request(c, request)}: {describe_response(found, request)}{server.describe_lag(request)}"
+        f"{describe_request(c, request)}: {describe_response(reply, request)}{server.describe_lag(request)}"
     )
 
 
@@ -227,7 +230,7 @@ def lose(s: State, c: Id) -> None:
     request = task.request
     unknown = f", and does not know what became of its request to {request}"
     narrate(lambda: f"{c} loses its connection{' and its watches' if isinstance(request, Idle) else unknown}")
-    writes = [one for one in task.under_way[client.asked :] if isinstance(one, WRITES)]
+    writes = [pending for pending in task.under_way[client.asked :] if isinstance(pending, WRITES)]
     client.late = (client.session, *writes) if writes else None
     client.asked = False
     client.server.disconnect()
@@ -262,13 +265,13 @@ def reset(s: State, c: Id) -> None:
 
 def is_mutually_exclusive(s: State, a: Id, b: Id) -> bool | because:
     """No two clients have for themselves what only one may, in sessions that are open."""
-    one, other = s.clients[a], s.clients[b]
-    if not (one.beliefs and other.beliefs and one.open and other.open):
+    first, second = s.clients[a], s.clients[b]
+    if not (first.beliefs and second.beliefs and first.open and second.open):
         return True
-    for what, shared in one.beliefs:
-        for other_what, also_shared in other.beliefs:
-            if what == other_what and not (shared and also_shared):
-                return because(f"{a} and {b} both have {what}")
+    for resource, shared in first.beliefs:
+        for other_resource, also_shared in second.beliefs:
+            if resource == other_resource and not (shared and also_shared):
+                return because(f"{a} and {b} both have {resource}")
     return True
 
 

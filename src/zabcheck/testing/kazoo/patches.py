@@ -1,7 +1,7 @@
-"""Python as a client's code finds it while it is explored: threads that take turns, and neither clocks nor chance.
+"""Monkey patches that make client code deterministic while it is explored.
 
-`threading`, `time`, `random` and `uuid` have other functions for that time, so that kazoo and the code of users, which
-ask these modules, run unchanged.
+`threading` is redirected to the cooperative scheduler and `uuid4` to a counter. Clocks, random numbers and I/O are
+rejected. kazoo and user code call these modules as usual, and need no changes.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import FrameType
 
+# Errors that a lost connection or a timeout explains. A client may end with one of them without failing the check.
 EXPECTED_ERRORS = (
     exceptions.ConnectionLoss,
     exceptions.SessionExpiredError,
@@ -40,24 +41,24 @@ EXPECTED_ERRORS = (
     RetryFailedError,
     KazooTimeoutError,
 )
-"""Errors with which code may end when its connection does, or its patience."""
 
 
 class NullStream(io.TextIOBase):
-    """A stream that drops what clients print: there are too many runs for it to tell anything."""
+    """A stream that discards clients' output, which would be repeated in every replay."""
 
     def write(self, text: str) -> int:
-        """Forget it."""
         return len(text)
 
 
 def _start_thread(thread: Any) -> None:
+    """Replace `threading.Thread.start`: run the thread on the cooperative scheduler."""
+
     def run() -> None:
         try:
             thread.run()
         except EXPECTED_ERRORS:
             pass
-        except Exception as error:  # noqa: BLE001 - nobody else would hear of it
+        except Exception as error:  # noqa: BLE001 - reported as a failure of the client
             get_scheduler().user_error = get_scheduler().user_error or error
 
     thread.greenlet = get_scheduler().spawn(run)
@@ -76,28 +77,29 @@ def _sleep(_seconds: float) -> None:
 
 
 def _make_nondeterminism_stub(name: str, for_kazoo: Any) -> Callable[..., Any]:
-    """A function in place of one that asks a clock or chance; kazoo may, and is told no news."""
+    """Return a replacement for a clock or random function. kazoo gets the constant ``for_kazoo``; other callers fail."""
 
-    def answer(*_: Any, **__: Any) -> Any:
+    def stub(*_: Any, **__: Any) -> Any:
         get_scheduler().raise_if_shut_down()
-        if sys._getframe(1).f_globals.get("__name__", "").startswith("kazoo."):  # noqa: SLF001 - who asks
+        if sys._getframe(1).f_globals.get("__name__", "").startswith("kazoo."):  # noqa: SLF001 - the caller
             return for_kazoo
         raise Refused(f"{name}() differs from run to run", "leave clocks and chance out of what is checked")
 
-    return answer
+    return stub
 
 
-def _make_forbidden_stub(what: str, remedy: str) -> Callable[..., Any]:
-    """A function in place of one that would reach what is outside of the model, in each of the runs."""
+def _make_forbidden_stub(message: str, remedy: str) -> Callable[..., Any]:
+    """Return a replacement that raises `Refused`, for a function that has effects outside the model."""
 
-    def refuse(*_: Any, **__: Any) -> Any:
+    def stub(*_: Any, **__: Any) -> Any:
         get_scheduler().raise_if_shut_down()
-        raise Refused(what, remedy)
+        raise Refused(message, remedy)
 
-    return refuse
+    return stub
 
 
 def _start_client(client: Any, _start: Any = KazooClient.start_async) -> Any:
+    """Replace `KazooClient.start_async`: reject a client that the code created itself."""
     if client.connected:
         return _start(client)
     raise Refused(
@@ -118,6 +120,7 @@ _RANDOM_FUNCTIONS = (
     "getrandbits",
 )
 
+# (owner, attribute name, replacement)
 _PATCHES: list[tuple[Any, str, Any]] = [
     (threading, "Lock", Lock),
     (threading, "RLock", RLock),
@@ -160,39 +163,42 @@ _PATCHES: list[tuple[Any, str, Any]] = [
 ]
 
 
+# Seconds that one replay may take. A typical replay takes a millisecond.
 RUN_TIMEOUT = 10.0
-"""Seconds that one run may take, of which most take a thousandth."""
 
 
 @contextmanager
 def limit_run_time() -> Iterator[None]:
-    """Refuse code that does not come to a request or a wait, at the line where it is; only in the main thread."""
+    """Raise `Refused` at the current line if the block exceeds `RUN_TIMEOUT`.
 
-    def refuse(_number: int, frame: FrameType | None) -> None:
-        what = f"nothing is asked or waited for within {RUN_TIMEOUT:.0f} seconds"
-        raise Refused(what, "let loops wait, and make locks and events inside the function", frame)
+    The limit uses SIGALRM, so it is skipped outside the main thread and while another timer is set.
+    """
+
+    def on_timeout(_number: int, frame: FrameType | None) -> None:
+        message = f"nothing is asked or waited for within {RUN_TIMEOUT:.0f} seconds"
+        raise Refused(message, "let loops wait, and make locks and events inside the function", frame)
 
     if threading.current_thread() is not threading.main_thread() or any(signal.getitimer(signal.ITIMER_REAL)):
         yield
         return
-    before = signal.signal(signal.SIGALRM, refuse)
+    previous_handler = signal.signal(signal.SIGALRM, on_timeout)
     signal.setitimer(signal.ITIMER_REAL, RUN_TIMEOUT)
     try:
         yield
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, before)
+        signal.signal(signal.SIGALRM, previous_handler)
 
 
 @contextmanager
 def apply_patches() -> Iterator[None]:
-    """Let these functions take the place of Python's."""
-    pythons = [getattr(owner, name) for owner, name, _ in _PATCHES]
-    for owner, name, ours in _PATCHES:
-        setattr(owner, name, ours)
+    """Install the patches and the run time limit for the duration of the block."""
+    originals = [getattr(owner, name) for owner, name, _ in _PATCHES]
+    for owner, name, replacement in _PATCHES:
+        setattr(owner, name, replacement)
     try:
         with limit_run_time():
             yield
     finally:
-        for (owner, name, _), python in zip(_PATCHES, pythons, strict=True):
-            setattr(owner, name, python)
+        for (owner, name, _), original in zip(_PATCHES, originals, strict=True):
+            setattr(owner, name, original)

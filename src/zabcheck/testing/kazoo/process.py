@@ -1,7 +1,7 @@
-"""A function that uses kazoo, run as far as the messages go that its client has had: a process of the model.
+"""Runs a function that uses kazoo as a process of the model.
 
-Python cannot copy a running function. To go on from a state, the function is run again from its beginning, with one
-message more. Where a client stands is told by its `picture`, not by the messages that led there.
+Python cannot copy a running function. To resume a client, the function is replayed from its start with one more
+message. Client states are compared by `hash_state`, not by the messages that led to them.
 """
 
 from __future__ import annotations
@@ -36,19 +36,19 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import Id
 
+# The error name in an answer that makes a thread's timed wait expire.
 TIMEOUT_ERROR = "time is up"
-"""The error of a wait that has a time-out."""
 
+# Starts the final state of a client that raised an unexpected exception.
 FAILURE_PREFIX = "failed:"
-"""The beginning of how code has ended that raised anything else."""
 
+# A client that needs more messages to reach a state is assumed not to terminate.
 MAX_MESSAGES = 200
-"""Messages that a client may need to get where it is."""
 
 
 @dataclass(frozen=True)
 class Turn:
-    """Several threads can go on; the answer is the name of the one that does."""
+    """A request for a scheduling decision among runnable ``threads``. The answer is the name of one."""
 
     threads: tuple[str, ...]
 
@@ -58,7 +58,7 @@ class Turn:
 
 @dataclass(frozen=True)
 class Inside(Use):
-    """The client is where only one may be."""
+    """The request of a client that is inside an `exclusive` section for the resource ``place``."""
 
     place: str = ""
 
@@ -68,14 +68,11 @@ class Inside(Use):
 
 @dataclass(frozen=True)
 class Idle:
-    """No request is under way: the client waits for something to happen."""
+    """The pseudo-request of a client that is blocked without an outstanding request, waiting for an event or timeout."""
 
-    where: str = ""
-    """``file:line`` where the function waits"""
-    called: str = ""
-    """the function of kazoo that it has called"""
-    timed: tuple[str, ...] = ()
-    """threads that do not wait for ever"""
+    where: str = ""  # file:line at which the user's function waits
+    called: str = ""  # the kazoo function that it called there
+    timed: tuple[str, ...] = ()  # the threads whose wait has a timeout
 
     def __str__(self) -> str:
         called = self.called.removesuffix(".__enter__")
@@ -84,25 +81,24 @@ class Idle:
 
 @dataclass(frozen=True)
 class Running(Task):
-    """A client's code that waits, with what it believes to have for itself."""
+    """The task of a suspended kazoo client."""
 
-    beliefs: frozenset[tuple[str, int]] = frozenset()
-    under_way: tuple[Any, ...] = ()
-    """all requests that are not answered, in their order"""
+    beliefs: frozenset[tuple[str, int]] = frozenset()  # (resource, is shared) for each open exclusive() section
+    under_way: tuple[Any, ...] = ()  # the outstanding requests, in order
 
 
 class KazooProcess(Process):
-    """A function of a `KazooClient` and of a client's name.
+    """A `Process` that runs a blocking function ``(client, me)`` instead of a generator.
 
-    Its answers are tuples of messages that are there before any thread goes on: events, and the answer to the first
-    request, or the name of the error that ended a connection or session. To a `Turn`, the answer is the thread's name.
+    An answer is a tuple of messages that are all delivered before any thread runs: events, the reply to the oldest
+    request, or the name of the error that ended the connection or session. The answer to a `Turn` is a thread's name.
     """
 
     def __init__(self, function: Callable[[Any, str], object]) -> None:
-        super().__init__(function)  # type: ignore[arg-type] # it is no generator
+        super().__init__(function)  # type: ignore[arg-type] # not a generator function
 
     def resume(self, task: Task, answer: Answer, *arguments: Any) -> Task:
-        """The process after an answer. Where it has no picture, it is told apart by how it got there."""
+        """Return the task after ``answer``. A state that cannot be hashed is identified by its history instead."""
         key = Exact((task.place, answer, *arguments))
         after = self._memoized_steps.get(key)
         if after is None:
@@ -113,21 +109,21 @@ class KazooProcess(Process):
         return after
 
     def _replay(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
-        """The process after all answers; before the last one it must have made the request ``expected``."""
+        """Run the function afresh through ``answers``; the last answer must be to the request ``expected``."""
         (me,) = arguments
-        threads = Scheduler(int(me.name[1:]))
-        with use_scheduler(threads), apply_patches():
+        scheduler = Scheduler(int(me.name[1:]))
+        with use_scheduler(scheduler), apply_patches():
             try:
-                return _ClientRun(self.function, me, answers, threads).replay(expected)
+                return _ClientRun(self.function, me, answers, scheduler).replay(expected)
             except Refused as refused:
                 raise refused.error from None
             finally:
                 testing.observer = None
-                threads.shut_down()
+                scheduler.shut_down()
 
 
 def format_error(error: BaseException) -> str:
-    """An error with the line of the user's code that raised it."""
+    """Format an exception with the file and line of the user's code that raised it."""
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
     where = locate_user_line(frames[-1])
     file, _, number = where.rpartition(":")
@@ -136,26 +132,25 @@ def format_error(error: BaseException) -> str:
 
 
 class _ClientRun(StateHashable):
-    """One run of a client's function from its beginning."""
+    """One replay of a client's function, from its start through a sequence of answers."""
 
-    def __init__(self, function: Any, me: Id, answers: tuple[Answer, ...], threads: Scheduler) -> None:
+    def __init__(self, function: Any, me: Id, answers: tuple[Answer, ...], scheduler: Scheduler) -> None:
         self._function = function
         self._answers = answers
         self._remaining = deque(answers)
-        self._scheduler = threads
+        self._scheduler = scheduler
         self._entered_sections: list[Inside] = []
         self._held_resources: dict[str, int] = {}
         self._final_task: Task | None = None
-        self._connection = ModelConnection(threads)
-        self._main = threads.spawn(self._run_main_thread, self._connection.client, me.name)
+        self._connection = ModelConnection(scheduler)
+        self._main = scheduler.spawn(self._run_main_thread, self._connection.client, me.name)
         testing.observer = self._on_exclusive
 
     def list_state(self) -> list[Any]:
-        """The threads, the connection, and what the client has for itself."""
         return [self._scheduler, self._connection, self._entered_sections, self._held_resources]
 
     def replay(self, expected: Any) -> Task:
-        """The function, when all messages are told."""
+        """Deliver all answers and return the client's task; the last answer must be to the request ``expected``."""
         request = self._run_until_blocked()
         while self._remaining:
             answer = self._remaining.popleft()
@@ -170,46 +165,47 @@ class _ClientRun(StateHashable):
                 f"still does new things after {MAX_MESSAGES} messages",
                 "let it end: ask for one round of what a program repeats",
             )
-        seen = hash_state(self)
-        under_way = tuple(self._connection.requests)
+        state_hash = hash_state(self)
+        outstanding = tuple(self._connection.requests)
         return Running(
-            request, seen and (seen,), self._answers, frozenset(self._held_resources.items()), under_way
+            request, state_hash and (state_hash,), self._answers, frozenset(self._held_resources.items()), outstanding
         )
 
     def _make_nondeterminism_error(self, request: Any, expected: Any) -> Refused:
-        """The error of code that has asked for ``expected`` when it was told the same."""
-        one, other = str(request), str(expected)
-        change = f"wanted to {other} before" if one != other else "had other data before"
+        """Return the error for a replay that made ``request`` where an earlier replay made ``expected``."""
+        actual, earlier = str(request), str(expected)
+        change = f"wanted to {earlier} before" if actual != earlier else "had other data before"
         return self._make_error(
-            f"does not do the same when it is told the same: it wants to {one}, and {change}",
+            f"does not do the same when it is told the same: it wants to {actual}, and {change}",
             "leave out what differs from run to run, and variables outside of the function",
         )
 
-    def _make_error(self, what: str, remedy: str) -> Refused:
-        return Refused(f"{self._function.__name__} {what}", remedy, self._main.greenlet.gr_frame)
+    def _make_error(self, message: str, remedy: str) -> Refused:
+        return Refused(f"{self._function.__name__} {message}", remedy, self._main.greenlet.gr_frame)
 
     def _run_main_thread(self, client: Any, me: str) -> None:
+        """Call the user's function and record how it ended."""
         try:
             value = self._function(client, me)
         except EXPECTED_ERRORS as error:
             self._final_task = Task(None, type(error).__name__)
-        except Exception as error:  # noqa: BLE001 - it is what there is to report
+        except Exception as error:  # noqa: BLE001 - reported as a failure of the client
             self._final_task = Task(None, f"{FAILURE_PREFIX} {format_error(error)}")
         else:
-            kept = self._pickle_result(value)
-            self._final_task = Task(kept, "returned", (Answer(kept),))
+            pickled = self._pickle_result(value)
+            self._final_task = Task(pickled, "returned", (Answer(pickled),))
 
     def _pickle_result(self, value: Any) -> bytes:
-        """The value that the function has returned, as bytes: `after` is given a copy, in any process."""
+        """Pickle the function's return value, so that ``after`` gets its own copy in any process."""
         try:
             return pickle.dumps(value)
-        except Exception:  # noqa: BLE001 - each class has its own way to refuse
+        except Exception:  # noqa: BLE001 - pickling can raise any exception
             where = locate_function(self._function)
-            what = f"{self._function.__name__} returns a {type(value).__name__}, which cannot be kept"
-            raise Refused(what, "return data", where=where) from None
+            message = f"{self._function.__name__} returns a {type(value).__name__}, which cannot be kept"
+            raise Refused(message, "return data", where=where) from None
 
     def _deliver(self, messages: tuple[Answer, ...]) -> None:
-        """Answers and events that came together are all there before any thread goes on."""
+        """Deliver a batch of replies, events, connection errors and timeouts without running any thread."""
         for message in messages:
             if isinstance(message.value, Event):
                 self._connection.deliver_event(message.value)
@@ -226,15 +222,16 @@ class _ClientRun(StateHashable):
             else:
                 self._connection.deliver_reply(message)
 
-    def _on_exclusive(self, what: str, shared: bool, comes: bool) -> None:  # noqa: FBT001 - as `exclusive` says it
-        self._held_resources.pop(what, None)
-        if comes:
-            self._held_resources[what] = int(shared)
-            self._entered_sections.append(here := Inside(place=what))
-            self._scheduler.wait(lambda: here not in self._entered_sections)
+    def _on_exclusive(self, resource: str, shared: bool, entering: bool) -> None:  # noqa: FBT001 - observer signature
+        """Track the held resources. On entry, block the thread so that other clients can interleave."""
+        self._held_resources.pop(resource, None)
+        if entering:
+            self._held_resources[resource] = int(shared)
+            self._entered_sections.append(section := Inside(place=resource))
+            self._scheduler.wait(lambda: section not in self._entered_sections)
 
     def _run_until_blocked(self) -> Any:
-        """Let the threads run until all wait, or it is open which one goes on."""
+        """Run threads until all are blocked or a scheduling decision is needed; return the client's next request."""
         while not self._final_task and (ready := self._scheduler.list_runnable()):
             if len(ready) > 1:
                 turn = Turn(tuple(thread.name for thread in ready))

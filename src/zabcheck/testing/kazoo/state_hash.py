@@ -1,4 +1,8 @@
-"""The threads of a client as a value: two clients with the same picture go on alike, whatever had led them there."""
+"""Hashes the object graph of a suspended client, so that replays which reach the same state can be merged.
+
+Merging is sound if the hash covers everything on which the client's future depends. If the graph contains an object
+that cannot be inspected, there is no hash, and the state is not merged with any other.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +33,7 @@ ATOMIC_TYPES = frozenset({type(None), bool, int, float, str, bytes, Id})
 METHOD_DESCRIPTOR = type(str.join)
 ITERATOR_TYPES = tuple(type(iter(kind())) for kind in (tuple, list, str, bytes, dict, set))
 
+# The attributes of a connected KazooClient that change.
 MUTABLE_CLIENT_ATTRIBUTES = (
     "_state",
     "state",
@@ -38,128 +43,127 @@ MUTABLE_CLIENT_ATTRIBUTES = (
     "_pending",
     "_session_id",
 )
-"""The attributes of a connected `KazooClient` that change."""
 
 
 C_FUNCTION_TYPES = (BuiltinFunctionType, METHOD_DESCRIPTOR)
+# Py_TPFLAGS_HEAPTYPE, which is set for all classes defined in Python.
 HEAP_TYPE_FLAG = 1 << 9
-"""``Py_TPFLAGS_HEAPTYPE``: of a class that was not written in C."""
 
 
-class Unseen(Exception):  # noqa: N818 - not an error: without a picture there are more states
-    """There is something whose parts cannot be looked at."""
+class Unseen(Exception):  # noqa: N818 - not an error: it only disables state merging
+    """The object graph contains an object whose contents cannot be inspected."""
 
 
-def hash_state(*things: object) -> str | None:
-    """A digest of ``things`` and all that they lead to; ``None`` where some of it cannot be looked at."""
+def hash_state(*roots: object) -> str | None:
+    """Return a digest of ``roots`` and everything reachable from them, or ``None`` if part of that is opaque."""
     if not CAN_READ_FRAMES:
         return None
-    drawn = _GraphSerializer()
+    serializer = _GraphSerializer()
     try:
-        drawn.add(things)
+        serializer.add(roots)
     except Unseen:
         return None
-    return blake2b("\n".join(drawn.lines).encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
+    return blake2b("\n".join(serializer.lines).encode("utf-8", "surrogatepass"), digest_size=16).hexdigest()
 
 
 class _GraphSerializer:
-    """Objects by what they are made of; each that can change has a number, so that sharing is seen."""
+    """Serializes an object graph in preorder. Compound objects are numbered, so that aliasing and cycles are preserved."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
         self._object_ids: dict[int, int] = {}
+        # Temporary objects must stay alive while their id() is a key.
         self._keep_alive: list[object] = []
-        """objects that were made for the picture, alive as long as their identity counts"""
 
-    def add(self, things: Iterable[Any]) -> None:
-        """Draw each of ``things``."""
-        for thing in things:
-            kind = type(thing)
-            if kind in ATOMIC_TYPES or isinstance(thing, Enum):
-                self.lines.append(repr(thing))
-            elif isinstance(thing, (type, ModuleType, METHOD_DESCRIPTOR)):
-                self.lines.append(f"{getattr(thing, '__module__', '')}.{thing.__name__}")
-            elif id(thing) in self._object_ids:
-                self.lines.append(f"again {self._object_ids[id(thing)]}")
+    def add(self, objects: Iterable[Any]) -> None:
+        """Append the serialization of each object to ``lines``."""
+        for obj in objects:
+            kind = type(obj)
+            if kind in ATOMIC_TYPES or isinstance(obj, Enum):
+                self.lines.append(repr(obj))
+            elif isinstance(obj, (type, ModuleType, METHOD_DESCRIPTOR)):
+                self.lines.append(f"{getattr(obj, '__module__', '')}.{obj.__name__}")
+            elif id(obj) in self._object_ids:
+                self.lines.append(f"again {self._object_ids[id(obj)]}")
             else:
-                self._object_ids[id(thing)] = len(self._object_ids)
-                self._keep_alive.append(thing)
-                parts = _list_children(thing)
-                self.lines.append(f"{kind.__module__}.{kind.__qualname__} of {len(parts)}")
-                self.add(parts)
+                self._object_ids[id(obj)] = len(self._object_ids)
+                self._keep_alive.append(obj)
+                children = _list_children(obj)
+                self.lines.append(f"{kind.__module__}.{kind.__qualname__} of {len(children)}")
+                self.add(children)
 
 
-def _list_children(thing: Any) -> list[Any]:
-    """The part of an object that its future depends on."""
-    parts: list[Any]
-    match thing:
+def _list_children(obj: Any) -> list[Any]:
+    """Return the references of ``obj`` on which future behaviour depends; raise `Unseen` if they are hidden."""
+    children: list[Any]
+    match obj:
         case StateHashable():
-            return thing.list_state()
+            return obj.list_state()
         case KazooClient():
-            return [getattr(thing, name) for name in MUTABLE_CLIENT_ATTRIBUTES]
+            return [getattr(obj, name) for name in MUTABLE_CLIENT_ATTRIBUTES]
         case KazooRetry():
-            return [thing.max_tries, thing.max_tries and thing._attempts, thing.deadline, thing.interrupt]  # noqa: SLF001
+            return [obj.max_tries, obj.max_tries and obj._attempts, obj.deadline, obj.interrupt]  # noqa: SLF001
         case ConnectionHandler():
             return []
         case greenlet():
-            return _list_frame_state(thing.gr_frame)
+            return _list_frame_state(obj.gr_frame)
         case GeneratorType():
-            return _list_frame_state(thing.gi_frame)
+            return _list_frame_state(obj.gi_frame)
         case MethodType() | BuiltinFunctionType():
-            return [thing.__name__, thing.__self__]
+            return [obj.__name__, obj.__self__]
         case FunctionType():
-            code = thing.__code__
-            place = (thing.__module__, code.co_firstlineno, code.co_qualname)
-            return [place, thing.__closure__, thing.__defaults__, vars(thing)]
+            code = obj.__code__
+            place = (obj.__module__, code.co_firstlineno, code.co_qualname)
+            return [place, obj.__closure__, obj.__defaults__, vars(obj)]
         case CellType():
-            return [thing.cell_contents] if thing != CellType() else []
+            return [obj.cell_contents] if obj != CellType() else []
         case partial():
-            return [thing.func, thing.args, thing.keywords]
+            return [obj.func, obj.args, obj.keywords]
         case re.Pattern():
-            return [thing.pattern, thing.flags]
+            return [obj.pattern, obj.flags]
         case UUID():
-            return [thing.int]
+            return [obj.int]
         case list() | deque() | tuple():
-            parts = list(thing)
+            children = list(obj)
         case set() | frozenset():
-            parts = sorted(thing, key=lambda one: getattr(one, "__qualname__", "") or str(one))
+            children = sorted(obj, key=lambda member: getattr(member, "__qualname__", "") or str(member))
         case dict():
-            parts = [part for item in thing.items() for part in item]
+            children = [part for item in obj.items() for part in item]
         case BaseException():
-            parts = list(thing.args)
-        case _ if isinstance(thing, ITERATOR_TYPES):
-            return list(thing.__reduce__())
-        case _ if _is_dict_only(type(thing)):  # type: ignore[arg-type] # a type can be hashed
-            parts = []
+            children = list(obj.args)
+        case _ if isinstance(obj, ITERATOR_TYPES):
+            return list(obj.__reduce__())
+        case _ if _is_dict_only(type(obj)):  # type: ignore[arg-type] # a type can be hashed
+            children = []
         case _:
             raise Unseen
-    return [*parts, *(part for item in sorted(getattr(thing, "__dict__", {}).items()) for part in item)]
+    return [*children, *(part for item in sorted(getattr(obj, "__dict__", {}).items()) for part in item)]
 
 
 class _DictOnly:
-    """A class whose instances are nothing but their attributes."""
+    """A class whose instances have only a ``__dict__``: the reference for instance sizes."""
 
 
 @cache
 def _is_dict_only(kind: type) -> bool:
-    """True if all that an instance holds is in its ``__dict__``: neither slots nor fields of C."""
+    """Return whether instances keep all their data in ``__dict__``, without slots or C fields."""
     slots = any(vars(base).get("__slots__") for base in kind.__mro__)
     return not slots and kind.__basicsize__ <= _DictOnly.__basicsize__
 
 
 def _list_frame_state(frame: FrameType | None) -> list[Any]:
-    """The variables and expressions with which a waiting function and its callers go on."""
-    found: list[Any] = []
+    """Return the position, value stack and live variables of a suspended frame and of each of its callers."""
+    state: list[Any] = []
     while frame is not None:
-        at, stack = read_value_stack(frame)
-        if found and any(
-            isinstance(one, C_FUNCTION_TYPES)
-            or (isinstance(one, type) and not one.__flags__ & HEAP_TYPE_FLAG)
-            for one in stack
+        offset, stack = read_value_stack(frame)
+        if state and any(
+            isinstance(value, C_FUNCTION_TYPES)
+            or (isinstance(value, type) and not value.__flags__ & HEAP_TYPE_FLAG)
+            for value in stack
         ):
-            raise Unseen  # such as `sorted`, which keeps to itself how far it is
-        live = compute_live_variables(frame.f_code)[at]
-        found += [frame.f_code.co_qualname, frame.f_code.co_firstlineno, at, stack]
-        found += [part for item in frame.f_locals.items() if item[0] in live for part in item]
+            raise Unseen  # a C caller, such as sorted(), hides its progress
+        live = compute_live_variables(frame.f_code)[offset]
+        state += [frame.f_code.co_qualname, frame.f_code.co_firstlineno, offset, stack]
+        state += [part for item in frame.f_locals.items() if item[0] in live for part in item]
         frame = frame.f_back
-    return found
+    return state
