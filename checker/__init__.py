@@ -17,7 +17,6 @@ from importlib import import_module
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from zabcheck.checker.counterexample.lifecycle import Standing
     from zabcheck.checker.dsl.dict_of import DictOf
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.dsl.primitives import (
@@ -37,12 +36,13 @@ if TYPE_CHECKING:
     )
     from zabcheck.checker.dsl.process import Answer, Process, Task
     from zabcheck.checker.dsl.property_catalog import Entry, Glossary
+    from zabcheck.checker.dsl.report_data import KnownBug, Standing, Suggestion
     from zabcheck.checker.dsl.scope import option, override_default
     from zabcheck.checker.dsl.values import Id
     from zabcheck.checker.errors import CheckerError, CheckpointError, ContractError, UsageError
     from zabcheck.checker.exploration.problem import Limits, Options
     from zabcheck.checker.exploration.simulation import Simulation
-    from zabcheck.checker.result import CheckResult, KnownBug, Suggestion
+    from zabcheck.checker.result import CheckResult
     from zabcheck.checker.run import check, native_available, simulate
     from zabcheck.checker.stepping.hypothesis_machine import state_machine
     from zabcheck.checker.stepping.scenario import Act, Claim, Do, Let, Script, play
@@ -102,7 +102,7 @@ _DEFINING_MODULES = (
     "dsl.property_catalog",
     "dsl.primitives",
     "dsl.dict_of",
-    "counterexample.lifecycle",
+    "dsl.report_data",
     "dsl.process",
     "exploration.problem",
     "result",

@@ -1,19 +1,53 @@
 """The checker's results as plain data, shared by the terminal output, JSON, reports and tests.
 
-Field names are JSON keys. A *lane* is an actor's column in a sequence diagram.
+A *lane* is an actor's column in a sequence diagram.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Literal
 
+from zabcheck.checker.diagnostics import NoteKind, SearchNote, StopCause, StopReason
+from zabcheck.checker.dsl.report_data import KnownBug, Standing, Suggestion
 from zabcheck.checker.dsl.scope import format_title
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle
+# Reports import only this module of the checker, so it also exports the types that results contain.
+__all__ = [
+    "ActResult",
+    "BaselineComparison",
+    "CheckResult",
+    "ClaimResult",
+    "CoverageGoal",
+    "FieldChange",
+    "GraphEdge",
+    "GraphNode",
+    "KnownBug",
+    "Lifecycle",
+    "LifecycleEvent",
+    "Message",
+    "NoteKind",
+    "Progress",
+    "PropertyResult",
+    "PropertyVerdict",
+    "QuorumAnalysis",
+    "ReplayResult",
+    "ScenarioResult",
+    "SearchNote",
+    "Standing",
+    "StateGraph",
+    "Step",
+    "StopCause",
+    "StopReason",
+    "Suggestion",
+    "Trace",
+    "TransitionCoverage",
+    "Verdict",
+    "format_step_name",
+]
 
 Verdict = Literal["holds", "violated", "incomplete"]
 """``holds`` covers the whole bounded state space. ``incomplete`` means undecided, and is never a success."""
@@ -104,6 +138,56 @@ class BaselineComparison:
     """Why the next step is disabled in the baseline; empty if all steps were replayed."""
     instead: str
     """A step that the same actor can take instead of the disabled one."""
+
+
+@dataclass(frozen=True)
+class LifecycleEvent:
+    """A step of a trace, or an event of a recording, that changed an actor's standing or the subject's status."""
+
+    number: int
+    """The step's number, from 1; 0 is the initial state."""
+    happening: str
+    """The description of the step or event."""
+    standings: tuple[Standing, ...]
+    """Each actor's standing afterwards, in lane order."""
+    status: str = ""
+    """The subject's global status afterwards, such as ``committed``. Text after a comma describes a problem."""
+    time: str = ""
+    """The wall-clock time, in a recording."""
+    by_client: bool = field(default=False, compare=False)
+    """True for a client's operation, in a recording. Not stored in JSON."""
+
+
+@dataclass(frozen=True)
+class Lifecycle:
+    """The history of one subject through a run. If ``subject`` is empty, only the actors' roles are listed."""
+
+    subject: str
+    """A name such as ``transaction 2.1``."""
+    lanes: tuple[str, ...]
+    moments: tuple[LifecycleEvent, ...]
+    """The events in order; the first describes the initial state."""
+    meaning: str = ""
+    """An explanation of the subject's name."""
+    turning_point: int | None = None
+    """The number of the first faulty step, which is the root cause of the violation."""
+    reason: str = ""
+    """Why that step is faulty."""
+    expected: str = ""
+    """The correct behaviour at that step."""
+    clock: str = ""
+    """The date and time zone of a recording's times, such as ``2026-11-22, UTC``."""
+    subject_name: str = field(default="", compare=False)
+    """``subject`` without its kind, such as ``2.1``. Not stored in JSON."""
+
+    def with_turning_point(self, number: int, happening: str, reason: str, expected: str) -> Lifecycle:
+        """Return a copy with step ``number`` as the root cause, adding an event if that step changed no standing."""
+        moments = list(self.moments)
+        position = next((i for i, moment in enumerate(moments) if moment.number >= number), len(moments))
+        if moments and (position == len(moments) or moments[position].number != number):
+            before = moments[position - 1]
+            moments.insert(position, LifecycleEvent(number, happening, before.standings, before.status))
+        return replace(self, moments=tuple(moments), turning_point=number, reason=reason, expected=expected)
 
 
 @dataclass(frozen=True)
@@ -207,28 +291,6 @@ class TransitionCoverage:
 
 
 @dataclass(frozen=True)
-class KnownBug:
-    """A reported bug that is sufficient on its own to make a counterexample possible."""
-
-    name: str
-    history: str
-    """A sentence that names the affected and the fixed releases."""
-    url: str = ""
-    """The address of the bug report."""
-
-    def __str__(self) -> str:
-        return f"known bug {self.name}: {self.history}"
-
-
-@dataclass(frozen=True)
-class Suggestion:
-    """A related check that a model recommends after a pass."""
-
-    purpose: str
-    command: str
-
-
-@dataclass(frozen=True)
 class CheckResult:
     """The outcome of one exhaustive search or simulation."""
 
@@ -281,6 +343,10 @@ class CheckResult:
     vacuous: tuple[str, ...] = ()
     """For a pass, the vacuous properties that were selected, are guarantees, or are limited by the caller's bounds."""
     suggestions: tuple[Suggestion, ...] = ()
+    stop_reason: StopReason | None = None
+    """The typed form of ``reason``; ``None`` unless the verdict is ``incomplete``."""
+    search_notes: tuple[SearchNote, ...] = ()
+    """The typed form of ``notes``."""
 
     @property
     def title(self) -> str:

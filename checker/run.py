@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.diagnostics import NoteKind, SearchNote, StopCause, StopReason
 from zabcheck.checker.errors import OtherQueryError, UsageError
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.problem import Problem
@@ -23,11 +24,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult
 
-NO_CORE = (
-    "the native core was not built, so the interpreted engine is used; it is about a hundred times slower"
-)
-
-TOO_NEW = "plain Python did the search, since the native engine could learn too little of this model"
+NO_CORE = str(SearchNote(NoteKind.NO_NATIVE_CORE))
+TOO_NEW = str(SearchNote(NoteKind.FELL_BACK))
 
 EARLIER_QUERY = (
     "the checkpoint was written without widened bounds or coverage goals, so this result may be vacuous; "
@@ -114,13 +112,12 @@ def run_query(query: Query, engine: str | None = None, simulation: Simulation | 
 
 def _run_once(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
     """Run the search and add the query's own details (subject, explicit bounds, remarks) to the result."""
-    walking = simulation is not None
     problem = Problem(
         query.model,
         query.varied_scope,
         query.options,
         query.variants,
-        walking=walking,
+        is_simulation=simulation is not None,
         coverage=query.coverage,
     )
     result = build_result(problem, run_search(problem, engine, simulation))
@@ -149,13 +146,18 @@ def run_search(
             return NativeSimulation(problem, simulation).run()
         native = NativeSearch(problem, may_fall_back=engine is None)
         with suppress(FallBackToInterpreter):
-            return native.run()
+            stats = native.run()
+            if stats.reason:
+                stats.stop_reason = StopReason(StopCause.OTHER, detail=stats.reason)
+            stats.search_notes += [SearchNote(NoteKind.OTHER, detail=note) for note in stats.notes]
+            return stats
         advice = native.fallback_monitor.advice
         del native  # frees its tables before the second search
         stats = InterpretedSearch(problem).run()
-        stats.advice, stats.notes = advice, (TOO_NEW, *stats.notes)
+        stats.advice = advice
+        stats.search_notes.insert(0, SearchNote(NoteKind.FELL_BACK))
         return stats
     stats = (RandomSimulation(problem, simulation) if simulation else InterpretedSearch(problem)).run()
     if engine is None:
-        stats.notes = (NO_CORE, *stats.notes)
+        stats.search_notes.insert(0, SearchNote(NoteKind.NO_NATIVE_CORE))
     return stats

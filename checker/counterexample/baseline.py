@@ -20,7 +20,9 @@ def compare_with_baseline(model: Model[Any], scope: Any, trace: Trace, title: st
     replayed = replay_trace(model, scope, trace)
     steps = build_trace(replayed.evaluator, replayed.states, replayed.path).steps
     pairs = enumerate(zip(trace.steps, steps, strict=False), 1)
-    first_difference = next((number for number, (original, baseline) in pairs if original.words != baseline.words), None)
+    first_difference = next(
+        (number for number, (original, baseline) in pairs if original.words != baseline.words), None
+    )
     disabled_reason = replayed.result.reason if len(steps) < len(trace.steps) else ""
     return BaselineComparison(
         title,

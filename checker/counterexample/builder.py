@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
 from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.counterexample.message_flow import infer_messages, list_actors
-from zabcheck.checker.dsl.model import Property, PropertyKind
+from zabcheck.checker.dsl.declarations import Property, PropertyKind
 from zabcheck.checker.dsl.primitives import capture_assertion_detail, capture_narration
 from zabcheck.checker.dsl.values import is_same_value, render
 from zabcheck.checker.errors import CheckerError
@@ -48,7 +48,9 @@ def replay_path(evaluator: Evaluator, root: State, path: Sequence[PathStep]) -> 
     for path_step in path:
         after = evaluator.take_step(states[-1], path_step)
         if after is None:
-            raise ReplayError(f"{path_step.instance} is not enabled at step {len(states)} of the replayed path")
+            raise ReplayError(
+                f"{path_step.instance} is not enabled at step {len(states)} of the replayed path"
+            )
         states.append(after)
     return states
 
@@ -135,7 +137,9 @@ def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: 
             for field, old, new in zip(fields, before, after, strict=True)
             if field.durable and not is_same_value(old, new)
         ),
-        down=tuple(name for name, candidate in actors_by_name.items() if not evaluator.is_running(after, candidate)),
+        down=tuple(
+            name for name, candidate in actors_by_name.items() if not evaluator.is_running(after, candidate)
+        ),
     )
 
 

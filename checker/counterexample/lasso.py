@@ -8,9 +8,9 @@ that visits a witness for each instance is one.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -18,11 +18,49 @@ if TYPE_CHECKING:
     from zabcheck.checker.counterexample.builder import LivenessViolation
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
-    from zabcheck.checker.evaluation.selection import Selection
-    from zabcheck.checker.exploration.liveness import LivenessGraph
+    from zabcheck.checker.evaluation.selection import LivenessInstance, Selection
 
 # (index of the transition instance, target state) for each step.
 GraphPath = list[tuple[int, int]]
+
+
+class LivenessGraph(Protocol):
+    """The state graph of a finished search, with states numbered in discovery order."""
+
+    # True if the trigger of the instance last passed to find_violation() holds in some state.
+    is_triggered: bool
+
+    def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
+        """Return a state that violates ``liveness``: the one with the least fingerprint on the lowest level.
+
+        The state satisfies the trigger. For recovery, no goal is reachable from it; for "eventually", a fair run from
+        it avoids all goals. `can_avoid_goal` and `get_fair_component` refer to the latest call.
+        With ``exempt_bounds``, the states that `mark_bounds` found count as goals.
+        """
+
+    def mark_bounds(self) -> bool:
+        """Mark the states in which a bound disables a step; return whether any may exist.
+
+        Call `find_violation` first.
+        """
+
+    def list_edges(self, state: int) -> list[tuple[int, int]]:
+        """Return ``(instance index, target state)`` for each outgoing edge."""
+
+    def can_avoid_goal(self, state: int) -> bool:
+        """Return whether some fair run from ``state`` avoids all goals."""
+
+    def get_fair_component(self, state: int) -> int | None:
+        """Return the id of the fair, goal-free strongly connected component that contains ``state``, if any."""
+
+    def get_state(self, state: int) -> State:
+        """Return the field values of a state."""
+
+    def get_depth(self, state: int) -> int:
+        """Return the BFS level of a state; initial states have level 1."""
+
+    def defer_path(self, state: int) -> Callable[[], tuple[State, list[PathStep]]]:
+        """Return a function that computes the path to a state. It is deferred because it may need another search."""
 
 
 @dataclass(frozen=True)
@@ -44,7 +82,11 @@ class Fairness:
 def collect_fairness(model: Model[Any], selection: Selection) -> Fairness:
     """Return the fairness that ``model`` declares. Faults are never fair: the liveness graph omits them."""
     transitions = [model.transitions[instance.name] for instance in selection.transitions]
-    fair = {number: transition.fair for number, transition in enumerate(transitions) if transition.fair and not transition.fault}
+    fair = {
+        number: transition.fair
+        for number, transition in enumerate(transitions)
+        if transition.fair and not transition.fault
+    }
     return Fairness(frozenset(fair), frozenset(number for number in fair if fair[number] == "strongly"))
 
 
@@ -62,7 +104,9 @@ def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Las
     The cycle is built greedily: walk to the nearest witness for a starved instance until none is left, then return.
     """
 
-    def find_path(state: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]) -> GraphPath:
+    def find_path(
+        state: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]
+    ) -> GraphPath:
         """Return the shortest path through ``allowed`` states whose last ``(instance, target)`` is ``wanted``."""
         parents: dict[int, tuple[int, int]] = {}
         frontier = [state]
@@ -147,7 +191,9 @@ def explain_invalid_lasso(
         transition = transitions[instance.name]
         if transition.fault or not transition.fair or instance in taken:
             continue
-        enabled = [any(after != state for _, after in evaluator.successors(state, instance)) for state in cycle]
+        enabled = [
+            any(after != state for _, after in evaluator.successors(state, instance)) for state in cycle
+        ]
         if all(enabled):
             return f"{instance} is always enabled and never taken"
         if transition.fair == "strongly" and any(enabled):

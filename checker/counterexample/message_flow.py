@@ -24,7 +24,12 @@ def list_actors(evaluator: Evaluator) -> tuple[Any, ...]:
     """Return the distinct actors of all transition instances, in declaration order."""
     transitions = evaluator.model.transitions
     candidates = (transitions[i.name].get_actor(i) for i in evaluator.selection.transitions)
-    return tuple(actor for (actor,) in dict.fromkeys(Exact((candidate,)) for candidate in candidates if candidate is not None))
+    return tuple(
+        actor
+        for (actor,) in dict.fromkeys(
+            Exact((candidate,)) for candidate in candidates if candidate is not None
+        )
+    )
 
 
 def infer_messages(
@@ -121,7 +126,8 @@ class _MessageTracker:
                 message.ended, message.ended_by = self._step_number, self._actor
                 message.received = any(is_same_value(message.content, value) for value in values_read)
         added = [
-            _TrackedMessage(index, content, self._step_number, self._actor) for content in after[len(remaining) :]
+            _TrackedMessage(index, content, self._step_number, self._actor)
+            for content in after[len(remaining) :]
         ]
         self._queues[index] = [queue[position] for position in remaining] + added
         self._messages += added

@@ -16,7 +16,7 @@ from zabcheck.checker.counterexample.builder import (
     diff_states,
     render_state,
 )
-from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind, ViolationContext
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind, ViolationContext
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY
 from zabcheck.checker.dsl.scope import validate_scope
 from zabcheck.checker.errors import UsageError
@@ -26,7 +26,10 @@ from zabcheck.checker.result import ReplayResult
 from zabcheck.checker.suggestions import suggest_name
 
 if TYPE_CHECKING:
-    from zabcheck.checker.dsl.model import Model, Property
+    from collections.abc import Callable, Iterable, Iterator
+
+    from zabcheck.checker.dsl.declarations import Instance, Property
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.result import Step, Trace
 
@@ -99,10 +102,11 @@ def build_violation_context(
 
 
 def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], list[State], str, str]:
-    """Replay the steps of ``stored``; return the path, its states, the first difference, and why replay stopped early."""
-    root, difference = _match_initial_state(evaluator, stored)
+    """Replay the steps of ``stored``; return the path, its states, the first difference, and why it stopped early."""
+    root_index = find_initial_index(evaluator, stored.initial)
+    difference = "the initial state is another one" if root_index is None else ""
     path: list[PathStep] = []
-    states = [root]
+    states = [evaluator.initial[root_index or 0]]
     for number, step in enumerate(stored.steps, 1):
         match = _match_step(evaluator, states[-1], step)
         if isinstance(match, str):
@@ -115,12 +119,21 @@ def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], l
     return path, states, difference, ""
 
 
-def _match_initial_state(evaluator: Evaluator, stored: Trace) -> tuple[State, str]:
-    """Return the initial state that ``stored`` starts in and ``""``; else the first initial state and the difference."""
-    for root in evaluator.initial:
-        if render_state(evaluator, root) == stored.initial:
-            return root, ""
-    return evaluator.initial[0], "the initial state is another one"
+def find_initial_index(evaluator: Evaluator, fields: tuple[tuple[str, str], ...]) -> int | None:
+    """Return the index of the initial state that renders as ``fields``, or ``None``."""
+    rendered = (render_state(evaluator, root) for root in evaluator.initial)
+    return next((index for index, candidate in enumerate(rendered) if candidate == fields), None)
+
+
+def find_matching_steps(
+    evaluator: Evaluator, state: State, instances: Iterable[Instance], matches: Callable[[PathStep], bool]
+) -> Iterator[tuple[PathStep, State]]:
+    """Yield, for each of ``instances``, its first step that is enabled in ``state`` and matches, with the successor."""
+    for instance in instances:
+        for choices, after in evaluator.successors(state, instance):
+            if matches(step := PathStep(instance, choices)):
+                yield step, after
+                break
 
 
 def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathStep, State] | str:
@@ -129,11 +142,13 @@ def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathSte
     Several instances may render identically; prefer the one that has the stored effect.
     """
     candidates = [
-        PathStep(instance, step.choices)
+        instance
         for instance in evaluator.selection.transitions
         if instance.name == step.transition and evaluator.render_arguments(instance) == step.arguments
     ]
-    enabled = [(candidate, after) for candidate in candidates if (after := evaluator.take_step(state, candidate)) is not None]
+    enabled = list(
+        find_matching_steps(evaluator, state, candidates, lambda found: found.choices == step.choices)
+    )
     if not enabled:
         return "is not possible there" if candidates else "is none that the model has"
     return max(enabled, key=lambda match: diff_states(evaluator, state, match[1]) == step.changes)
@@ -156,7 +171,9 @@ def _check_violation(
             f"{prop.name} is not {'reached' if prop.kind is PropertyKind.GOAL else 'violated'} at the end",
         )
     if prop.kind is PropertyKind.FINAL and any(
-        True for instance in evaluator.selection.transitions for _ in evaluator.successors(states[-1], instance)
+        True
+        for instance in evaluator.selection.transitions
+        for _ in evaluator.successors(states[-1], instance)
     ):
         return None, "the run can go on from its end"
     return trace, ""

@@ -42,7 +42,9 @@ def compute_live_variables(code: CodeType) -> dict[int, frozenset[str]]:
     for n, instruction in enumerate(instructions):
         falls_through = n + 1 < len(instructions) and not instruction.opname.startswith(NO_FALLTHROUGH_OPS)
         jumps = instruction.opcode in dis.hasjrel or instruction.opcode in dis.hasjabs
-        successors.append([*([n + 1] if falls_through else []), *([index_by_offset[instruction.argval]] if jumps else [])])
+        successors.append(
+            [*([n + 1] if falls_through else []), *([index_by_offset[instruction.argval]] if jumps else [])]
+        )
     for entry in dis.Bytecode(code).exception_entries:  # type: ignore[attr-defined]
         for offset, n in index_by_offset.items():
             if entry.start <= offset < entry.end:

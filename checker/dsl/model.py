@@ -7,208 +7,54 @@ transitions and properties, that is, the functions with their arguments bound.
 from __future__ import annotations
 
 import copy
-import dataclasses
 import inspect
-from dataclasses import dataclass
-from enum import Enum
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypeAlias, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from zabcheck.checker.dsl.declarations import (
+    LIVENESS_KINDS,
+    Declaration,
+    FairnessSetting,
+    Instance,
+    LifecycleSpec,
+    Property,
+    PropertyKind,
+    PropertyOptions,
+    Transition,
+    Variant,
+    ViolationContext,
+)
 from zabcheck.checker.dsl.primitives import Assertion
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, Glossary
-from zabcheck.checker.dsl.scope import find_unmet, list_options
-from zabcheck.checker.dsl.values import Exact
-from zabcheck.checker.errors import ContractError, locate_function
+from zabcheck.checker.dsl.scope import list_options
+from zabcheck.checker.errors import ContractError
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
     from typing import Unpack
 
-    from zabcheck.checker.counterexample.lifecycle import Standing
+    from zabcheck.checker.dsl.report_data import KnownBug, Suggestion
     from zabcheck.checker.dsl.values import Id
-    from zabcheck.checker.result import KnownBug, Suggestion
 
-C = TypeVar("C")
-P = TypeVar("P")
+__all__ = [
+    "LIVENESS_KINDS",
+    "Declaration",
+    "FairnessSetting",
+    "Instance",
+    "LifecycleSpec",
+    "Model",
+    "Property",
+    "PropertyKind",
+    "PropertyOptions",
+    "Transition",
+    "Variant",
+    "ViolationContext",
+]
+
+C = TypeVar("C")  # the scope class
+P = TypeVar("P")  # the scope class of a preset
 F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
-
-# True is weak fairness, "strongly" is strong fairness, and False is none.
-FairnessSetting: TypeAlias = bool | Literal["strongly"]
-
-
-class PropertyKind(Enum):
-    """The kind of a property, which determines the states, steps or runs that must satisfy it."""
-
-    INVARIANT = "invariant"  # true in every reachable state
-    STEP = "step property"  # true of every step (an action property in TLA+)
-    ASSERTION = "assertion"  # true wherever a transition checks it
-    GOAL = "goal"  # true in some reachable state; guards against vacuous models
-    FINAL = "final"  # true in every state without successors; any other such state is a deadlock
-    RECOVERY = "recovery"  # can become true from every reachable state without faults (AG EF)
-    EVENTUALLY = "eventually"  # becomes true on every fair, fault-free run from every reachable state
-
-
-# The kinds that are decided on the complete state graph, after the search.
-LIVENESS_KINDS = (PropertyKind.RECOVERY, PropertyKind.EVENTUALLY)
-
-
-@dataclass(frozen=True)
-class Instance:
-    """A transition or property with its arguments bound."""
-
-    name: str
-    function: Callable[..., Any]
-    arguments: tuple[Any, ...]
-
-    def __str__(self) -> str:
-        return f"{self.name}({', '.join(map(str, self.arguments))})"
-
-    @property
-    def named_arguments(self) -> dict[str, Any]:
-        """The bound arguments by parameter name, without the leading state parameters."""
-        skipped = len(inspect.signature(self.function).parameters) - len(self.arguments)
-        names = list(inspect.signature(self.function).parameters)[skipped:]
-        return dict(zip(names, self.arguments, strict=True))
-
-
-@dataclass(frozen=True)
-class Declaration:
-    """A function registered with a model. ``over`` maps a scope to the domain of the function's arguments."""
-
-    name: str
-    function: Callable[..., Any]
-    over: Callable[[Any], Iterable[Any]] | None
-
-    @property
-    def sentence(self) -> str:
-        """The description shown to users: the first paragraph of the function's docstring, on one line."""
-        text = (inspect.getdoc(self.function) or "").split("\n\n")[0]
-        return " ".join(text.split())
-
-    @property
-    def where(self) -> str:
-        """``file:line`` of the function."""
-        return locate_function(inspect.unwrap(self.function))
-
-    def instantiate(self, scope: object) -> list[Instance]:
-        """Return one instance per member of the domain. A member that is not a tuple is the only argument."""
-        domain = [()] if self.over is None else self.over(scope)
-        return [
-            Instance(self.name, self.function, Exact(item if isinstance(item, tuple) else (item,)))
-            for item in domain
-        ]
-
-
-@dataclass(frozen=True)
-class Transition(Declaration):
-    """A declared transition, with its fairness and whether it is a fault.
-
-    The first argument is the actor that takes the step, unless the step belongs to the ``environment``.
-    """
-
-    fault: bool = False
-    fair: FairnessSetting = True
-    environment: bool = False
-    is_constraint: bool = False  # a state constraint, encoded as a transition; see Model.constraint
-
-    def get_actor(self, instance: Instance) -> Any:
-        """Return the instance's first argument, or ``None`` for an environment step or one without arguments."""
-        return None if self.environment or not instance.arguments else instance.arguments[0]
-
-
-@dataclass(frozen=True)
-class Property(Declaration):
-    """A declared property: its predicate, kind and source.
-
-    ``needs`` are scope options without which the property cannot be evaluated, such as one that adds ghost variables.
-    ``when`` is the trigger of a liveness property; without a trigger, the goal is required from every state.
-    """
-
-    kind: PropertyKind
-    source: str = ""
-    needs: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
-    explicit_sentence: str = ""
-    when: Callable[..., Any] | None = None
-    declared_at: str = ""  # file:line of an assertion, which has no function of its own
-    unreachable: bool = False  # an assertion that is evaluated only when it fails
-    idle: str = ""  # if set, a vacuous pass is reported as undecided, with this reason
-    exercised_by: str = ""  # the coverage goal; the property is vacuous if no state reaches that goal
-    # For a goal: bounds that are known to reach it.
-    reached_with: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
-
-    @property
-    def where(self) -> str:
-        """``file:line`` of the function, or of the declaration of an assertion."""
-        return self.declared_at or super().where
-
-    @property
-    def sentence(self) -> str:
-        """The description shown to users: the explicit one, or else the docstring's first paragraph."""
-        return self.explicit_sentence or super().sentence
-
-    def is_applicable(self, scope: object) -> bool:
-        """Return whether ``scope`` has the options that the property needs."""
-        return not find_unmet(scope, self.needs)
-
-
-@dataclass(frozen=True)
-class Variant:
-    """A deliberate change to a model: another reading of a specification, a known bug, or a mutant.
-
-    ``apply`` transforms the scope, and ``caught_by`` names the properties that the change violates. ``affects`` names
-    the releases that have the bug. ``needs`` are the scope options that are known to expose it, all others being at
-    their defaults. ``harmless`` explains why no property catches the change, if that is intended.
-    """
-
-    name: str
-    sentence: str
-    apply: Callable[[Any], Any]
-    caught_by: tuple[str, ...] = ()
-    source: str = ""
-    affects: str = ""
-    needs: Mapping[str, int | str] = dataclasses.field(default_factory=dict)
-    harmless: str = ""
-
-
-@dataclass(frozen=True)
-class LifecycleSpec:
-    """The callbacks, registered by `Model.follow`, that trace one subject (a transaction or lock) through a run."""
-
-    subject_kind: str
-    get_standing: Callable[..., Standing]
-    list_subjects: Callable[[Any], Mapping[str, Any]] | None
-    get_status: Callable[[Any, Any], str] | None
-    explain_subject: Callable[[Any], str] | None
-
-
-@dataclass(frozen=True)
-class ViolationContext(Generic[C]):
-    """The argument of a model's `Model.remarks` callback: the violated property and a way to test other scopes."""
-
-    property: str
-    # Replays the counterexample in another scope and returns whether it still violates the property.
-    reproduces_in: Callable[[C], bool]
-    variants: tuple[str, ...] = ()  # the variants of the query
-
-
-class PropertyOptions(TypedDict, Generic[C], total=False):
-    """The keyword arguments that all property decorators accept."""
-
-    over: Callable[[C], Iterable[Any]]
-    """Maps a scope to the arguments for which the property must hold; a non-tuple member is the only argument."""
-    name: str
-    """The property's name; by default that of the function."""
-    source: str
-    """The origin of the statement: a paper, a page or an issue."""
-    needs: Mapping[str, int | str]
-    """Scope options without which the property cannot be evaluated."""
-    idle: str
-    """If set, a vacuous pass is reported as undecided, with this reason."""
-    exercised_by: str
-    """The name of the coverage goal. If no state reaches that goal, the property is reported as vacuous."""
-    reached_with: Mapping[str, int | str]
-    """For a goal, bounds that reach it. Selecting a property that the goal exercises raises unset bounds to these."""
 
 
 class Model(Generic[C]):
@@ -546,11 +392,15 @@ class Model(Generic[C]):
                 remedy="decorate the function that makes it with @model.initial",
             )
         result = self._initial(scope)
-        states = iter(result if inspect.isgenerator(result) or isinstance(result, (list, tuple)) else [result])
+        states = iter(
+            result if inspect.isgenerator(result) or isinstance(result, (list, tuple)) else [result]
+        )
         first = next(states, self)  # self is a sentinel
         if first is self or not self.transitions:
             problem = "there is no initial state" if first is self else "there is no transition"
-            raise ContractError(problem, where=f"model {self.name}", remedy="a model needs at least one of each")
+            raise ContractError(
+                problem, where=f"model {self.name}", remedy="a model needs at least one of each"
+            )
         yield first
         yield from states
 

@@ -88,7 +88,9 @@ class Process:
         key = Exact((task.request, task.place, answer, arguments))
         successor = self._memoized_steps.get(key)
         if successor is None:
-            successor = self._memoized_steps[key] = self._replay(arguments, (*task.answers, answer), task.request)
+            successor = self._memoized_steps[key] = self._replay(
+                arguments, (*task.answers, answer), task.request
+            )
         return successor
 
     def _replay(self, arguments: tuple[Any, ...], answers: tuple[Answer, ...], expected: Any = None) -> Task:
@@ -146,7 +148,7 @@ def _close_generator(generator: Any) -> None:
     _UNCLOSABLE_GENERATORS.append(generator)
 
 
-# Generators that swallow GeneratorExit. They are kept alive, since finalizing one would run it again and print a warning.
+# Generators that swallow GeneratorExit. They are kept alive: finalizing one would run it again and print a warning.
 _UNCLOSABLE_GENERATORS: list[Any] = []
 
 

@@ -75,7 +75,10 @@ class Exact(tuple[Any, ...]):
             and len(self) == len(other)
             and (
                 all(map(is_, self, other))
-                or all(left is right or is_same_value(left, right) for left, right in zip(self, other, strict=True))
+                or all(
+                    left is right or is_same_value(left, right)
+                    for left, right in zip(self, other, strict=True)
+                )
             )
         )
 

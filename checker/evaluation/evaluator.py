@@ -12,7 +12,7 @@ from functools import cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
-from zabcheck.checker.dsl.model import Declaration, Instance, Property, PropertyKind
+from zabcheck.checker.dsl.declarations import Declaration, Instance, Property, PropertyKind
 from zabcheck.checker.dsl.primitives import (
     BoundReached,
     NotEnabled,
@@ -31,7 +31,8 @@ from zabcheck.checker.suggestions import suggest_name
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from zabcheck.checker.dsl.model import Model, Transition
+    from zabcheck.checker.dsl.declarations import Transition
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.selection import Selection
 
 T = TypeVar("T")
@@ -168,7 +169,9 @@ class attribute_errors_to:  # noqa: N801 - used like a function
         declaration = self._declaration
         if isinstance(error, RecursionError):
             raise ContractError(
-                f"{declaration.name} recursed without end", where=declaration.where, remedy="correct the function"
+                f"{declaration.name} recursed without end",
+                where=declaration.where,
+                remedy="correct the function",
             ) from error
         frames = [
             f for f in traceback.extract_tb(error.__traceback__) if not f.filename.startswith(CHECKER_DIR)
@@ -176,7 +179,9 @@ class attribute_errors_to:  # noqa: N801 - used like a function
         where = f"{frames[-1].filename}:{frames[-1].lineno}" if frames else declaration.where
         suggestion, remedy = "", "guard with require(), or correct the function"
         if isinstance(error, AttributeError) and error.name:
-            suggestion = suggest_name(error.name, [name for name in dir(error.obj) if not name.startswith("_")])
+            suggestion = suggest_name(
+                error.name, [name for name in dir(error.obj) if not name.startswith("_")]
+            )
         raise ContractError(
             f"{declaration.name} raised {type(error).__name__}: {error}{suggestion}",
             where=where,

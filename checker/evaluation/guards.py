@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from types import CodeType, FrameType, TracebackType
 
-    from zabcheck.checker.dsl.model import Instance
+    from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
 
 
@@ -92,7 +92,11 @@ def _run_until_false_guard(
         ]
         code = model_entries[-1].tb_frame.f_code
         first, last, text = _find_statement(code, model_entries[-1].tb_lineno)
-        caller = _find_statement(model_entries[0].tb_frame.f_code, model_entries[0].tb_lineno)[2] if len(model_entries) > 1 else ""
+        caller = (
+            _find_statement(model_entries[0].tb_frame.f_code, model_entries[0].tb_lineno)[2]
+            if len(model_entries) > 1
+            else ""
+        )
         return code, first, last, text, caller
     return None
 

@@ -24,7 +24,7 @@ from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInt
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.checker.dsl.model import Instance, Property
+    from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import Operation, StateIds
 

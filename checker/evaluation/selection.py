@@ -7,11 +7,10 @@ import functools
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import (
+from zabcheck.checker.dsl.declarations import (
     LIVENESS_KINDS,
     Declaration,
     Instance,
-    Model,
     Property,
     PropertyKind,
     Transition,
@@ -25,6 +24,8 @@ from zabcheck.checker.suggestions import require_known
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
+    from zabcheck.checker.dsl.model import Model
+
 
 @dataclass(frozen=True)
 class LivenessInstance:
@@ -34,7 +35,7 @@ class LivenessInstance:
     instance: Instance
     goal: int
     when: int | None  # the trigger; None if the goal is required from every state
-    # With constraints, `goal` is also true wherever one is false, since the goal may lie beyond. This is the plain goal.
+    # With constraints, `goal` is also true wherever one is false, as the goal may lie beyond. This is the plain goal.
     strict_goal: int | None = None
 
 
@@ -84,7 +85,10 @@ class Selection:
 
 
 def _format_label(instance: Instance) -> str:
-    return f"{instance.name}{'' if explain_invalid_value(instance.arguments) else encode_canonical(instance.arguments).hex()}"
+    """Return the instance's name followed by its encoded arguments, if they can be encoded."""
+    if explain_invalid_value(instance.arguments):
+        return instance.name
+    return instance.name + encode_canonical(instance.arguments).hex()
 
 
 def build_selection(
@@ -126,7 +130,10 @@ def build_selection(
             goal, strict_goal = goal + 1, goal
             weakened = weakened_goals.setdefault(prop.name, _weaken_goal(constraints, prop.function))
             predicates.append(
-                (dataclasses.replace(prop, function=weakened), Instance(prop.name, weakened, instance.arguments))
+                (
+                    dataclasses.replace(prop, function=weakened),
+                    Instance(prop.name, weakened, instance.arguments),
+                )
             )
         if prop.when is not None:
             when = len(predicates)

@@ -39,7 +39,9 @@ class SchemaNode:
 
     def build_proxy(self, accessor: StateAccessor) -> Any:
         """Build a proxy of this node and its descendants, backed by ``accessor``."""
-        return self.create_proxy(accessor, {name: child.build_proxy(accessor) for name, child in self.children.items()})
+        return self.create_proxy(
+            accessor, {name: child.build_proxy(accessor) for name, child in self.children.items()}
+        )
 
     def create_proxy(self, accessor: StateAccessor, children: dict[Any, Any]) -> Any:
         """Create a proxy of this node from the proxies of its children."""
@@ -75,7 +77,7 @@ class SchemaNode:
                 yield from child.list_writes(old, new)
 
     def detach_proxy(self, proxy: Any, value: Any, now: StateAccessor, past: StateAccessor) -> Any:
-        """Return a fresh proxy, and rebind the old one to the snapshot ``past``. Children shared with ``value`` stay."""
+        """Return a fresh proxy, and rebind the old one to the snapshot ``past``, except children in ``value``."""
         children = {}
         for name, child in self.children.items():
             old, new = self.get_member(proxy, name), self.get_member(value, name)
@@ -154,7 +156,9 @@ class RecordNode(SchemaNode):
                 if is_constant
                 else f"{self._cls.__name__} has no field {name}{suggest_name(name, get_field_names(self._cls))}",
                 where=locate_caller(),
-                remedy="make it an ordinary field" if is_constant else "correct the name, or declare the field",
+                remedy="make it an ordinary field"
+                if is_constant
+                else "correct the name, or declare the field",
             )
 
 
@@ -212,7 +216,10 @@ class FixedMapNode(SchemaNode):
         if not isinstance(value, Mapping):
             self.reject_value(value, "a dict with the same keys")
         keys = self.fields or self.children
-        if mismatched := [*(key for key in value if key not in keys), *(key for key in keys if key not in value)]:
+        if mismatched := [
+            *(key for key in value if key not in keys),
+            *(key for key in keys if key not in value),
+        ]:
             given = "with" if mismatched[0] in value else "without"
             raise ContractError(
                 f"{self.label} was given a dict {given} the key {render(mismatched[0])}",
@@ -222,7 +229,9 @@ class FixedMapNode(SchemaNode):
 
 
 def _make_field_property(index: int) -> property:
-    return property(lambda proxy: proxy._tree_.read(index), lambda proxy, value: proxy._tree_.write(index, value))
+    return property(
+        lambda proxy: proxy._tree_.read(index), lambda proxy, value: proxy._tree_.write(index, value)
+    )
 
 
 def _make_proxy_class(

@@ -173,7 +173,9 @@ class StateSchema:
             value = node.value if isinstance(node, Cell) else node
             if not is_same_value(next(expected, StateField((), ())).path, path):
                 location = StateField(path, ()).label if path else "its root"
-                raise ContractError(f"{description} has another shape at {location}", where=self._where, remedy=remedy)
+                raise ContractError(
+                    f"{description} has another shape at {location}", where=self._where, remedy=remedy
+                )
             values.append(self.check_value(len(values), value, self._where))
         if next(expected, None):
             raise ContractError(f"{description} lacks fields", where=self._where, remedy=remedy)

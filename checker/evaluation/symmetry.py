@@ -134,8 +134,12 @@ class InternedPermutation:
             if image is None:
                 image = index_by_call.get((instance.name, instance.function, _to_multiset(arguments)))
             if image is None:
-                present, missing = (", ".join(map(render, given)) for given in (instance.arguments, arguments))
-                raise make_asymmetry_error(f"{instance.name}, which ranges over {present} and not over {missing},")
+                present, missing = (
+                    ", ".join(map(render, given)) for given in (instance.arguments, arguments)
+                )
+                raise make_asymmetry_error(
+                    f"{instance.name}, which ranges over {present} and not over {missing},"
+                )
             self.instance_map.append(image)
 
     def _permute_value(self, slot: int, value_id: int) -> int:
@@ -157,7 +161,7 @@ class InternedPermutation:
     def find_read_preimage(self, slot: int, value_id: int, ids: StateIds) -> FieldRead:
         """Return the read in state ``ids`` that corresponds to reading ``slot`` in the state's image.
 
-        ``value_id`` is the result in the image. Raise `UsageError` if a projection does not commute with the permutation.
+        ``value_id`` is the result in the image. Raise `UsageError` if a projection is not symmetric.
         """
         if slot < len(ids):
             return self._inverse_field_map[slot], None, NO_ARGUMENTS
@@ -169,7 +173,8 @@ class InternedPermutation:
         args = permute(args, self._inverse)
         projection_slot, result_id = interner.project(index, function, args, ids[index])
         if not is_same_value(
-            permute(interner.values[projection_slot][result_id], self._mapping), interner.values[slot][value_id]
+            permute(interner.values[projection_slot][result_id], self._mapping),
+            interner.values[slot][value_id],
         ):
             raise make_asymmetry_error(function.__qualname__)
         return self._projection_preimages.setdefault((slot, ids[index]), (index, function, args))

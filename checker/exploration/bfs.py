@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.liveness import check_liveness
@@ -20,8 +21,8 @@ from zabcheck.checker.exploration.problem import (
 from zabcheck.checker.result import Progress
 
 if TYPE_CHECKING:
+    from zabcheck.checker.counterexample.lasso import LivenessGraph
     from zabcheck.checker.evaluation.evaluator import State
-    from zabcheck.checker.exploration.liveness import LivenessGraph
 
 Parent = tuple["State", PathStep] | None
 
@@ -46,7 +47,7 @@ class InterpretedSearch:
             try:
                 self._explore()
             except StopSearch as stop:
-                stats.reason = stop.reason
+                stats.stop_reason = stop.stop_reason
             stats.states_by_depth = [n for n in self.level_sizes if n]
             stats.varying_fields = self._find_varying_fields()
             stats.checked_assertions = self.problem.evaluator.checked_assertions
@@ -68,13 +69,13 @@ class InterpretedSearch:
             self.poll()
         while frontier and not self.problem.should_stop(self._stats.hits):
             if limits.depth is not None and len(self.level_sizes) >= limits.depth:
-                raise StopSearch(f"the depth limit of {limits.depth} was reached")
+                raise StopSearch(StopReason(StopCause.DEPTH_LIMIT, limits.depth))
             next_frontier: list[State] = []
             self.level_sizes.append(0)
             self._decided = frozenset(self._stats.hits)
             for state in frontier:
                 if limits.states is not None and len(self.visited) >= limits.states:
-                    raise StopSearch(f"the limit of {limits.states:,} states was reached")
+                    raise StopSearch(StopReason(StopCause.STATE_LIMIT, limits.states))
                 self._expand(state, next_frontier)
             frontier = next_frontier
 
@@ -130,7 +131,7 @@ class InterpretedSearch:
         self._poll_count += 1
         limit = self.problem.options.limits.memory
         if limit is not None and self._poll_count % 256 == 0 and read_current_memory() >= 0.95 * limit:
-            raise StopSearch(f"the limit of {limit:,} bytes of memory was reached")
+            raise StopSearch(StopReason(StopCause.MEMORY_LIMIT, limit))
         self.problem.poll()
 
     def _get_progress(self) -> Progress:

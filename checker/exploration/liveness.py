@@ -10,55 +10,21 @@ that reaches such a state proves nothing.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.builder import LivenessViolation, ReplayError
 from zabcheck.checker.counterexample.lasso import Fairness, Lasso, collect_fairness, find_fair_lasso
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.diagnostics import StopCause, StopReason
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats, StopSearch
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from zabcheck.checker.counterexample.lasso import LivenessGraph
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.evaluation.selection import LivenessInstance
-
-
-class LivenessGraph(Protocol):
-    """The state graph of a finished search, with states numbered in discovery order."""
-
-    # True if the trigger of the instance last passed to find_violation() holds in some state.
-    is_triggered: bool
-
-    def find_violation(self, liveness: LivenessInstance, *, exempt_bounds: bool = False) -> int | None:
-        """Return a state that violates ``liveness``: the one with the least fingerprint on the lowest level.
-
-        The state satisfies the trigger. For recovery, no goal is reachable from it; for "eventually", a fair run from
-        it avoids all goals. `can_avoid_goal` and `get_fair_component` refer to the latest call.
-        With ``exempt_bounds``, the states that `mark_bounds` found count as goals.
-        """
-
-    def mark_bounds(self) -> bool:
-        """Mark the states in which a bound disables a step; return whether any may exist. Call after `find_violation`."""
-
-    def list_edges(self, state: int) -> list[tuple[int, int]]:
-        """Return ``(instance index, target state)`` for each outgoing edge."""
-
-    def can_avoid_goal(self, state: int) -> bool:
-        """Return whether some fair run from ``state`` avoids all goals."""
-
-    def get_fair_component(self, state: int) -> int | None:
-        """Return the id of the fair, goal-free strongly connected component that contains ``state``, if any."""
-
-    def get_state(self, state: int) -> State:
-        """Return the field values of a state."""
-
-    def get_depth(self, state: int) -> int:
-        """Return the BFS level of a state; initial states have level 1."""
-
-    def defer_path(self, state: int) -> Callable[[], tuple[State, list[PathStep]]]:
-        """Return a function that computes the path to a state. It is deferred because it may need another search."""
 
 
 def check_liveness(problem: Problem, stats: SearchStats, build_graph: Callable[[], LivenessGraph]) -> None:
@@ -67,9 +33,9 @@ def check_liveness(problem: Problem, stats: SearchStats, build_graph: Callable[[
     Do nothing if a limit or a violation ended the search early, since the graph would be incomplete.
     """
     pending = list(problem.selection.liveness_instances)
-    if not pending or stats.reason or problem.should_stop(stats.hits):
+    if not pending or stats.stop_reason or stats.reason or problem.should_stop(stats.hits):
         return
-    undecided: dict[str, str] = {}
+    undecided: dict[str, StopReason] = {}
     try:
         graph = build_graph()
         while pending:
@@ -77,12 +43,12 @@ def check_liveness(problem: Problem, stats: SearchStats, build_graph: Callable[[
                 stats.record_hit(pending[0].prop.name, _build_hit(problem, graph, pending[0], state))
             if graph.is_triggered:
                 stats.triggered.add(pending[0].prop.name)
-            if why := _explain_undecided(problem, stats, graph, pending[0]):
-                undecided[pending[0].prop.name] = why
+            if reason := _explain_undecided(problem, stats, graph, pending[0]):
+                undecided[pending[0].prop.name] = reason
             pending.pop(0)
-    except StopSearch as why:
-        undecided |= {liveness.prop.name: why.reason for liveness in pending}
-    stats.undecided = {name: why for name, why in undecided.items() if name not in stats.hits}
+    except StopSearch as stop:
+        undecided |= {liveness.prop.name: stop.stop_reason for liveness in pending}
+    stats.undecided_reasons = {name: reason for name, reason in undecided.items() if name not in stats.hits}
 
 
 def _find_violation(stats: SearchStats, graph: LivenessGraph, liveness: LivenessInstance) -> int | None:
@@ -97,14 +63,14 @@ def _find_violation(stats: SearchStats, graph: LivenessGraph, liveness: Liveness
 
 def _explain_undecided(
     problem: Problem, stats: SearchStats, graph: LivenessGraph, liveness: LivenessInstance
-) -> str:
+) -> StopReason | None:
     """Return why ``liveness`` is undecided, if a constraint cuts off a run that might still reach the goal."""
     constraints = problem.count_constraint_hits(stats.fired)
     if not constraints or liveness.strict_goal is None or liveness.prop.name in stats.hits:
-        return ""
+        return None
     if _find_violation(stats, graph, replace(liveness, goal=liveness.strict_goal)) is None:
-        return ""
-    return f"{' and '.join(constraints)}, a constraint, ends runs on which {liveness.prop.name} is still false"
+        return None
+    return StopReason(StopCause.CONSTRAINT, properties=(liveness.prop.name,), constraints=tuple(constraints))
 
 
 def _build_hit(problem: Problem, graph: LivenessGraph, liveness: LivenessInstance, state: int) -> PropertyHit:

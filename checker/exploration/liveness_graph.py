@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import networkx as nx
 
 from zabcheck.checker.counterexample.lasso import collect_fairness
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -14,7 +14,8 @@ from functools import wraps
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import LIVENESS_KINDS, Model, Property, PropertyKind
+from zabcheck.checker.diagnostics import INTERRUPTED, SearchNote, StopCause, StopReason
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
 from zabcheck.checker.dsl.scope import validate_scope
 from zabcheck.checker.dsl.values import hash_field
 from zabcheck.checker.errors import UsageError
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 
     from zabcheck.checker.counterexample.builder import LivenessViolation
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import PathStep
     from zabcheck.checker.result import Progress
 
@@ -90,10 +92,14 @@ Options.__init__ = _accept_former_positions(Options.__init__)  # type: ignore[me
 class StopSearch(Exception):  # noqa: N818 - a request, not an error
     """Ends a search early with a partial result. Raised at a limit, or by a progress listener on Ctrl-C."""
 
+    def __init__(self, reason: StopReason | str = INTERRUPTED) -> None:
+        super().__init__(reason)
+        self.stop_reason = StopReason(StopCause.OTHER, detail=reason) if isinstance(reason, str) else reason
+
     @property
     def reason(self) -> str:
-        """The text of the stop reason."""
-        return str(self) or "interrupted"
+        """The text of `stop_reason`."""
+        return str(self.stop_reason)
 
 
 @dataclass
@@ -131,7 +137,7 @@ class Problem:
         options: Options,
         variants: tuple[str, ...] = (),
         *,
-        walking: bool = False,
+        is_simulation: bool = False,
         coverage: bool = True,
     ) -> None:
         validate_scope(scope)
@@ -145,12 +151,12 @@ class Problem:
             names = (*names, options.witness)
         # Goals that are searched for only because they exercise a selected property.
         self.coverage_goals: tuple[str, ...] = ()
-        if coverage and not walking:
+        if coverage and not is_simulation:
             selected = [name for name in map(model.property_name, names) if name in model.properties]
             goals = (model.find_coverage_goal(name) for name in selected)
             self.coverage_goals = tuple(goal.name for goal in goals if goal and goal.name not in selected)
             names = (*names, *self.coverage_goals)
-        self.is_simulation = walking
+        self.is_simulation = is_simulation
         self.started = time.monotonic()
         self._get_progress: Callable[[], Progress] | None = None
         self._next_poll = self._compute_next_poll()
@@ -241,7 +247,7 @@ class Problem:
         if listener and self._get_progress:
             listener(self._get_progress())
         if limit is not None and self.seconds >= limit:
-            raise StopSearch(f"the limit of {limit:g} seconds was reached")
+            raise StopSearch(StopReason(StopCause.TIME_LIMIT, limit))
         self._next_poll = self._compute_next_poll()
 
     def _compute_next_poll(self) -> float:
@@ -268,16 +274,19 @@ class SearchStats:
     terminal: int = 0
     deadlocks: int = 0
     hits: dict[str, PropertyHit] = field(default_factory=dict)
-    # The limit or interruption that ended the search early; unset if the search was exhaustive.
-    reason: str = ""
-    # Properties that an exhaustive search could not decide, each with the reason.
-    undecided: dict[str, str] = field(default_factory=dict)
+    # The limit or interruption that ended the search early; None if the search was exhaustive.
+    stop_reason: StopReason | None = None
+    # Properties that an exhaustive search could not decide.
+    undecided_reasons: dict[str, StopReason] = field(default_factory=dict)
+    search_notes: list[SearchNote] = field(default_factory=list)
+    reason: str = ""  # untyped form of stop_reason, still set by the native engine
     bytes_per_state: float = 0.0
     collision_bound: float = 0.0
     evaluations: dict[str, int] = field(default_factory=dict)
+    # Transition or property name -> why memoizing it is ineffective.
     advice: dict[str, str] = field(default_factory=dict)
     symmetric_states: int | None = None
-    notes: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()  # untyped form of search_notes, still set by the native engine
     # Indices of the fields that do not have the same value in all states.
     varying_fields: set[int] = field(default_factory=set)
     # Assertions that some step evaluated.
@@ -286,6 +295,11 @@ class SearchStats:
     triggered: set[str] = field(default_factory=set)
     # Liveness properties that some runs fail to satisfy only because they reach a bound.
     bounded: set[str] = field(default_factory=set)
+
+    @property
+    def undecided(self) -> dict[str, str]:
+        """The text of `undecided_reasons`."""
+        return {name: str(reason) for name, reason in self.undecided_reasons.items()}
 
     def record_hit(self, name: str, hit: PropertyHit) -> None:
         """Keep ``hit`` if it precedes the property's current hit, by level and then by fingerprint."""

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.process import Process
 from zabcheck.checker.dsl.scope import (
     format_flags,
@@ -138,7 +138,9 @@ def _widen_scope(query: Query, values: Mapping[str, Any], all_needs: Iterable[_N
             scope = _build_scope(model, given)
             verb, pronoun = ("is", "it") if len(adjustable) == 1 else ("are", "them")
             remarks.append(f"{format_flags(adjustable)} {verb} set, because {explain(pronoun)}")
-        if not is_silent and (conflicting := {name: getattr(scope, name) for name in lacking if name not in adjustable}):
+        if not is_silent and (
+            conflicting := {name: getattr(scope, name) for name in lacking if name not in adjustable}
+        ):
             needed = format_flags({name: lacking[name] for name in conflicting})
             conflict = f"{explain(needed)}, but {format_flags(conflicting)} was asked for"
             if is_required:
@@ -196,7 +198,9 @@ def _list_property_needs(model: Model[Any], options: Options, variants: tuple[st
     selected = [*options.properties, *([options.witness] if options.witness else [])]
     catching = [name for variant in variants for name in model.variants[variant].caught_by]
     return [
-        _Need(model.properties[name].needs, f"property {name} needs {{}}".format, is_required=name in selected)
+        _Need(
+            model.properties[name].needs, f"property {name} needs {{}}".format, is_required=name in selected
+        )
         for name in (selected if options.properties else [*catching, *selected])
         if name in model.properties
     ]

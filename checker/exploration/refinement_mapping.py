@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import diff_states
-from zabcheck.checker.dsl.model import Instance, Model, Property, PropertyKind
+from zabcheck.checker.dsl.declarations import Instance, Property, PropertyKind
 from zabcheck.checker.dsl.primitives import because, preserve_step_records
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.evaluation.evaluator import Evaluator
@@ -19,6 +19,7 @@ from zabcheck.checker.evaluation.selection import Selection
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
 
 SUCCESSOR_CACHE_SIZE = 1 << 16
@@ -40,7 +41,9 @@ class RefinementProperty(Property):
         if self.kind is PropertyKind.STEP:
             return [Instance(self.name, mapped.check_step, ())]
         # An invariant cannot tell whether a state is initial, so it forbids the images of the offending initial states.
-        illegal_initial = set(map(mapped.map_state, self.model.initial_states(scope))) - set(mapped.evaluator.initial)
+        illegal_initial = set(map(mapped.map_state, self.model.initial_states(scope))) - set(
+            mapped.evaluator.initial
+        )
         return [Instance(self.name, lambda state: mapped.check_initial_state(state, illegal_initial), ())]
 
     def _copy_shared_options(self, scope: object) -> Any:

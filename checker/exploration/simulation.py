@@ -6,9 +6,10 @@ same in both engines. Simulation can find a violation, but cannot show that ther
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.problem import (
@@ -77,10 +78,12 @@ class RandomSimulation:
             try:
                 self._run_walks()
             except StopSearch as stop:
-                stats.reason = stop.reason
+                stats.stop_reason = stop.stop_reason
         steps = stats.generated - sum(self.problem.count_constraint_hits(stats.fired).values())
-        done = f"{self.walk_count:,} random walks with {steps:,} steps are not a proof"
-        stats.reason = f"{stats.reason}; {done}" if stats.reason else done
+        if stats.reason:
+            stats.stop_reason, stats.reason = StopReason(StopCause.OTHER, detail=stats.reason), ""
+        reason = stats.stop_reason or StopReason(StopCause.WALKS_FINISHED)
+        stats.stop_reason = replace(reason, walks=self.walk_count, steps=steps)
         return stats
 
     def _run_walks(self) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.scope import validate_scope
 from zabcheck.checker.dsl.values import Exact, render
 from zabcheck.checker.errors import UsageError

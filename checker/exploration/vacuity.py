@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
+from zabcheck.checker.diagnostics import abbreviate_names
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.scope import find_unmet, format_flags
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.result import CoverageGoal
@@ -12,11 +13,9 @@ from zabcheck.checker.result import CoverageGoal
 if TYPE_CHECKING:
     from collections.abc import Collection, Container, Mapping
 
-    from zabcheck.checker.dsl.model import Instance, Property
+    from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.exploration.problem import Problem, SearchStats
     from zabcheck.checker.result import CheckResult
-
-MAX_NAMES_SHOWN = 4
 
 
 def find_vacuous(problem: Problem, stats: SearchStats) -> dict[str, str]:
@@ -101,10 +100,3 @@ def group_by_reason(reasons: Mapping[str, str]) -> tuple[str, ...]:
     for name, reason in reasons.items():
         names.setdefault(reason, []).append(name)
     return tuple(f"{reason}: {abbreviate_names(group)}" for reason, group in names.items())
-
-
-def abbreviate_names(names: list[str]) -> str:
-    """Join names with commas; shorten a long list to its first names and a count of the rest."""
-    if len(names) <= MAX_NAMES_SHOWN + 1:
-        return ", ".join(names)
-    return f"{', '.join(names[:MAX_NAMES_SHOWN])} and {len(names) - MAX_NAMES_SHOWN} more"

@@ -2,21 +2,16 @@
 
 from __future__ import annotations
 
-from itertools import chain
 from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker.counterexample.builder import build_counterexample
 from zabcheck.checker.counterexample.replay import build_violation_context
-from zabcheck.checker.dsl.model import LIVENESS_KINDS, Property, PropertyKind
+from zabcheck.checker.diagnostics import StopCause, StopReason, abbreviate_names
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, AliasedDict
 from zabcheck.checker.dsl.scope import list_main_bounds, list_options
 from zabcheck.checker.exploration.problem import UNDECIDED_UNDER_SYMMETRY, read_peak_memory
-from zabcheck.checker.exploration.vacuity import (
-    abbreviate_names,
-    describe_coverage,
-    find_vacuous,
-    group_by_reason,
-)
+from zabcheck.checker.exploration.vacuity import describe_coverage, find_vacuous, group_by_reason
 from zabcheck.checker.result import (
     CheckResult,
     KnownBug,
@@ -41,12 +36,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     selection, hits = problem.selection, stats.hits
     violated = [p for p in selection.checked if p.kind is not PropertyKind.GOAL and p.name in hits]
     vacuity_reasons = {} if _is_partial(stats, problem) else find_vacuous(problem, stats)
-    idle = (f"{p.name} is not decided: {p.idle}" for p in selection.checked if p.idle and p.name in vacuity_reasons)
-    reason = (
-        stats.reason
-        or next(chain(stats.undecided.values(), idle), "")
-        or _explain_symmetry_exclusions(problem)
-    )
+    reason = stats.stop_reason or next(_list_undecided_reasons(problem, stats, vacuity_reasons), None)
     verdict: Verdict = "violated" if violated else "incomplete" if reason else "holds"
     explicit = {*problem.options.properties, problem.options.witness}
     if verdict == "holds" and any(
@@ -78,7 +68,8 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         workers=stats.workers,
         store=stats.store,
         verdict=verdict,
-        reason=reason if verdict == "incomplete" else "",
+        reason=str(reason) if verdict == "incomplete" else "",
+        stop_reason=reason if verdict == "incomplete" else None,
         distinct_states=sum(stats.states_by_depth),
         generated_states=stats.generated - cut,
         cut_states=0 if problem.is_simulation else cut,
@@ -107,7 +98,8 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         collision_bound=stats.collision_bound,
         evaluations=sum(stats.evaluations.values()),
         symmetric_states=stats.symmetric_states,
-        notes=stats.notes,
+        notes=tuple(map(str, stats.search_notes)),
+        search_notes=tuple(stats.search_notes),
         remarks=(
             *(remark for remark in on_pass if isinstance(remark, str)),
             *_describe_unchecked(problem, verdict),
@@ -126,15 +118,17 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     )
 
 
-def _explain_symmetry_exclusions(problem: Problem) -> str:
-    """Return why selected properties are undecided, if symmetry reduction excluded any."""
+def _list_undecided_reasons(
+    problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]
+) -> Iterator[StopReason]:
+    """Yield the reasons why an exhaustive search left selected properties undecided, the most important first."""
+    yield from stats.undecided_reasons.values()
+    for prop in problem.selection.checked:
+        if prop.idle and prop.name in vacuity_reasons:
+            yield StopReason(StopCause.VACUOUS, properties=(prop.name,), detail=prop.idle)
     unchecked = problem.selection.unchecked
-    if names := [name for name, reason in unchecked.items() if reason == UNDECIDED_UNDER_SYMMETRY]:
-        return (
-            f"--symmetry keeps {abbreviate_names(names)} from being decided: leave it out, or ask less with --no-liveness or "
-            "--property"
-        )
-    return ""
+    if names := tuple(name for name, reason in unchecked.items() if reason == UNDECIDED_UNDER_SYMMETRY):
+        yield StopReason(StopCause.SYMMETRY, properties=names)
 
 
 def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[str, ...]:
@@ -151,7 +145,9 @@ def _describe_unchecked(problem: Problem, verdict: Verdict) -> tuple[str, ...]:
     )
 
 
-def _describe_low_coverage(problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]) -> tuple[str, ...]:
+def _describe_low_coverage(
+    problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]
+) -> tuple[str, ...]:
     """Return remarks on an exhaustive search that exercised little: no property, few transitions, or vacuous passes."""
     if _is_partial(stats, problem):
         return ()
@@ -186,10 +182,10 @@ def _build_property_results(
 ) -> dict[str, PropertyResult]:
     """Return the verdict on each selected property. ``vacuity_reasons`` maps vacuous properties to their notes."""
     is_partial = _is_partial(stats, problem)
-    unfinished = stats.reason if problem.options.all_violations else ""
+    unfinished = str(stats.stop_reason or "") if problem.options.all_violations else ""
 
     def build_property_result(prop: Property) -> PropertyResult:
-        hit, undecided = stats.hits.get(prop.name), stats.undecided.get(prop.name, "")
+        hit, undecided = stats.hits.get(prop.name), str(stats.undecided_reasons.get(prop.name, ""))
         decided, opposite = (
             ("reached", "unreached") if prop.kind is PropertyKind.GOAL else ("violated", "holds")
         )
@@ -201,7 +197,10 @@ def _build_property_results(
             prop.kind.value,
             prop.sentence,
             hit.depth if hit else None,
-            undecided or vacuity_reasons.get(prop.name, "") or bounded or unfinished * (verdict == "incomplete"),
+            undecided
+            or vacuity_reasons.get(prop.name, "")
+            or bounded
+            or unfinished * (verdict == "incomplete"),
             prop.where,
             problem.model.glossary.entries.get(prop.name, NO_ENTRY).fault,
             vacuous=holds and prop.name in vacuity_reasons,
@@ -224,7 +223,7 @@ def _build_property_results(
 
 def _is_partial(stats: SearchStats, problem: Problem) -> bool:
     """Return whether a limit or a violation ended the search before it was exhaustive."""
-    return bool(stats.reason) or problem.should_stop(
+    return stats.stop_reason is not None or problem.should_stop(
         p.name for p in problem.selection.checked if p.kind not in LIVENESS_KINDS and p.name in stats.hits
     )
 
@@ -232,11 +231,11 @@ def _is_partial(stats: SearchStats, problem: Problem) -> bool:
 def _describe_starvation(hits: Iterable[PropertyHit]) -> tuple[str, ...]:
     """Return a remark on steps that a lasso enables infinitely often and never takes: it may need strong fairness."""
     violations = [hit.liveness_violation for hit in hits if hit.liveness_violation]
-    if not (steps := list(dict.fromkeys(step for violation in violations for step in violation.starved_steps))):
+    steps = list(dict.fromkeys(step for violation in violations for step in violation.starved_steps))
+    if not steps:
         return ()
-    return (
-        f'never taken, though possible again and again: {abbreviate_names(steps)} (fair="strongly" rules such a run out)',
-    )
+    names = abbreviate_names(steps)
+    return (f'never taken, though possible again and again: {names} (fair="strongly" rules such a run out)',)
 
 
 def _build_hit_trace(problem: Problem, prop: Property, hit: PropertyHit) -> Trace:

@@ -14,7 +14,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import build_trace, diff_states, render_state
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.primitives import NotEnabled
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Limits, Options, Problem, StopSearch
@@ -24,7 +24,8 @@ from zabcheck.checker.stepping.stepper import SAFETY_KINDS, PropertyStatus, Step
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from zabcheck.checker.dsl.model import Model, Property
+    from zabcheck.checker.dsl.declarations import Property
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.result import FieldChange, Trace
 
@@ -82,13 +83,17 @@ class Explorer:
             stopped=stopped,
             fields=render_state(evaluator, state),
             changed=diff_states(evaluator, states[-2], state) if len(states) > 1 else (),
-            enabled=tuple(self._describe_step(state, successor) for successor in self.stepper.list_successors(state)),
+            enabled=tuple(
+                self._describe_step(state, successor) for successor in self.stepper.list_successors(state)
+            ),
             statuses=self.stepper.evaluate_properties(state),
         )
 
     def _describe_step(self, state: State, successor: Successor) -> EnabledStep:
         return EnabledStep(
-            successor.name, successor.step.instance.name, diff_states(self.stepper.evaluator, state, successor.state)
+            successor.name,
+            successor.step.instance.name,
+            diff_states(self.stepper.evaluator, state, successor.state),
         )
 
     def build_trace(self, root: int, path: Sequence[str]) -> Trace:
@@ -148,7 +153,7 @@ class Explorer:
         stats = run_search(problem)
         if name not in stats.hits:
             return PathSearchResult(
-                None, stats.reason or "there is no such state from here on within this scope"
+                None, str(stats.stop_reason or "there is no such state from here on within this scope")
             )
         _, steps = stats.hits[name].build_path()
         return PathSearchResult(

@@ -16,7 +16,8 @@ from zabcheck.checker.stepping.stepper import Stepper
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from zabcheck.checker.dsl.model import Instance, Model
+    from zabcheck.checker.dsl.declarations import Instance
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
 
 _STATE_CACHE_SIZE = 4096

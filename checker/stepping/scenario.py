@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import build_trace
 from zabcheck.checker.counterexample.lifecycle import build_lifecycle
-from zabcheck.checker.dsl.model import Instance, Property, PropertyKind
+from zabcheck.checker.dsl.declarations import Instance, Property, PropertyKind
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.result import ActResult, ClaimResult, ScenarioResult

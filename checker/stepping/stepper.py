@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.counterexample.builder import render_state
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.counterexample.replay import find_initial_index, find_matching_steps
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.scope import validate_scope
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, find_false_constraint
@@ -22,7 +22,8 @@ from zabcheck.checker.result import format_step_name
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.checker.dsl.model import Instance, Model, Property
+    from zabcheck.checker.dsl.declarations import Instance, Property
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
 
 _STATE_CACHE_SIZE = 4096
@@ -91,8 +92,7 @@ class Stepper:
 
     def find_initial_index(self, initial: tuple[tuple[str, str], ...]) -> int | None:
         """Return the index of the initial state with these rendered fields, or ``None``."""
-        roots = (render_state(self.evaluator, root) for root in self.initial)
-        return next((number for number, fields in enumerate(roots) if fields == initial), None)
+        return find_initial_index(self.evaluator, initial)
 
     def _list_successors(self, state: State) -> tuple[Successor, ...]:
         """Return every enabled step of ``state``, in declaration order."""
@@ -110,13 +110,16 @@ class Stepper:
             StepNotEnabled: the step is disabled; the message names the false guard.
         """
         instances = self.resolve_step(name)
-        for instance in instances:
-            for choices, after in self.evaluator.successors(state, instance):
-                if self.format_step(instance, choices) == name:
-                    return Successor(PathStep(instance, choices), after, name)
-        if constraint := find_false_constraint(
-            self.evaluator.selection.constraints, self.evaluator.load_proxy(state)
-        ):
+        matches = find_matching_steps(
+            self.evaluator,
+            state,
+            instances,
+            lambda step: self.format_step(step.instance, step.choices) == name,
+        )
+        if match := next(matches, None):
+            return Successor(*match, name)
+        constraints = self.evaluator.selection.constraints
+        if constraint := find_false_constraint(constraints, self.evaluator.load_proxy(state)):
             raise StepNotEnabled(f"constraint {constraint.name} is false there, so nothing follows")
         guard = find_false_guard(self.evaluator, state, instances[0])
         raise StepNotEnabled(str(guard) if guard else "the options among which it chose are not there")

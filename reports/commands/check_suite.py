@@ -65,7 +65,10 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
         bug_remarks = list_known_bug_remarks(result) if is_first else ()
         other_remarks = [remark for remark in result.remarks if remark not in bug_remarks]
         details = join_paragraphs(
-            wrap_sentences(bug_remarks), _describe_trace(trace), wrap_sentences(other_remarks), command=command
+            wrap_sentences(bug_remarks),
+            _describe_trace(trace),
+            wrap_sentences(other_remarks),
+            command=command,
         )
         last_transition = result.transitions.get(trace.steps[-1].transition) if trace.steps else None
         locations += parse_location(last_transition.where) if last_transition else ()
@@ -78,7 +81,9 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
 def _describe_trace(trace: Trace) -> list[str]:
     """Return the lines that explain a counterexample: its lifecycle if there is one, otherwise its steps."""
     lifecycle = trace.followed
-    clause_lines = [] if trace.clause in ("", lifecycle and lifecycle.reason) else wrap_sentences([trace.clause])
+    clause_lines = (
+        [] if trace.clause in ("", lifecycle and lifecycle.reason) else wrap_sentences([trace.clause])
+    )
     if lifecycle and lifecycle.moments:
         return [*clause_lines, *format_lifecycle(lifecycle, DETAILS_WIDTH)]
     steps = [f"{number}. {step.story or step.name}" for number, step in enumerate(trace.steps, 1)]

@@ -41,7 +41,9 @@ def summarize_check(result: CheckResult, walks: str = "") -> Summary:
         (*bug_remarks, *describe_guarantees(result), *describe_bounds(result)),
         (lambda console: _show_traces(console, result, trace)) if trace else None,
         (
-            *_add_undecided_remarks(result, tuple(remark for remark in result.remarks if remark not in bug_remarks)),
+            *_add_undecided_remarks(
+                result, tuple(remark for remark in result.remarks if remark not in bug_remarks)
+            ),
             *_estimate_state_space(result),
             *result.notes,
         ),
@@ -90,15 +92,16 @@ def describe_verdict(result: CheckResult) -> str:
     holding = " and ".join(names_by_verdict["holds"])
     if len(names_by_verdict["holds"]) > 2:
         has_unchecked = any(
-            outcome.verdict == "not checked" and outcome.kind != "goal" for outcome in result.properties.values()
+            outcome.verdict == "not checked" and outcome.kind != "goal"
+            for outcome in result.properties.values()
         )
-        holding = f"all {len(names_by_verdict['holds'])} properties{' that were asked' if has_unchecked else ''}"
+        holding = (
+            f"all {len(names_by_verdict['holds'])} properties{' that were asked' if has_unchecked else ''}"
+        )
     cut_states = format_count(result.cut_states, "state")
     cut = f" within its constraints, which end the search at {cut_states}" if result.cut_states else ""
     guarantees = ", and ".join(list_exercised(result).values())
-    return (
-        f"{guarantees}{'; ' * bool(guarantees)}{subject} keeps {holding}{cut}{describe_vacuous(result.vacuous)}"
-    )
+    return f"{guarantees}{'; ' * bool(guarantees)}{subject} keeps {holding}{cut}{describe_vacuous(result.vacuous)}"
 
 
 def describe_violation(name: str, fault: str, sentence: str) -> str:
@@ -112,9 +115,12 @@ def _add_undecided_remarks(result: CheckResult, remarks: tuple[str, ...]) -> tup
     """Return ``remarks`` with a line on undecided properties (after a violation) or unreached goals (after a pass)."""
     if result.counterexample:
         undecided_count = sum(
-            outcome.verdict == "incomplete" and outcome.kind != "goal" for outcome in result.properties.values()
+            outcome.verdict == "incomplete" and outcome.kind != "goal"
+            for outcome in result.properties.values()
         )
-        reasons = {outcome.note for outcome in result.properties.values() if outcome.verdict == "incomplete"} - {""}
+        reasons = {
+            outcome.note for outcome in result.properties.values() if outcome.verdict == "incomplete"
+        } - {""}
         reason = "; ".join(sorted(reasons)) or "--property NAME asks one alone"
         undecided = f"not decided: {format_count(undecided_count, 'other property')} ({reason})"
         return (undecided, *remarks) if undecided_count else remarks
@@ -141,7 +147,8 @@ def _describe_search_size(result: CheckResult, walks: str) -> str:
     """Return the summary's statistics line: states, levels and time, or steps and time for a simulation."""
     if walks:
         return f"{format_count(result.generated_states, 'step')}, {format_duration(result.seconds)}; {walks}"
-    states = f"{format_count(result.distinct_states, 'state')}, {format_count(result.depth, 'level')}, {format_duration(result.seconds)}"
+    size = f"{format_count(result.distinct_states, 'state')}, {format_count(result.depth, 'level')}"
+    states = f"{size}, {format_duration(result.seconds)}"
     return f"{states}, one of all that differ in names only" if result.symmetric_states else states
 
 

@@ -170,7 +170,8 @@ def _show_transitions(console: Console, result: CheckResult) -> None:
     count_width = max(len(format_count(c.fired)) for c in result.transitions.values())
     cells = [
         Text(f"  {name:<{name_width}}  ").append(
-            f"{format_count(coverage.fired):>{count_width}}", style="cyan" if coverage.fired else "bold yellow"
+            f"{format_count(coverage.fired):>{count_width}}",
+            style="cyan" if coverage.fired else "bold yellow",
         )
         for name, coverage in result.transitions.items()
     ]

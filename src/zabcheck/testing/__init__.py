@@ -23,7 +23,7 @@ observer: Callable[[str, bool, bool], None] | None = None
 def exclusive(what: str, *, shared: bool = False) -> Iterator[None]:
     """Mark a critical section: no other client may hold the resource ``what`` at the same time.
 
-    ``zabcheck check`` searches for runs in which two clients are inside at once; in any other context this does nothing.
+    ``zabcheck check`` searches for runs in which two clients are inside at once; elsewhere this does nothing.
     Sections with ``shared=True``, such as those of readers, may overlap each other.
     """
     if observer:

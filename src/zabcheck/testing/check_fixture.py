@@ -1,4 +1,4 @@
-"""The ``zabcheck`` fixture: assertions that a model holds, violates a property, reaches a goal or follows a schedule."""
+"""The ``zabcheck`` fixture: assertions on a model's properties, goals and schedules."""
 
 from __future__ import annotations
 
@@ -137,4 +137,6 @@ def _fail_check(claims: Claims, query: Query, result: CheckResult, claim: str) -
         )
     suite = build_check_suite(result, query.title, command=command)
     details = join_paragraphs(*([case.details] for case in suite.cases if case.status in LEVEL_BY_STATUS))
-    fail_test(claim, describe_verdict(result), details or query.title, undecided=result.verdict == "incomplete")
+    fail_test(
+        claim, describe_verdict(result), details or query.title, undecided=result.verdict == "incomplete"
+    )

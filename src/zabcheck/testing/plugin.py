@@ -17,8 +17,9 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register the ``recordings`` marker."""
     config.addinivalue_line(
         "markers",
-        f"{RECORDINGS_MARKER}(*patterns, **options): run the test with each recording that matches, as the fixture 'recording'; "
-        "patterns are relative to the file of the test, options are those of zabcheck validate",
+        f"{RECORDINGS_MARKER}(*patterns, **options): run the test with each recording that matches, "
+        "as the fixture 'recording'; patterns are relative to the file of the test, "
+        "options are those of zabcheck validate",
     )
 
 

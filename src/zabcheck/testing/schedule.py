@@ -80,7 +80,7 @@ class Schedule:
             self._item.add_report_section("call", "zabcheck", note)
 
     def _replay(self, name: str) -> tuple[PropertyStatus | None, int, str]:
-        """Return the first violation of ``name`` or ``None``, the number of steps taken, and why replay stopped early."""
+        """Return the first violation of ``name`` or ``None``, the number of steps taken, and why replay stopped."""
         with fail_on_checker_error():
             self._require_known_steps()
             state = self._stepper.initial[self._initial]

@@ -249,9 +249,9 @@ def translate_request(request: Any) -> Translation:
             return GetChildren(_to_model_path(path), bool(watcher)), _list_child_names
         case wire.Transaction(operations=operations):
             parts = [translate_request(operation) for operation in operations]
-            return Multi(tuple(model_request for model_request, _ in parts)), lambda answer: _convert_multi_results(
-                parts, answer
-            )
+            return Multi(
+                tuple(model_request for model_request, _ in parts)
+            ), lambda answer: _convert_multi_results(parts, answer)
     raise Refused(f"the model does not know the request {request}", "leave it out of what is checked")
 
 

@@ -39,8 +39,12 @@ def read_value_stack(frame: FrameType) -> tuple[int, list[Any]]:
     first = len({*code.co_varnames, *code.co_cellvars}) + len(code.co_freevars)
     if top < 0:  # inside a call to a C function, whose arguments are still on the stack
         top = first + depths[offset]
-    addresses = (ctypes.c_void_p.from_address(frame_address + LOCALSPLUS + 8 * n).value for n in range(first, top))
-    return offset, [ctypes.cast(address, ctypes.py_object).value if address else None for address in addresses]
+    addresses = (
+        ctypes.c_void_p.from_address(frame_address + LOCALSPLUS + 8 * n).value for n in range(first, top)
+    )
+    return offset, [
+        ctypes.cast(address, ctypes.py_object).value if address else None for address in addresses
+    ]
 
 
 @cache
@@ -60,7 +64,11 @@ def _compute_stack_depths(code: CodeType) -> tuple[list[int], dict[int, int]]:
         instruction = instructions[offset]
         argument = instruction.arg if instruction.opcode >= dis.HAVE_ARGUMENT else None
         if instruction.opcode in dis.hasjrel or instruction.opcode in dis.hasjabs:
-            worklist.append((instruction.argval, depth + dis.stack_effect(instruction.opcode, argument, jump=True)))
+            worklist.append(
+                (instruction.argval, depth + dis.stack_effect(instruction.opcode, argument, jump=True))
+            )
         if offset in next_offset and not instruction.opname.startswith(NO_FALLTHROUGH_OPS):
-            worklist.append((next_offset[offset], depth + dis.stack_effect(instruction.opcode, argument, jump=False)))
+            worklist.append(
+                (next_offset[offset], depth + dis.stack_effect(instruction.opcode, argument, jump=False))
+            )
     return offsets, depths

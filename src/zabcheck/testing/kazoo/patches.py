@@ -77,7 +77,7 @@ def _sleep(_seconds: float) -> None:
 
 
 def _make_nondeterminism_stub(name: str, for_kazoo: Any) -> Callable[..., Any]:
-    """Return a replacement for a clock or random function. kazoo gets the constant ``for_kazoo``; other callers fail."""
+    """Return a replacement for a clock or random function. kazoo gets ``for_kazoo``; other callers fail."""
 
     def stub(*_: Any, **__: Any) -> Any:
         get_scheduler().raise_if_shut_down()

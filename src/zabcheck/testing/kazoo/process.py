@@ -68,7 +68,7 @@ class Inside(Use):
 
 @dataclass(frozen=True)
 class Idle:
-    """The pseudo-request of a client that is blocked without an outstanding request, waiting for an event or timeout."""
+    """The pseudo-request of a client that has no outstanding request and waits for an event or a timeout."""
 
     where: str = ""  # file:line at which the user's function waits
     called: str = ""  # the kazoo function that it called there
@@ -83,7 +83,9 @@ class Idle:
 class Running(Task):
     """The task of a suspended kazoo client."""
 
-    beliefs: frozenset[tuple[str, int]] = frozenset()  # (resource, is shared) for each open exclusive() section
+    beliefs: frozenset[tuple[str, int]] = (
+        frozenset()
+    )  # (resource, is shared) for each open exclusive() section
     under_way: tuple[Any, ...] = ()  # the outstanding requests, in order
 
 
@@ -168,7 +170,11 @@ class _ClientRun(StateHashable):
         state_hash = hash_state(self)
         outstanding = tuple(self._connection.requests)
         return Running(
-            request, state_hash and (state_hash,), self._answers, frozenset(self._held_resources.items()), outstanding
+            request,
+            state_hash and (state_hash,),
+            self._answers,
+            frozenset(self._held_resources.items()),
+            outstanding,
         )
 
     def _make_nondeterminism_error(self, request: Any, expected: Any) -> Refused:

@@ -67,7 +67,7 @@ def hash_state(*roots: object) -> str | None:
 
 
 class _GraphSerializer:
-    """Serializes an object graph in preorder. Compound objects are numbered, so that aliasing and cycles are preserved."""
+    """Serializes an object graph in preorder. Compound objects are numbered, which preserves aliasing and cycles."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
