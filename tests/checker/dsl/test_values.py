@@ -154,8 +154,8 @@ PINNED = 34216473830772366698414897806482453015
 def test_content_hashes_do_not_depend_on_the_hash_seed() -> None:
     program = (
         "from zabcheck.checker import Id\n"
-        "from zabcheck.checker.dsl.values import content_hash\n"
-        "print(content_hash(b'x', (frozenset({'a', 'b', 'c', Id('d'), Id('e')}), Id('f'))))"
+        "from zabcheck.checker.dsl.values import hash_field\n"
+        "print(hash_field(b'x', (frozenset({'a', 'b', 'c', Id('d'), Id('e')}), Id('f'))))"
     )
     found = {
         subprocess.run(

@@ -280,7 +280,7 @@ def test_two_runs_with_one_picture_go_on_alike(monkeypatch: pytest.MonkeyPatch) 
     for code, arguments, place in chance.sample(several, 60):
         answer = min(answers[code, arguments, place], key=repr)
         tasks = chance.sample(list(ways[code, arguments, place].values()), 2)
-        play = code._play  # noqa: SLF001 - resume() would know the answer
+        play = code._replay  # noqa: SLF001 - resume() would know the answer
         nexts = [play(arguments, (*task.answers, answer), task.request) for task in tasks]
         assert nexts[0] == nexts[1]
 
