@@ -1,4 +1,4 @@
-"""Evidence of what failed: a page, a picture, the run or the events, and a text that says how to see it again."""
+"""The files of an evidence directory: HTML page, diagram, trace or events, and a README that describes the failure."""
 
 from __future__ import annotations
 
@@ -17,26 +17,32 @@ if TYPE_CHECKING:
     from zabcheck.reports.diagram.page import Page
 
 README_NAME, DIAGRAM_NAME = "README.txt", "picture.svg"
+# Separates the README's description of the failure from its list of files. The gate splits the README here.
 FILE_LIST_HEADING = "\n\nIn this folder:\n"
-"""The words between the story and the list of the other files."""
+# {model} expands to a --model option for models in a user's file, and to nothing for shipped models.
 _FILE_DESCRIPTIONS = {
     "page.html": "the same as a page, for a browser",
     DIAGRAM_NAME: "a picture, for a ticket or a mail",
     "run.json": "the run: zabcheck replay run.json{model}",
     "events.jsonl": "the recording: zabcheck validate events.jsonl, zabcheck explore events.jsonl",
 }
-"""The files that there can be, and what for; ``model`` says which file the model is in, where that is not known."""
 
 
-def build_evidence_files(suites: Sequence[Suite], page: Page, data: Mapping[str, bytes]) -> dict[str, bytes]:
-    """The files that show why cases failed; ``data`` are those of the run or the recording for programs."""
+def build_evidence_files(
+    suites: Sequence[Suite], page: Page, data_files: Mapping[str, bytes]
+) -> dict[str, bytes]:
+    """Return the contents of an evidence directory by file name. ``data_files`` holds the trace or the recording."""
     files = {"page.html": render_page(page)}
     if page.diagram:
         files[DIAGRAM_NAME] = EXPORTERS[".svg"](page.diagram).encode("utf-8", "replace")
-    files |= data
-    own = next((f" --model {quote(suite.subject)}" for suite in suites if ".py" in suite.subject), "")
-    uses = "".join(f"{name:<13} {_FILE_DESCRIPTIONS[name].format(model=own)}\n" for name in files)
+    files |= data_files
+    model_option = next(
+        (f" --model {quote(suite.subject)}" for suite in suites if ".py" in suite.subject), ""
+    )
+    file_list = "".join(
+        f"{name:<13} {_FILE_DESCRIPTIONS[name].format(model=model_option)}\n" for name in files
+    )
     return {
-        README_NAME: sanitize_text(f"{describe_problems(*suites)}{FILE_LIST_HEADING}{uses}").encode(),
+        README_NAME: sanitize_text(f"{describe_problems(*suites)}{FILE_LIST_HEADING}{file_list}").encode(),
         **files,
     }

@@ -28,8 +28,8 @@ class FileKind(Enum):
 
 
 _HEAD_BYTES = 1 << 20
+# White space, comments and the XML declaration.
 _PROLOGUE = re.compile(r"(?:\s+|<\?xml.*?\?>|<!--.*?-->|(?://|%%)[^\n]*)*+", re.DOTALL)
-"""White space, comments and the XML declaration."""
 _TEXT_REPORT = re.compile(
     "|".join(
         (
@@ -47,10 +47,11 @@ _TEXT_REPORT = re.compile(
 )
 _JSON_START = re.compile(r'(?:\[\s*)?\{\s*"')
 _JSON_LINES = re.compile(r"\}\s*\n\s*\{")
+# Every JSON report has a match in its head, so most other JSON files need not be parsed.
 _JSON_REPORT_HINT = re.compile(
     r'"(?:zabcheck_version|verdict|sentence|same_as|multigraph|counterexample)":|"driver":\s*\{\s*"name":\s*"zabcheck"'
 )
-"""Every JSON report has a match in its head, so most other JSON files need not be parsed."""
+# Top-level keys that identify the reports of releases before 0.2.0.
 _UNVERSIONED_REPORT_KEYS = (
     {"model", "scope", "verdict", "distinct_states"},  # check, simulate
     {"model", "scope", "untried", "differences"},  # conform
@@ -65,7 +66,6 @@ _UNVERSIONED_REPORT_KEYS = (
     {"name", "sentence", "source", "needs"},  # properties, variants, bugs
     {"name", "same_as", "switches"},  # releases
 )
-"""Top-level keys that identify the reports of releases before 0.2.0."""
 _OWN_ITF = re.compile(r'"format":\s*"ITF",\s*"description":|"zabcheck_version":')
 _EVENTS_HEADER = re.compile(r'\{"kind":"recording",.*"made_by":"(zabcheck[^"]*)"')
 _EVENT_WRITERS = {
@@ -76,16 +76,16 @@ _EVENT_WRITERS = {
 _TEST_MARK = "\nWritten by zabcheck check --write-test.\n"
 _DEFINITION = re.compile(r"^(?:async def|def|class) ", re.MULTILINE)
 
+# An empty JSON value or a few words, such as "not run", which scripts put in place of a pending report.
 _PLACEHOLDER = re.compile(r"\s*(?:\{\}|\[\]|[A-Za-z][A-Za-z ,.']{0,39})?\s*")
-"""An empty JSON value or a few words, such as "not run", which scripts put in place of a pending report."""
 _REPORT_SUFFIXES = {"", ".json", ".xml", ".sarif", ".md", ".html", ".svg"}
+# Names of files that matter even when empty: a running server may be about to append to its log.
 _DATA_NAME = re.compile(
     r"^(?:myid|initialize|__init__\.py|(?:accepted|current|updating)Epoch(?:\.tmp)?)$|^(?:log|snapshot)\.[0-9a-f]+$"
     r"|\.(?:log|out|cfg|conf|properties|toml|p?cap|pcapng)(?:$|[._-]?[0-9]|\.dynamic)"
     r"|\.(?:gz|bz2|xz|zst|snappy|zip|tar|tgz)$",
     re.IGNORECASE,
 )
-"""Names of files that matter even when empty: a running server may be about to append to its log."""
 
 
 def classify_file(path: Path) -> FileKind:
@@ -112,6 +112,7 @@ def classify_file(path: Path) -> FileKind:
 
 
 def _classify_text(text: str, path: Path) -> FileKind:
+    """Identify a file from ``text``, its first megabyte. JSON candidates are then parsed in full."""
     if header := _EVENTS_HEADER.match(text):
         return _EVENT_WRITERS.get(header[1], FileKind.OTHER)
     if _JSON_START.match(text) and not _JSON_LINES.search(text):
@@ -135,6 +136,7 @@ def _is_json_report(path: Path) -> bool:
 
 
 def _is_report_object(document: object) -> bool:
+    """Return whether a parsed JSON value has the keys of one of zabcheck's reports."""
     match document:
         case (
             {"zabcheck_version": str()}

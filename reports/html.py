@@ -1,4 +1,4 @@
-"""The pages of results: the verdict, diagram, tables and charts of each."""
+"""Builds the content of the HTML report for each kind of result. `reports.diagram.page` renders it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from zabcheck.reports.commands.validate import describe_matching_bug
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
 from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_trace_diagram
-from zabcheck.reports.diagram.page import Page, Table
+from zabcheck.reports.diagram.page import Column, Page, Table
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.incident import describe_incident
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -29,21 +29,32 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, ScenarioResult
     from zabcheck.traces.results.outcome import Outcome
 
+_VERDICT = Column("verdict", "verdict")
+_MEANING = Column("meaning", "prose")
+
 
 def build_check_page(result: CheckResult) -> Page:
-    """The page of a search or simulation."""
+    """Build the HTML report of an exhaustive search or a simulation."""
     properties = Table(
         "Properties",
-        ("verdict", "property", "level", "meaning"),
+        (_VERDICT, "property", "level", _MEANING),
         tuple(
-            (p.verdict, name, "" if p.depth is None else str(p.depth), p.note or p.sentence)
-            for name, p in result.properties.items()
+            (
+                checked.verdict,
+                name,
+                "" if checked.depth is None else str(checked.depth),
+                checked.note or checked.sentence,
+            )
+            for name, checked in result.properties.items()
         ),
     )
     transitions = Table(
         "Transitions",
-        ("transition", "fired", "meaning"),
-        tuple((name, format_count(c.fired), c.sentence) for name, c in result.transitions.items()),
+        ("transition", "fired", _MEANING),
+        tuple(
+            (name, format_count(coverage.fired), coverage.sentence)
+            for name, coverage in result.transitions.items()
+        ),
     )
     search = Table("The search", ("number", "value"), list_search_statistics(result))
     trace, diagram = result.counterexample or result.witness, None
@@ -55,7 +66,7 @@ def build_check_page(result: CheckResult) -> Page:
         diagram = replace(
             diagram,
             headline=sanitize_line(describe_verdict(result)),
-            known=tuple(map(sanitize_line, list_known_bug_remarks(result))),
+            notes=tuple(map(sanitize_line, list_known_bug_remarks(result))),
             clause=diagram.clause
             if trace.since is not None
             else sanitize_line(trace.clause) or diagram.clause,
@@ -75,63 +86,71 @@ def build_check_page(result: CheckResult) -> Page:
 
 
 def build_refinement_page(result: RefinementResult) -> Page:
-    """The page of a model that was followed with the abstract protocol."""
-    claim, diagram = summarize_refinement(result).headline, None
+    """Build the HTML report of a refinement check."""
+    headline, diagram = summarize_refinement(result).headline, None
     if result.misstep:
-        diagram = replace(build_trace_diagram(result.misstep.trace), headline=sanitize_line(claim))
+        diagram = replace(build_trace_diagram(result.misstep.trace), headline=sanitize_line(headline))
     return Page(
         verdict=result.verdict,
         query=f"refine {result.model}",
         diagram=diagram,
-        title=claim,
+        title=headline,
         summary=result.reason or "every step within these bounds was followed",
     )
 
 
-def build_scenario_page(performance: ScenarioResult) -> Page:
-    """The page of a worked example."""
+def build_scenario_page(scenario: ScenarioResult) -> Page:
+    """Build the HTML report of a scripted scenario (``zabcheck demo``)."""
     return Page(
-        verdict="holds" if performance.holds else "violated",
-        query=f"demo {performance.name}",
-        diagram=build_scenario_diagram(performance),
+        verdict="holds" if scenario.holds else "violated",
+        query=f"demo {scenario.name}",
+        diagram=build_scenario_diagram(scenario),
     )
 
 
 def build_validation_page(outcome: Outcome, names: Sequence[str]) -> Page:
-    """The page of a validation: one story of all findings, the cause first."""
-    rows = {(event.track, event.seq): str(number) for number, (_, event) in enumerate(outcome.shown, 1)}
+    """Build the HTML report of validating the recording at the paths ``names``, with one diagram for all findings."""
+    row_numbers = {
+        (event.track, event.seq): str(number) for number, (_, event) in enumerate(outcome.shown, 1)
+    }
     findings = Table(
         "Findings",
-        ("events", "property", "observed", "allowed", "required"),
+        (
+            Column("events", "rows"),
+            "property",
+            *(Column(title, "prose told") for title in ("observed", "allowed", "required")),
+        ),
         tuple(
             (
-                " ".join(rows.get((e.track, e.seq), "") for e in f.events),
-                f.property,
-                f.observed,
-                f.allowed,
-                f.guard,
+                " ".join(row_numbers.get((event.track, event.seq), "") for event in finding.events),
+                finding.property,
+                finding.observed,
+                finding.allowed,
+                finding.guard,
             )
-            for f in merge_duplicate_findings(outcome.findings)
+            for finding in merge_duplicate_findings(outcome.findings)
         ),
     )
     anomalies = Table(
-        "Anomalies", ("kind", "description"), tuple((a.kind, a.text) for a in outcome.anomalies)
+        "Anomalies",
+        ("kind", "description"),
+        tuple((anomaly.kind, anomaly.text) for anomaly in outcome.anomalies),
     )
     properties = Table(
         "Properties",
-        ("verdict", "property", "places", "meaning"),
+        (_VERDICT, "property", "places", _MEANING),
         tuple(
-            (j.verdict, j.property.name, format_count(j.checked), j.property.sentence)
-            for j in outcome.properties
+            (checked.verdict, checked.property.name, format_count(checked.checked), checked.property.sentence)
+            for checked in outcome.properties
         ),
     )
     notes = Table("Notes", ("not understood, or lacking",), tuple((note,) for note in outcome.notes))
-    said, diagram = (
-        tuple(map(sanitize_line, describe_incident(outcome))),
-        build_outcome_diagram(outcome) if outcome.shown else None,
-    )
-    if diagram and said:
-        diagram = replace(diagram, headline=said[0], known=(*said[1:], *describe_matching_bug(outcome)))
+    incident = tuple(map(sanitize_line, describe_incident(outcome)))
+    diagram = build_outcome_diagram(outcome) if outcome.shown else None
+    if diagram and incident:
+        diagram = replace(
+            diagram, headline=incident[0], notes=(*incident[1:], *describe_matching_bug(outcome))
+        )
     return Page(
         verdict=outcome.verdict,
         query=" ".join(names),

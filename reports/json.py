@@ -1,4 +1,7 @@
-"""A result as one JSON document. ``docs/command-line.md`` explains its keys, which are only ever added to."""
+"""JSON reports of checks and scenarios, and JSON encoding for all commands.
+
+``docs/command-line.md`` documents the keys. Keys may be added, but never removed or renamed.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def serialize_check_result(result: CheckResult, simulation: dict[str, int] | None = None) -> dict[str, Any]:
-    """``result`` as plain JSON values; ``simulation`` are the numbers of the random walks that it comes from."""
+    """Return the JSON report of a check. For a simulation, ``simulation`` holds its seed, walk count and length."""
     aliases = find_aliases(result)
     properties = {
         **result.properties,
@@ -38,12 +41,12 @@ def serialize_check_result(result: CheckResult, simulation: dict[str, int] | Non
         "property_aliases": aliases,
         "counterexample": serialize_trace(result.counterexample),
         "witness": serialize_trace(result.witness),
-        "other_violations": [serialize_trace(run) for run in result.other_violations],
+        "other_violations": [serialize_trace(trace) for trace in result.other_violations],
     }
 
 
 def serialize_trace(trace: Trace | None) -> dict[str, Any] | None:
-    """A run as plain JSON values."""
+    """Return ``trace`` as JSON, with its initial state and evidence as objects keyed by field."""
     if trace is None:
         return None
     return serialize(trace, json_keys.TRACE) | {
@@ -52,9 +55,9 @@ def serialize_trace(trace: Trace | None) -> dict[str, Any] | None:
     }
 
 
-def serialize_scenario(performance: ScenarioResult) -> dict[str, Any]:
-    """A script as it was played, as plain JSON values."""
-    return serialize(performance, json_keys.SCENARIO_RESULT) | {"initial": dict(performance.initial)}
+def serialize_scenario(scenario: ScenarioResult) -> dict[str, Any]:
+    """Return the JSON report of a scripted scenario."""
+    return serialize(scenario, json_keys.SCENARIO_RESULT) | {"initial": dict(scenario.initial)}
 
 
 def encode_with_versions(document: object) -> bytes:

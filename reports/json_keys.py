@@ -152,7 +152,7 @@ BUG: Keys = ("name", "sentence", "needs", "caught_by", "source", "affects", "har
 
 DIAGRAM_ROW: Keys = (
     *("name", "detail", "sentence", "kind", "lanes", "fault"),
-    *(Key("changes", (*CHANGE, "durable")), "down", "remark", "story"),
+    *(Key("changes", (*CHANGE, "durable")), "down", "remark", Key("story", attribute="description")),
 )
 DIAGRAM_ARROW: Keys = ("sender", "receiver", "text", "sent", "ended", "received")
 DIAGRAM: Keys = (
@@ -165,5 +165,6 @@ DIAGRAM: Keys = (
         Key("rows", DIAGRAM_ROW),
         Key("arrows", DIAGRAM_ARROW),
     ),
-    *("evidence", "cycle_from", "followed", Key("beside", ("title", "notes")), "known"),
+    *("evidence", "cycle_from", Key("followed", attribute="lifecycle")),
+    *(Key("beside", ("title", "notes"), attribute="baseline"), Key("known", attribute="notes")),
 )

@@ -9,6 +9,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, PropertyResult, Trace
 
 _EPOCH_FILES = {"EpochOrder": "EpochFiles", "LogEpoch": "EpochFiles"}
+# By model: each former name with its current name.
 _ALIASES = {
     "zab": {
         **_EPOCH_FILES,
@@ -53,6 +54,7 @@ def derive_outcome(result: CheckResult, alias: str, name: str) -> PropertyResult
 
 
 def _refutes(trace: Trace, alias: str) -> bool:
+    """Return whether ``trace``, which violates a merged property, violates the former conjunct ``alias``."""
     try:
         if field := _MONOTONE_FIELDS.get(alias):
             changes = (change for change in trace.steps[-1].changes if change.field.endswith(field))

@@ -17,49 +17,48 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import CheckResult
 
-_LINE_WIDTH = 88
-"""Columns of the file: those of formatters by default."""
+_LINE_WIDTH = 88  # the default of black and ruff
 
 
 def generate_regression_test(result: CheckResult, model: str, initial: int = 0) -> str | None:
-    """The source of a test, or ``None`` where nothing is violated.
+    """Return the source of a test for the violation in ``result``, or ``None`` if there is no violation.
 
     Args:
-        result: what was found.
-        model: the model's name, or the path of its file as seen from that of the test.
-        initial: the number of the initial state in which the run begins.
+        result: the result of a check.
+        model: the model's name, or the path of its file relative to the test file.
+        initial: the index of the initial state in which the counterexample starts.
     """
     name = _find_violated_property(result)
     if name is None:
         return None
     trace = result.counterexample
-    follows = trace is not None and trace.since is None
-    claim, words = _choose_assertion(result, name, follows=follows)
+    replays_steps = trace is not None and trace.since is None
+    assertion, explanation = _choose_assertion(result, name, replays_steps=replays_steps)
     lines = [
         '"""' + _format_summary_line(result, name),
         "",
-        *_format_docstring_body(words, result.properties[name].sentence),
+        *_format_docstring_body(explanation, result.properties[name].sentence),
         '"""',
         "",
     ]
-    if follows and trace is not None:
+    if replays_steps and trace is not None:
         steps = [f"    {format_string_literal(step.name)}," for step in trace.steps]
         lines += ["STEPS = (", *steps, ")", ""] if steps else ["STEPS = ()", ""]
-    begin = f", initial={initial}" if initial else ""
-    along = f".along(*STEPS{begin}, search=True)" if follows else ""
+    initial_argument = f", initial={initial}" if initial else ""
+    along = f".along(*STEPS{initial_argument}, search=True)" if replays_steps else ""
     lines += [
         "",
         f"def test_{_to_snake_case(name)}(zabcheck):",
         "    question = zabcheck(",
         *(f"        {argument}," for argument in _format_fixture_arguments(result, model, name)),
         "    )",
-        f"    question{along}.{claim}",
+        f"    question{along}.{assertion}",
     ]
     return "\n".join(lines) + "\n"
 
 
 def _find_violated_property(result: CheckResult) -> str | None:
-    """The property that is violated; a goal that is reached nowhere only where nothing else is wrong."""
+    """Return the name of the violated property or, without a counterexample, of the first unreached goal."""
     if result.verdict != "violated":
         return None
     if result.counterexample:
@@ -81,28 +80,28 @@ _EXPLANATIONS = {
 }
 
 
-def _choose_assertion(result: CheckResult, name: str, *, follows: bool) -> tuple[str, str]:
-    """The claim of the test, as code and in words."""
-    expected = bool(result.variants)
-    if follows:
-        verb = "violates" if expected else "keeps"
-    elif expected:
+def _choose_assertion(result: CheckResult, name: str, *, replays_steps: bool) -> tuple[str, str]:
+    """Return the fixture method call that the test ends with, and a paragraph that explains it."""
+    is_injected = bool(result.variants)
+    if replays_steps:
+        verb = "violates" if is_injected else "keeps"
+    elif is_injected:
         verb = "violated_by"
     else:
         verb = "holds" if result.counterexample else "reaches"
-    return f"{verb}({'' if verb == 'holds' else format_string_literal(name)})", _EXPLANATIONS[verb].format(
-        name=name
-    )
+    argument = "" if verb == "holds" else format_string_literal(name)
+    return f"{verb}({argument})", _EXPLANATIONS[verb].format(name=name)
 
 
 def _format_summary_line(result: CheckResult, name: str) -> str:
-    changed = f" with {' and '.join(result.variants)}" if result.variants else ""
-    whole = f"{name} is violated by {result.model}{changed}"
-    return _escape_docstring_line(textwrap.shorten(whole, _LINE_WIDTH - 5, placeholder=" …")) + "."
+    """Return the first line of the generated file's docstring."""
+    variants = f" with {' and '.join(result.variants)}" if result.variants else ""
+    summary = f"{name} is violated by {result.model}{variants}"
+    return _escape_docstring_line(textwrap.shorten(summary, _LINE_WIDTH - 5, placeholder=" …")) + "."
 
 
-def _format_docstring_body(words: str, sentence: str) -> Iterator[str]:
-    for paragraph in filter(None, (sentence, words)):
+def _format_docstring_body(explanation: str, sentence: str) -> Iterator[str]:
+    for paragraph in filter(None, (sentence, explanation)):
         yield from map(_escape_docstring_line, textwrap.wrap(paragraph, _LINE_WIDTH))
         yield ""
     yield "Written by zabcheck check --write-test."
@@ -110,7 +109,7 @@ def _format_docstring_body(words: str, sentence: str) -> Iterator[str]:
 
 
 def _format_fixture_arguments(result: CheckResult, model: str, name: str) -> Iterator[str]:
-    """The arguments of ``check``: all bounds, for the schedule belongs to them whatever becomes of the defaults."""
+    """Yield the fixture's arguments. All bounds are explicit, so that the steps stay valid if defaults change."""
     yield format_string_literal(model)
     for option, value in result.scope.items():
         yield f"{option}={format_string_literal(value) if isinstance(value, str) else value}"
@@ -125,13 +124,13 @@ def _format_fixture_arguments(result: CheckResult, model: str, name: str) -> Ite
 
 
 def format_string_literal(text: str) -> str:
-    """``text`` as a string of Python, in the quotes that formatters prefer; what cannot be seen is escaped."""
-    shown = repr(text)
-    return f'"{shown[1:-1]}"' if shown[0] == "'" and '"' not in shown else shown
+    """Return ``text`` as a Python string literal, with double quotes if possible."""
+    literal = repr(text)
+    return f'"{literal[1:-1]}"' if literal[0] == "'" and '"' not in literal else literal
 
 
 def _escape_docstring_line(text: str) -> str:
-    """A line for a docstring: it can neither end it nor hide anything in it."""
+    """Escape ``text`` so that it cannot close a docstring or contain invisible characters."""
     return format_string_literal(text)[1:-1].replace('"""', '\\"\\"\\"')
 
 

@@ -1,4 +1,4 @@
-"""The run in a file that `check --json` or `simulate --json` wrote."""
+"""Reads the traces in a JSON report of ``check``, ``simulate`` or ``conform``. Field names here are JSON keys."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ NonNegativeInt = Annotated[int, msgspec.Meta(ge=0)]
 
 
 class StoredTrace(msgspec.Struct):
-    """A run as `reports.json` writes it: a `Trace` whose fields of the state are objects."""
+    """A `Trace` as `reports.json` writes it, with the initial state and the evidence as objects."""
 
     property: str
     arguments: dict[str, str]
@@ -34,21 +34,21 @@ class StoredTrace(msgspec.Struct):
     followed: Lifecycle | None = None
 
     def to_trace(self) -> Trace:
-        """The run, without its messages."""
+        """Convert to a `Trace` without lanes or messages."""
         fields = msgspec.structs.asdict(self)
         fields.update((name, tuple(fields[name].items())) for name in ("evidence", "initial"))
         return Trace(**fields)
 
 
 class StoredProperty(msgspec.Struct):
-    """A property that was asked."""
+    """An entry of ``property_details``: the property's description and the harm of violating it."""
 
     sentence: str = ""
     fault: str = ""
 
 
 class StoredDivergence(msgspec.Struct):
-    """A run that real servers took another way, in ``conform --json``."""
+    """A trace in a ``conform`` report on which real servers diverged from the model."""
 
     scope: dict[str, int | str]
     trace: StoredTrace
@@ -64,7 +64,7 @@ class StoredSimulation(msgspec.Struct):
 
 
 class StoredResult(msgspec.Struct):
-    """The question that a result answers, and the runs that it shows."""
+    """The parts of a JSON report that are needed to replay it: the query and its traces."""
 
     model: str
     scope: dict[str, int | str]
@@ -81,32 +81,32 @@ class StoredResult(msgspec.Struct):
 
     @property
     def violation_summary(self) -> str:
-        """The fault in a sentence; empty if the run shows that something is possible."""
+        """A sentence that describes the violation; empty without a counterexample."""
         if self.counterexample is None:
             return ""
         name = self.counterexample.property
-        broken = self.property_details.get(name, StoredProperty())
-        return f"{self.subject or self.model} {describe_violation(name, broken.fault, broken.sentence)}"
+        violated = self.property_details.get(name, StoredProperty())
+        return f"{self.subject or self.model} {describe_violation(name, violated.fault, violated.sentence)}"
 
 
 class _VersionHeader(msgspec.Struct):
-    """Decoded first, because a newer format may not match `WrittenResult`."""
+    """The format version alone. It is decoded first, because a newer format may not match `StoredResult`."""
 
     format_version: object = None
 
 
 def read_result(path: Path) -> StoredResult:
-    """The result in a file; a `UsageError` where there is none, or no run in it."""
+    """Read a JSON report. Raise `UsageError` if it is unreadable, has an unsupported format, or contains no trace."""
     try:
         content = path.read_bytes().removeprefix(BOM_UTF8)
         RESULT.require_supported(msgspec.json.decode(content, type=_VersionHeader).format_version)
-        read = msgspec.json.decode(content, type=StoredResult)
+        stored = msgspec.json.decode(content, type=StoredResult)
     except FormatVersionError as error:
         raise UsageError(f"{path}: {error}") from error
     except OSError as error:
         raise UsageError(f"cannot read {path}: {error.strerror}") from error
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise UsageError(f"{path}: this is no result of `zabcheck check --json FILE`: {error}") from error
-    if read.counterexample is None and read.witness is None and not read.differences:
+    if stored.counterexample is None and stored.witness is None and not stored.differences:
         raise UsageError(f"{path}: there is no run in it: nothing was violated, and no goal was to be shown")
-    return read
+    return stored

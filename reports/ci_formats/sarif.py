@@ -1,4 +1,4 @@
-"""Suites as SARIF 2.1.0, by the rules of GitHub's code scanning, which refuses a whole file for one result."""
+"""SARIF 2.1.0 output. It follows the rules of GitHub code scanning, which rejects a file for one invalid result."""
 
 from __future__ import annotations
 
@@ -19,20 +19,19 @@ if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Case, Suite
 
 SCHEMA_URL = "https://json.schemastore.org/sarif-2.1.0.json"
-_MAX_DESCRIPTION_LENGTH = 1000
-"""Characters of the description of a rule, of which GitHub takes 1,024."""
+_MAX_DESCRIPTION_LENGTH = 1000  # GitHub accepts 1,024 characters
 
 
 def render_sarif(suites: Sequence[Suite]) -> bytes:
-    """Suites as a log with one run: a result for each case with a problem, a rule for each name of such a case."""
-    shown = [(suite, case) for suite in suites for case in suite.cases if case.level]
-    rules = {sanitize_text(case.name): case.description for _, case in shown}
+    """Render a SARIF log with one result per failed, undecided or vacuous case, and one rule per case name."""
+    reported = [(suite, case) for suite in suites for case in suite.cases if case.level]
+    rules = {sanitize_text(case.name): case.description for _, case in reported}
     driver = {
         "name": "zabcheck",
         "version": __version__,
         "rules": [_build_rule(*rule) for rule in rules.items()],
     }
-    results = [_build_result(suite, case, list(rules)) for suite, case in shown]
+    results = [_build_result(suite, case, list(rules)) for suite, case in reported]
     return encode_verbatim(
         {
             "$schema": SCHEMA_URL,
@@ -42,35 +41,37 @@ def render_sarif(suites: Sequence[Suite]) -> bytes:
     )
 
 
-def _build_rule(name: str, about: str) -> dict[str, Any]:
-    """A rule with the descriptions that GitHub shows as the title and the text of an alert."""
-    text = {"text": sanitize_line(about or name, _MAX_DESCRIPTION_LENGTH)}
+def _build_rule(name: str, description: str) -> dict[str, Any]:
+    """Build a SARIF rule. GitHub shows its descriptions as the title and text of an alert."""
+    text = {"text": sanitize_line(description or name, _MAX_DESCRIPTION_LENGTH)}
     return {"id": name, "shortDescription": text, "fullDescription": text, "help": text}
 
 
 def _build_result(suite: Suite, case: Case, rules: list[str]) -> dict[str, Any]:
+    """Build the SARIF result of ``case``. Locations inside the checkout are preferred as the primary location."""
     name = sanitize_text(case.name)
     text = "\n".join(filter(None, (f"{case.message} ({suite.name})", case.details)))
-    places = case.locations or (Location(suite.subject or suite.name),)
-    places = tuple(sorted(places, key=lambda at: relative_to_checkout(at).is_absolute()))
-    first, *others = dict.fromkeys((_format_uri(at), at.line) for at in places)  # related locations are a set
-    known = fingerprint_file_line(
-        Path(sanitize_text(places[0].file)), places[0].line
-    ) or _compute_fallback_fingerprint(name, suite.name)
+    locations = case.locations or (Location(suite.subject or suite.name),)
+    locations = tuple(sorted(locations, key=lambda location: relative_to_checkout(location).is_absolute()))
+    # SARIF requires related locations to be unique.
+    first, *others = dict.fromkeys((_format_uri(location), location.line) for location in locations)
+    fingerprint = fingerprint_file_line(Path(sanitize_text(locations[0].file)), locations[0].line)
     return {
         "ruleId": name,
         "ruleIndex": rules.index(name),
         "level": case.level,
         "message": {"text": sanitize_text(text)},
         "locations": [_build_location(*first)],
-        "relatedLocations": [_build_location(*place) for place in others],
-        "partialFingerprints": {"primaryLocationLineHash": known},
+        "relatedLocations": [_build_location(*other) for other in others],
+        "partialFingerprints": {
+            "primaryLocationLineHash": fingerprint or _compute_fallback_fingerprint(name, suite.name)
+        },
     }
 
 
-def _format_uri(at: Location) -> str:
-    """The address of a file, relative to the checkout where it is in that: GitHub knows no others."""
-    file = relative_to_checkout(at)
+def _format_uri(location: Location) -> str:
+    """Return the file's URI, relative to the checkout if possible, since GitHub resolves only relative URIs."""
+    file = relative_to_checkout(location)
     return file.as_uri() if file.is_absolute() else quote(str(file))
 
 
@@ -78,6 +79,6 @@ def _build_location(uri: str, line: int) -> dict[str, Any]:
     return {"physicalLocation": {"artifactLocation": {"uri": uri}, "region": {"startLine": line}}}
 
 
-def _compute_fallback_fingerprint(*words: str) -> str:
-    """The fingerprint of a result that is about no line: it is the same for the same question."""
-    return hashlib.sha256("\0".join(map(sanitize_text, words)).encode()).hexdigest()[:16] + ":1"
+def _compute_fallback_fingerprint(*names: str) -> str:
+    """Hash ``names`` into a stable fingerprint for a result that has no source line."""
+    return hashlib.sha256("\0".join(map(sanitize_text, names)).encode()).hexdigest()[:16] + ":1"

@@ -1,7 +1,8 @@
-"""Fingerprints of lines as GitHub's code scanning computes them: by these it knows a finding again when lines move.
+"""GitHub code scanning's line fingerprint, which identifies a finding after its line has moved.
 
-Its action for uploads fills them in, and warns of others; who uploads through the API has to bring them. The hash is a
-polynomial over the hundred characters from the beginning of a line on, without blanks (its file `fingerprints.ts`).
+GitHub's upload action computes missing fingerprints and warns about different ones; uploads through the API must
+supply them. The fingerprint is a polynomial hash of the 100 characters from the start of a line, ignoring spaces and
+tabs (``fingerprints.ts`` in that action).
 """
 
 from __future__ import annotations
@@ -15,15 +16,13 @@ if TYPE_CHECKING:
 _WINDOW_LENGTH, _HASH_BASE = 100, 37
 _EOF_PADDING = "\uffff" + "\0" * _WINDOW_LENGTH
 _MAX_FILE_BYTES = 1 << 22
-"""Bytes of a file that is read for this."""
 
 
 def fingerprint_file_line(file: Path, line: int) -> str | None:
-    """The fingerprint of a line of a file; none where there is no such line, or the file is very large."""
+    """Return the fingerprint of a line, or ``None`` if the line does not exist or the file is too large."""
     try:
-        if (
-            not file.is_file() or file.stat().st_size > _MAX_FILE_BYTES
-        ):  # a device has no size, and may have no end
+        # Skip devices, which report no size and may never end.
+        if not file.is_file() or file.stat().st_size > _MAX_FILE_BYTES:
             return None
         text = file.read_bytes().decode("utf-8", "replace")
     except OSError:
@@ -32,13 +31,13 @@ def fingerprint_file_line(file: Path, line: int) -> str | None:
 
 
 def fingerprint_text_line(text: str, line: int) -> str | None:
-    """The same of a line of a text; lines with the same hash are counted."""
+    """Return ``HASH:N`` for the 1-based ``line``, where N numbers the lines that have the same hash."""
     text = re.sub(r"\r\n?", "\n", re.sub(r"[ \t]", "", text)) + _EOF_PADDING
-    starts = [0, *(found.end() for found in re.finditer("\n", text))]
+    starts = [0, *(match.end() for match in re.finditer("\n", text))]
     if line > len(starts):
         return None
-    begun = [text[start : start + _WINDOW_LENGTH] for start in starts[:line]]
+    windows = [text[start : start + _WINDOW_LENGTH] for start in starts[:line]]
     value = 0
-    for character in begun[-1]:
+    for character in windows[-1]:
         value = (value * _HASH_BASE + ord(character)) % (1 << 64)
-    return f"{value:x}:{begun.count(begun[-1])}"
+    return f"{value:x}:{windows.count(windows[-1])}"

@@ -1,4 +1,4 @@
-"""Places in files, as CI services find them: a line of a file of the checkout."""
+"""Source locations for CI services: a file in the checkout and a line number."""
 
 from __future__ import annotations
 
@@ -9,54 +9,53 @@ from pathlib import Path
 
 from zabcheck.reports.text.sanitize import sanitize_text
 
+# A line of a text file, a frame of a packet capture, or an offset in a ZooKeeper data file.
 _LOCATION_PATTERN = re.compile(
     r"(?P<file>.+?)(?::(?P<line>[1-9][0-9]*)|, frame [0-9]+| at byte [0-9]+)", re.DOTALL
 )
-"""A line of a text, a packet of a capture, or a record of a file of ZooKeeper."""
 _COMPRESSED_SUFFIXES = (".gz", ".bz2", ".xz", ".zst", ".lz4")
-"""Endings of files whose lines nobody sees before they are unpacked."""
 _PACKAGE_ROOT = Path(__file__).parents[2]
 
 
 @dataclass(frozen=True)
 class Location:
-    """A line of a file."""
+    """A file and a 1-based line number."""
 
     file: str
     line: int = 1
 
     @property
     def file_exists(self) -> bool:
-        """True if there is such a file: events name those of the machine where they were made."""
-        return os.path.exists(self.file)  # noqa: PTH110 - any name
+        """Whether the file exists here. Events may refer to files on the machine that recorded them."""
+        return os.path.exists(self.file)  # noqa: PTH110 - never raises
 
 
-def parse_location(where: str) -> tuple[Location, ...]:
-    """The place that ``where`` names, as readers of evidence and declarations write it; none if it names none.
+def parse_location(text: str) -> tuple[Location, ...]:
+    """Parse ``FILE:LINE``, ``FILE, frame N`` or ``FILE at byte N`` into a tuple of at most one location.
 
-    A binary file has one line. What lies in an archive is where the archive is. The models that come with zabcheck are
-    no place: nobody who reads a report can change them.
+    Binary and compressed files map to line 1, and archive members to their archive. Shipped models yield no
+    location, because the reader of a report cannot change them.
     """
-    found = _LOCATION_PATTERN.fullmatch(where)
-    if not found:
+    match = _LOCATION_PATTERN.fullmatch(text)
+    if not match:
         return ()
-    file = found["file"]
+    file = match["file"]
     if file.endswith(".py") and Path(file).is_relative_to(_PACKAGE_ROOT):
         return ()
-    archive = next((str(path) for path in Path(file).parents if os.path.isfile(path)), None)  # noqa: PTH113 - any name
+    archive = next((str(path) for path in Path(file).parents if os.path.isfile(path)), None)  # noqa: PTH113 - never raises
     if archive or file.endswith(_COMPRESSED_SUFFIXES):
         return (Location(archive or file),)
-    return (Location(file, int(found["line"] or 1)),)
+    return (Location(file, int(match["line"] or 1)),)
 
 
-def relative_to_checkout(at: Location) -> Path:
-    """The file of a place, by its path from the top of the checkout; absolute where it is outside of it."""
-    file = Path(os.path.realpath(sanitize_text(at.file)))
-    top = _find_checkout_root()
-    return file.relative_to(top) if file.is_relative_to(top) else file
+def relative_to_checkout(location: Location) -> Path:
+    """Return the location's path relative to the checkout root, or its absolute path if it is outside."""
+    file = Path(os.path.realpath(sanitize_text(location.file)))
+    root = _find_checkout_root()
+    return file.relative_to(root) if file.is_relative_to(root) else file
 
 
 def _find_checkout_root() -> Path:
-    """The folder that a repository was checked out to; the working directory, where that is in none."""
-    here = Path.cwd().resolve()
-    return next((folder for folder in (here, *here.parents) if (folder / ".git").exists()), here)
+    """Return the root of the enclosing Git checkout, or the working directory if there is none."""
+    cwd = Path.cwd().resolve()
+    return next((directory for directory in (cwd, *cwd.parents) if (directory / ".git").exists()), cwd)

@@ -1,6 +1,7 @@
-"""Suites of cases, one for each property: the content of every format for CI, whichever command a result is of.
+"""Test suites and cases, the common input of all CI formats. There is usually one case per property.
 
-One cause is one finding. What else it violates, or keeps from being decided, is skipped, and names it.
+One root cause yields one failed case. Other properties that it violates or leaves undecided are reported as skipped,
+with a reference to that case.
 """
 
 from __future__ import annotations
@@ -16,35 +17,31 @@ if TYPE_CHECKING:
 
     from zabcheck.reports.ci_formats.source_location import Location
 
+# skipped: not selected, not checkable from the input, or a consequence of another case.
+# undecided: selected but inconclusive; never counts as a pass.
+# mistaken: a usage or input error.
 Status = Literal["passed", "failed", "undecided", "mistaken", "skipped"]
-"""``skipped`` was not asked, cannot be decided from what there is, or follows from another case; ``undecided`` was
-asked and is never a pass; ``mistaken`` made no sense."""
 
+# Starts the line of `Case.details` with the command that reproduces the result. The gate finds the command by it.
 REPRODUCE_PREFIX = "to see it again: "
-"""The words before the command line that finds the same."""
-DETAILS_WIDTH = 76
-"""Columns of details, which every reader has room for, also where they are indented."""
+DETAILS_WIDTH = 76  # fits 80 columns when indented
+# Severity in SARIF and GitHub annotations. Other statuses are not reported there.
 LEVEL_BY_STATUS = {"failed": "error", "mistaken": "error", "undecided": "warning"}
-"""The level of a message, in SARIF and of GitHub; of other cases there is none."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """A property, what was found out about it, and where that points to."""
+    """One test case of a CI report: the result for a property, or for a check of the gate."""
 
     name: str
     status: Status
     message: str = ""
     details: str = ""
-    locations: tuple[Location, ...] = ()
-    """the best first"""
+    locations: tuple[Location, ...] = ()  # most relevant first
     seconds: float = 0.0
-    description: str = ""
-    """the demand, in a sentence"""
+    description: str = ""  # the requirement that the case checks
     diagram_path: str = ""
-    """a file that shows what was found"""
-    vacuous: bool = False
-    """true for a pass that CI services are to show as a warning"""
+    vacuous: bool = False  # a vacuous pass, which CI services show as a warning
 
     @property
     def table_status(self) -> Status:
@@ -58,54 +55,50 @@ class Case:
 
     @property
     def headline(self) -> str:
-        """The message with the name, where that is not in it."""
+        """The message, prefixed with the case's name unless it already contains the name."""
         return self.message if self.name in self.message else f"{self.name}: {self.message}"
 
 
 @dataclass(frozen=True)
 class Suite:
-    """The cases of one question or recording."""
+    """The test cases of one query, recording or gate."""
 
     name: str
     cases: tuple[Case, ...]
-    remarks: tuple[str, ...] = ()
-    """sentences that belong to every reading of the cases; the details of a failure have them already"""
-    subject: str = ""
-    """the file, or the name of the model, that the question is about: the place of what has no better one"""
+    remarks: tuple[str, ...] = ()  # apply to all cases; the details of a failed case already include them
+    subject: str = ""  # the file or model name that was checked; the fallback location of a case
 
     @property
     def has_failed(self) -> bool:
-        """True if a case has."""
         return any(case.status == "failed" for case in self.cases)
 
     @property
     def seconds(self) -> float:
-        """The time that all cases took together."""
         return sum(case.seconds for case in self.cases)
 
 
 def wrap_sentences(sentences: Iterable[str]) -> list[str]:
-    """Sentences as lines that no reader has to scroll through."""
+    """Wrap each sentence to `DETAILS_WIDTH` columns with a hanging indent."""
     return [
         line
-        for said in sentences
+        for sentence in sentences
         for line in textwrap.wrap(
-            said, DETAILS_WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
+            sentence, DETAILS_WIDTH, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
         )
     ]
 
 
 def join_paragraphs(*parts: Iterable[str], command: str = "") -> str:
-    """Parts of lines with space between them, and last the command line that finds the same, if it is known.
+    """Join groups of lines with blank lines, and append the ``command`` that reproduces the result.
 
-    One with a name that has line breaks or other controls is left out: CI services take lines of a log for orders.
+    A command that contains control characters is omitted: CI services interpret some log lines as commands.
     """
-    again = [f"{REPRODUCE_PREFIX}{command}"] if command and replace_controls(command) == command else []
-    return "\n\n".join(filter(None, ("\n".join(part) for part in (*parts, again))))
+    reproduce = [f"{REPRODUCE_PREFIX}{command}"] if command and replace_controls(command) == command else []
+    return "\n\n".join(filter(None, ("\n".join(part) for part in (*parts, reproduce))))
 
 
 def describe_problems(*suites: Suite) -> str:
-    """The text of all that is not as it should be."""
+    """Return the headlines and details of all failed, erroneous and undecided cases."""
     cases = (case for suite in suites for case in suite.cases if case.status in LEVEL_BY_STATUS)
     return join_paragraphs(
         *([join_paragraphs(wrap_sentences([case.headline]), [case.details])] for case in cases)
@@ -113,5 +106,5 @@ def describe_problems(*suites: Suite) -> str:
 
 
 def distribute_time(cases: Sequence[Case], seconds: float) -> tuple[Case, ...]:
-    """The cases of a question that was asked for all of them at once: each takes an equal part of the time."""
+    """Divide ``seconds`` equally among cases that were checked in the same run."""
     return tuple(replace(case, seconds=seconds / len(cases)) for case in cases)

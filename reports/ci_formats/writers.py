@@ -1,4 +1,4 @@
-"""Suites in the formats that CI services show: files by the options that ask for them, and annotations of GitHub."""
+"""The table of CI file formats, and GitHub annotations."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 
     from zabcheck.reports.ci_formats.suite import Case, Suite
 
+# Keyed by the command-line option that requests the format.
 RENDERERS = {"junit": render_junit, "sarif": render_sarif, "markdown": render_markdown}
 
 _MAX_ANNOTATION_LENGTH = 4000
-"""Characters of an annotation, which stands beside a line of a file."""
 
 
 def render_github_annotations(suites: Sequence[Suite]) -> str:
-    """A line for each case that failed, is undecided or is vacuous."""
+    """Return a GitHub workflow command (``::error``, ``::warning``) for each failed, undecided or vacuous case."""
     return "".join(
         f"::{case.level} {_format_location(case)}title={_escape_property(_format_title(case))}"
         f"::{_escape_data(sanitize_text(_format_message(suite, case), _MAX_ANNOTATION_LENGTH))}\n"
@@ -41,14 +41,18 @@ def _format_message(suite: Suite, case: Case) -> str:
 
 
 def _format_location(case: Case) -> str:
-    """The first place in the checkout: GitHub knows no others."""
-    files = ((relative_to_checkout(at), at.line) for at in case.locations)
-    return next((f"file={_escape_property(str(f))},line={n}," for f, n in files if not f.is_absolute()), "")
+    """Format the first location inside the checkout as ``file=...,line=...,``. GitHub ignores other locations."""
+    for location in case.locations:
+        if not (file := relative_to_checkout(location)).is_absolute():
+            return f"file={_escape_property(str(file))},line={location.line},"
+    return ""
 
 
 def _escape_data(text: str) -> str:
+    """Escape the message of a GitHub workflow command."""
     return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
 
 
 def _escape_property(text: str) -> str:
+    """Escape the value of a workflow command's property, such as ``title``."""
     return _escape_data(sanitize_text(text, _MAX_ANNOTATION_LENGTH)).replace(":", "%3A").replace(",", "%2C")

@@ -1,4 +1,4 @@
-"""Random runs of the model that real servers took: on the terminal and as JSON."""
+"""Output of ``zabcheck conform``, which replays random model traces on real servers."""
 
 from __future__ import annotations
 
@@ -21,83 +21,82 @@ if TYPE_CHECKING:
 
     from zabcheck.conformance.result import ConformanceResult
 
-MAX_LISTED_TRANSITIONS = 8
-"""Transitions that are named in the short answer; of more, their number is said."""
+MAX_LISTED_TRANSITIONS = 8  # with more transitions that never fired, the summary prints only their number
 
 
-def summarize_conformance(found: ConformanceResult) -> Summary:
-    """The short answer."""
-    took = f"{format_count(found.runs, 'run')}, {format_count(found.steps, 'step')}"
-    if found.differences:
-        verdict, claim = "violates", f"{found.by} do something else than the model"
-    elif found.runs < found.asked or found.unsteady:
+def summarize_conformance(result: ConformanceResult) -> Summary:
+    """Summarize whether the servers behaved like the model in all requested traces."""
+    statistics = f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}"
+    if result.differences:
+        verdict, headline = "violates", f"{result.by} do something else than the model"
+    elif result.runs < result.asked or result.unsteady:
         verdict = "incomplete"
-        as_said = f"{found.runs - len(found.unsteady):,} of {format_count(found.asked, 'run')}"
-        claim = f"{found.by} did what the model says in {as_said}"
+        conforming = f"{result.runs - len(result.unsteady):,} of {format_count(result.asked, 'run')}"
+        headline = f"{result.by} did what the model says in {conforming}"
     else:
-        verdict, claim = "conforms", f"{found.by} do what the model says"
-        took += ", and after each of them memory and disk were as in the model"
+        verdict, headline = "conforms", f"{result.by} do what the model says"
+        statistics += ", and after each of them memory and disk were as in the model"
     return Summary(
         verdict,
-        claim,
-        details=tuple(each.said for each in found.differences),
-        caveats=tuple(_list_caveats(found)),
-        statistics=took,
+        headline,
+        details=tuple(divergence.said for divergence in result.differences),
+        caveats=tuple(_list_caveats(result)),
+        statistics=statistics,
     )
 
 
-def _list_caveats(found: ConformanceResult) -> Iterator[str]:
-    """All that was not decided."""
-    if found.is_interrupted:
-        yield f"it was interrupted after {found.runs} of {format_count(found.asked, 'run')}"
-    for said in found.unsteady:
-        yield f"different once, and not when the same steps were taken again: {said}"
-    for reason in dict.fromkeys(found.failed):
+def _list_caveats(result: ConformanceResult) -> Iterator[str]:
+    """Yield the limits of the result: interruption, flaky or failed runs, incomplete shrinking, missing coverage."""
+    if result.is_interrupted:
+        yield f"it was interrupted after {result.runs} of {format_count(result.asked, 'run')}"
+    for message in result.unsteady:
+        yield f"different once, and not when the same steps were taken again: {message}"
+    for reason in dict.fromkeys(result.failed):
         yield f"this machine could not take a run: {reason}"
-    if any(not each.is_shortest for each in found.differences):
+    if any(not divergence.is_shortest for divergence in result.differences):
         yield "there may be a shorter run with the same difference: no more were tried"
-    if never := [name for name, times in found.taken.items() if not times]:
-        is_short = len(never) <= MAX_LISTED_TRANSITIONS
-        yield f"never taken: {join_with_and(never) if is_short else format_count(len(never), 'transition')}"
-    if found.untried:
-        yield f"not tried on them: {join_with_and(found.untried)}"
+    if unused := [name for name, times in result.taken.items() if not times]:
+        is_short = len(unused) <= MAX_LISTED_TRANSITIONS
+        yield f"never taken: {join_with_and(unused) if is_short else format_count(len(unused), 'transition')}"
+    if result.untried:
+        yield f"not tried on them: {join_with_and(result.untried)}"
 
 
-def print_conformance(console: Console, found: ConformanceResult) -> None:
-    """Print the verdict, the steps that were taken how often, and the runs in which there is a difference."""
-    brief = summarize_conformance(found)
-    print_verdict(console, brief)
-    for sentence in (*brief.details, *brief.caveats, brief.statistics):
+def print_conformance(console: Console, result: ConformanceResult) -> None:
+    """Print the verdict, the number of times each transition was replayed, and each diverging trace."""
+    summary = summarize_conformance(result)
+    print_verdict(console, summary)
+    for sentence in (*summary.details, *summary.caveats, summary.statistics):
         print_wrapped(console, Text(sentence), hanging=2)
-    if found.taken:
+    if result.taken:
         print_heading(console, "Transitions", "how often servers took each")
-    for name, times in sort_by_frequency(found.taken):
+    for name, times in sort_by_frequency(result.taken):
         print_truncated(console, Text(f"  {name:<32}{f'{times:,}' if times else 'never':>8}"))
-    for each in found.differences:
+    for divergence in result.differences:
         print_heading(
             console,
             "A run",
-            f"{format_count(len(each.trace.steps), 'step')}, the last one is different: {each.said}",
+            f"{format_count(len(divergence.trace.steps), 'step')}, the last one is different: {divergence.said}",
         )
-        print_trace_steps(console, each.trace, with_changes=True)
+        print_trace_steps(console, divergence.trace, with_changes=True)
 
 
-def sort_by_frequency(taken: Mapping[str, int]) -> list[tuple[str, int]]:
-    """The transitions that were taken, the rarest first."""
-    return sorted(taken.items(), key=lambda item: item[1])
+def sort_by_frequency(counts: Mapping[str, int]) -> list[tuple[str, int]]:
+    """Return the transitions with their counts, least frequent first."""
+    return sorted(counts.items(), key=lambda item: item[1])
 
 
-def serialize_conformance(found: ConformanceResult) -> dict[str, Any]:
-    """The same as plain JSON values, of which ``zabcheck replay`` takes the runs."""
+def serialize_conformance(result: ConformanceResult) -> dict[str, Any]:
+    """Return the JSON report. It has the mandatory keys of a check result so that ``zabcheck replay`` can read it."""
     return {
         "model": "zookeeper",
         "scope": {},
         "variants": [],
         "counterexample": None,
-        **serialize(found, json_keys.CONFORMANCE_RESULT),
-        "taken": dict(found.taken),
+        **serialize(result, json_keys.CONFORMANCE_RESULT),
+        "taken": dict(result.taken),
         "differences": [
-            serialize(each, json_keys.DIVERGENCE) | {"trace": serialize_trace(each.trace)}
-            for each in found.differences
+            serialize(divergence, json_keys.DIVERGENCE) | {"trace": serialize_trace(divergence.trace)}
+            for divergence in result.differences
         ],
     }

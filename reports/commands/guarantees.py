@@ -37,5 +37,5 @@ def describe_vacuous(names: Sequence[str]) -> str:
 
 def list_context(result: CheckResult) -> tuple[str, ...]:
     """List the sentences that accompany a result in pages and CI reports."""
-    commands = (f"{each.purpose}: {each.command}" for each in result.suggestions)
+    commands = (f"{suggestion.purpose}: {suggestion.command}" for suggestion in result.suggestions)
     return (*describe_guarantees(result), *describe_bounds(result), *result.remarks, *commands)

@@ -1,4 +1,4 @@
-"""A proof on the terminal, a line for each transition as it is decided and the verdict last; and as JSON."""
+"""Output of ``zabcheck prove``: one line per proof stage as it finishes, the verdict, and the JSON report."""
 
 from __future__ import annotations
 
@@ -35,13 +35,13 @@ if TYPE_CHECKING:
     )
 
 _STAGE_COLUMN_WIDTH = 24
+# Keyed by the reason for an unknown result.
 _ADVICE_BY_REASON = {
     RESOURCE_LIMIT: "Retry with another --seed, or replace the resource limit with a long time limit, "
     "such as --obligation-seconds 600.",
     TIMEOUT: "Raise --obligation-seconds, or omit the option: the default budget does not depend on machine load.",
     INTERRUPTED: "Run the command again and let it finish.",
 }
-"""The next step for each reason of an unknown result."""
 _DEFAULT_ADVICE = "Retry with another --seed, or export the obligations for another solver with --smtlib DIR."
 
 
@@ -52,38 +52,43 @@ class StagePrinter:
         self._console = console
         self._pending: list[ObligationResult] = []
 
-    def add(self, judged: ObligationResult) -> None:
-        """Take note of an obligation."""
-        if self._pending and self._pending[0].stage != judged.stage:
+    def add(self, obligation: ObligationResult) -> None:
+        """Buffer an obligation's result, after printing the previous stage if this result starts a new one."""
+        if self._pending and self._pending[0].stage != obligation.stage:
             self.flush()
-        self._pending.append(judged)
+        self._pending.append(obligation)
 
     def flush(self) -> None:
-        """Print what is left."""
+        """Print the buffered stage."""
         if self._pending:
             _print_stage(self._console, self._pending)
         self._pending = []
 
 
-def _print_stage(console: Console, judged: list[ObligationResult]) -> None:
-    counts = Counter(j.verdict for j in judged)
-    worst = next(v for v in ("refuted", "unknown", "proved") if counts[v])
-    line = Text(f"{judged[0].stage:<{_STAGE_COLUMN_WIDTH}}", style="cyan")
-    line.append(f"{counts['proved']:>4} of {len(judged):<4}", style="none")
+def _print_stage(console: Console, obligations: list[ObligationResult]) -> None:
+    """Print a stage's name, proved count, worst verdict and time, and the claims that have that verdict."""
+    counts = Counter(obligation.verdict for obligation in obligations)
+    worst = next(verdict for verdict in ("refuted", "unknown", "proved") if counts[verdict])
+    line = Text(f"{obligations[0].stage:<{_STAGE_COLUMN_WIDTH}}", style="cyan")
+    line.append(f"{counts['proved']:>4} of {len(obligations):<4}", style="none")
     line.append(f"{worst:<8}", style=VERDICT_STYLES[worst])
-    line.append(f"{format_duration(sum(j.seconds for j in judged)):>8}", style="dim")
-    claims = ", ".join(j.claim for j in judged if j.verdict == worst != "proved")
+    line.append(f"{format_duration(sum(obligation.seconds for obligation in obligations)):>8}", style="dim")
+    claims = ", ".join(
+        obligation.claim for obligation in obligations if obligation.verdict == worst != "proved"
+    )
     print_with_prefix(console, line, Text(f"  {claims}" if claims else "", style=VERDICT_STYLES[worst]))
 
 
 def summarize_proof(result: ProofResult) -> Summary:
-    """The short answer."""
-    left = result.total - len(result.judged)
+    """Summarize a proof: the verdict, any counterexample, and the number of proved obligations."""
+    unselected = result.total - len(result.judged)
     return Summary(
         result.verdict,
         _format_headline(result),
         print_body=lambda console: _print_failures(console, result),
-        caveats=(f"not asked: {format_count(left, 'obligation')} (leave out --obligation)",) if left else (),
+        caveats=(f"not asked: {format_count(unselected, 'obligation')} (leave out --obligation)",)
+        if unselected
+        else (),
         statistics=f"{result.counts['proved']:,} of {format_count(len(result.judged), 'obligation')} proved, "
         f"{format_duration(result.seconds)}",
     )
@@ -106,7 +111,7 @@ def _format_headline(result: ProofResult) -> str:
 
 
 def _print_failures(console: Console, result: ProofResult) -> None:
-    """Print what is not proved: a run that shows it, or else the state in which it fails; and what is unknown."""
+    """Print the unknown obligations, then the mutant's violating trace or else the counterexample to induction."""
     _print_unknown_obligations(console, result)
     if result.replay:
         _print_mutant_trace(console, result.replay)
@@ -115,17 +120,17 @@ def _print_failures(console: Console, result: ProofResult) -> None:
 
 
 def print_proof(console: Console, result: ProofResult) -> None:
-    """Print what a proof came to."""
+    """Print the verdict, the obligation counts, and all counterexamples."""
     console.print()
     print_verdict(console, summarize_proof(result))
     counts = result.counts
-    asked = len(result.judged)
+    selected = len(result.judged)
     print_inline_list(
         console,
-        f"{counts['proved']:,} of {format_count(asked, 'obligation')} proved",
+        f"{counts['proved']:,} of {format_count(selected, 'obligation')} proved",
         f"{counts['refuted']:,} refuted" if counts["refuted"] else "",
         f"{counts['unknown']:,} unknown" if counts["unknown"] else "",
-        f"not asked for: {result.total - asked:,}" if asked < result.total else "",
+        f"not asked for: {result.total - selected:,}" if selected < result.total else "",
         format_duration(result.seconds),
     )
     _print_unknown_obligations(console, result)
@@ -136,10 +141,12 @@ def print_proof(console: Console, result: ProofResult) -> None:
 
 
 def _print_unknown_obligations(console: Console, result: ProofResult) -> None:
-    """Print the unknown obligations by reason, with the next step unless a refutation has settled the verdict."""
-    unknown = [j for j in result.judged if j.verdict == "unknown"]
-    for reason, some in groupby(sorted(unknown, key=lambda j: j.reason), key=lambda j: j.reason):
-        names = [f"{j.stage}/{j.claim}" for j in some]
+    """Print the unknown obligations by reason, with advice unless another obligation was refuted."""
+    unknown = [obligation for obligation in result.judged if obligation.verdict == "unknown"]
+    for reason, group in groupby(
+        sorted(unknown, key=lambda obligation: obligation.reason), key=lambda obligation: obligation.reason
+    ):
+        names = [f"{obligation.stage}/{obligation.claim}" for obligation in group]
         rest = f" and {len(names) - 3:,} more" if len(names) > 3 else ""
         print_wrapped(
             console, Text(f"unknown ({reason}): {', '.join(names[:3])}{rest}", style="yellow"), hanging=2
@@ -148,31 +155,34 @@ def _print_unknown_obligations(console: Console, result: ProofResult) -> None:
             print_wrapped(console, Text(_ADVICE_BY_REASON.get(reason, _DEFAULT_ADVICE)), hanging=2)
 
 
-def _print_refutation(console: Console, found: Refutation) -> None:
-    claim = found.judged.claim
+def _print_refutation(console: Console, refutation: Refutation) -> None:
+    """Print the finite state in which an obligation fails, usually a counterexample to induction."""
+    claim = refutation.judged.claim
     print_heading(console, f"Counterexample: {claim}", "a state in which it fails; it need not be reachable")
-    print_wrapped(console, Text(found.judged.sentence), hanging=2)
-    sizes = ", ".join(format_count(size, sort) for sort, size in found.size.items())
+    print_wrapped(console, Text(refutation.judged.sentence), hanging=2)
+    sizes = ", ".join(format_count(size, sort) for sort, size in refutation.size.items())
     print_wrapped(console, Text(f"the smallest that was found: {sizes}"))
-    if found.step:
-        print_wrapped(console, Text("step: ").append(found.step, style="bold"))
-    for sort in found.individuals:
-        _print_relations(console, found, sort)
-    if found.false_for:
+    if refutation.step:
+        print_wrapped(console, Text("step: ").append(refutation.step, style="bold"))
+    for sort in refutation.individuals:
+        _print_relations(console, refutation, sort)
+    if refutation.false_for:
         print_wrapped(
-            console, Text(f"{claim} is false for {', '.join(found.false_for)}", style="bold red"), hanging=2
+            console,
+            Text(f"{claim} is false for {', '.join(refutation.false_for)}", style="bold red"),
+            hanging=2,
         )
 
 
-def _print_relations(console: Console, found: Refutation, sort: str) -> None:
-    """For each individual of a sort, what holds of it; what the step makes true or false is marked."""
-    for individual in found.individuals[sort]:
+def _print_relations(console: Console, refutation: Refutation, sort: str) -> None:
+    """Print the relations of each individual of ``sort``, marking the tuples that the step adds or removes."""
+    for individual in refutation.individuals[sort]:
         facts = [
             fact
-            for relation, domain in found.domains.items()
+            for relation, domain in refutation.domains.items()
             if domain[0] == sort
             for fact in _format_relation_changes(
-                relation, individual, found.before[relation], found.after[relation]
+                relation, individual, refutation.before[relation], refutation.after[relation]
             )
         ]
         if facts:
@@ -185,19 +195,20 @@ def _print_relations(console: Console, found: Refutation, sort: str) -> None:
 def _format_relation_changes(
     relation: str, individual: str, before: NamedTuples, after: NamedTuples
 ) -> Iterable[tuple[str, str]]:
-    kept, new, gone = before & after, after - before, before - after
-    for rows, mark, style in ((kept, "", "none"), (new, "+", "green"), (gone, "-", "red")):
-        mine = sorted(row[1:] for row in rows if row[0] == individual)
-        if mine:
-            inside = ", ".join("/".join(row) for row in mine)
-            yield f"{mark}{relation}" + (f" {{{inside}}}" if inside else ""), style
+    """Yield text and style for the unchanged, added and removed tuples that start with ``individual``."""
+    unchanged, added, removed = before & after, after - before, before - after
+    for rows, mark, style in ((unchanged, "", "none"), (added, "+", "green"), (removed, "-", "red")):
+        matching = sorted(row[1:] for row in rows if row[0] == individual)
+        if matching:
+            tuples = ", ".join("/".join(row) for row in matching)
+            yield f"{mark}{relation}" + (f" {{{tuples}}}" if tuples else ""), style
 
 
 def _print_mutant_trace(console: Console, replay: MutantRun) -> None:
     print_heading(console, "A run of the mutant", f"violates {', '.join(replay.violated)}")
-    wide = len(str(len(replay.steps)))
+    width = len(str(len(replay.steps)))
     for number, step in enumerate(replay.steps, start=1):
-        print_with_prefix(console, Text(f"{number:>{wide}}  "), Text(step))
+        print_with_prefix(console, Text(f"{number:>{width}}  "), Text(step))
     print_wrapped(
         console,
         Text(f"{' and '.join(replay.violated)}: violated after step {len(replay.steps)}", style="bold red"),
@@ -205,7 +216,6 @@ def _print_mutant_trace(console: Console, replay: MutantRun) -> None:
 
 
 def serialize_proof(result: ProofResult) -> dict[str, Any]:
-    """A proof as plain JSON values; relations are sorted lists of lists."""
     return {
         "theory": result.theory,
         "mutant": result.mutant or None,
@@ -217,26 +227,27 @@ def serialize_proof(result: ProofResult) -> dict[str, Any]:
         "total": result.total,
         "selected": len(result.judged),
         "subset": result.is_subset,
-        "obligations": [serialize(judged, json_keys.OBLIGATION_RESULT) for judged in result.judged],
+        "obligations": [serialize(obligation, json_keys.OBLIGATION_RESULT) for obligation in result.judged],
         "counterexample": None if result.refutation is None else _serialize_refutation(result.refutation),
         "run": None if result.replay is None else serialize(result.replay, json_keys.MUTANT_TRACE),
         "seconds": result.seconds,
     }
 
 
-def _serialize_refutation(found: Refutation) -> dict[str, Any]:
+def _serialize_refutation(refutation: Refutation) -> dict[str, Any]:
     return {
-        "stage": found.judged.stage,
-        "claim": found.judged.claim,
-        "step": found.step or None,
-        "false_for": list(found.false_for),
-        "size": dict(found.size),
-        "individuals": {sort: list(names) for sort, names in found.individuals.items()},
-        "before": _serialize_relations(found.before),
-        "after": _serialize_relations(found.after),
+        "stage": refutation.judged.stage,
+        "claim": refutation.judged.claim,
+        "step": refutation.step or None,
+        "false_for": list(refutation.false_for),
+        "size": dict(refutation.size),
+        "individuals": {sort: list(names) for sort, names in refutation.individuals.items()},
+        "before": _serialize_relations(refutation.before),
+        "after": _serialize_relations(refutation.after),
     }
 
 
 def _serialize_relations(relations: Any) -> dict[str, list[list[str]]]:
+    """Convert each non-empty relation to a sorted list of tuples."""
     rows: dict[str, NamedTuples] = dict(relations)
-    return {name: sorted(map(list, inside)) for name, inside in rows.items() if inside}
+    return {name: sorted(map(list, tuples)) for name, tuples in rows.items() if tuples}

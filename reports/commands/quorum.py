@@ -1,4 +1,7 @@
-"""The quorums of an ensemble, on the terminal and as JSON: the verdict first, then servers, and losses that stop it."""
+"""Output of ``zabcheck quorum`` for one configuration.
+
+A *blocking set* (a "loss" in `QuorumAnalysis`) is a minimal set of servers whose failure leaves no quorum.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +24,11 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import QuorumAnalysis
     from zabcheck.formats.config.ensemble import EnsembleConfig, QuorumServer
 
-_MAX_PRINTED_SETS = 12
-"""Losses that are shown one by one; the JSON report has the others."""
+_MAX_PRINTED_SETS = 12  # the JSON report lists the rest
 
 
 def summarize_quorums(ensemble: EnsembleConfig, analysis: QuorumAnalysis) -> Summary:
-    """The short answer: whether any two quorums intersect, and what stops the ensemble."""
+    """Summarize whether all quorums intersect, and which server failures stop the ensemble."""
     return Summary(
         analysis.verdict,
         f"{' + '.join(ensemble.files)}: {_explain_verdict(analysis)}",
@@ -38,11 +40,12 @@ def summarize_quorums(ensemble: EnsembleConfig, analysis: QuorumAnalysis) -> Sum
 
 
 def print_quorums(console: Console, ensemble: EnsembleConfig, analysis: QuorumAnalysis) -> None:
-    """Print what is known of the quorums of an ensemble."""
+    """Print the verdict, the quorum rule, the members and the blocking sets."""
     print_verdict(console, summarize_quorums(ensemble, analysis))
     print_wrapped(console, Text(f"a quorum is {describe_quorum_rule(ensemble)}"))
     if analysis.smallest:
-        smallest = f"the smallest has {format_count(len(analysis.smallest), 'server')}, such as {_format_server_set(analysis.smallest)}"
+        size, example = format_count(len(analysis.smallest), "server"), _format_server_set(analysis.smallest)
+        smallest = f"the smallest has {size}, such as {example}"
         print_inline_list(console, smallest, f"z3 took {format_duration(analysis.seconds)}")
     for warning in ensemble.warnings:
         print_wrapped(console, Text(f"warning: {warning}", style="yellow"), hanging=2)
@@ -53,7 +56,6 @@ def print_quorums(console: Console, ensemble: EnsembleConfig, analysis: QuorumAn
 
 
 def _explain_verdict(analysis: QuorumAnalysis) -> str:
-    """The reason for the verdict, in words."""
     if analysis.disjoint:
         one, other = map(_format_server_set, analysis.disjoint)
         return f"two quorums have no server in common: {one} and {other}"
@@ -65,24 +67,26 @@ def _explain_verdict(analysis: QuorumAnalysis) -> str:
 
 
 def describe_quorum_rule(ensemble: EnsembleConfig) -> str:
-    """The definition of a quorum in this ensemble, in words."""
+    """Describe the ensemble's quorum system, such as ``more than half of 3 voters``."""
     if not isinstance(ensemble.quorums, Hierarchical):
         return f"more than half of {format_count(len(ensemble.voters), 'voter')}"
-    counting = [g.number for g in ensemble.quorums.groups if ensemble.quorums.group_weight(g)]
-    if len(counting) == 1:
-        return f"more than half of the weight of group {counting[0]}"
-    return f"more than half of the weight in more than half of {format_count(len(counting), 'group')}"
+    weighted = [group.number for group in ensemble.quorums.groups if ensemble.quorums.group_weight(group)]
+    if len(weighted) == 1:
+        return f"more than half of the weight of group {weighted[0]}"
+    return f"more than half of the weight in more than half of {format_count(len(weighted), 'group')}"
 
 
 def _print_membership(console: Console, ensemble: EnsembleConfig) -> None:
-    """The voters by group, and the observers, each with where it is."""
+    """Print the voters, by group if quorums are hierarchical, and the observers."""
     quorums = ensemble.quorums
     if isinstance(quorums, Hierarchical):
         for group in quorums.groups:
-            whole = quorums.group_weight(group)
-            half = "more than half of it decides" if whole else "it does not count"
-            print_heading(console, f"Group {group.number}", f"weight {whole}; {half}")
-            _print_servers(console, (s for s in ensemble.voters if s.sid in group.sids), ensemble)
+            total_weight = quorums.group_weight(group)
+            effect = "more than half of it decides" if total_weight else "it does not count"
+            print_heading(console, f"Group {group.number}", f"weight {total_weight}; {effect}")
+            _print_servers(
+                console, (server for server in ensemble.voters if server.sid in group.sids), ensemble
+            )
     else:
         print_heading(console, "Voters")
         _print_servers(console, ensemble.voters, ensemble)
@@ -94,18 +98,21 @@ def _print_membership(console: Console, ensemble: EnsembleConfig) -> None:
 def _print_servers(
     console: Console, servers: Iterable[QuorumServer], ensemble: EnsembleConfig | None
 ) -> None:
+    """Print each server's id and addresses, and its weight if ``ensemble`` has hierarchical quorums."""
     servers = list(servers)
-    wide = max((len(str(s.sid)) for s in servers), default=0)
-    for s in servers:
-        line = Text(f"{s.sid:>{wide}}", style="cyan")
+    width = max((len(str(server.sid)) for server in servers), default=0)
+    for server in servers:
+        line = Text(f"{server.sid:>{width}}", style="cyan")
         if ensemble and isinstance(ensemble.quorums, Hierarchical):
-            weight = ensemble.quorums.weight(s.sid)
+            weight = ensemble.quorums.weight(server.sid)
             line.append(f"  weight {weight}", style="" if weight else "yellow")
-        print_with_prefix(console, line.append("  "), Text(" | ".join(map(str, s.addresses)), style="dim"))
+        print_with_prefix(
+            console, line.append("  "), Text(" | ".join(map(str, server.addresses)), style="dim")
+        )
 
 
 def _print_blocking_sets(console: Console, analysis: QuorumAnalysis) -> None:
-    """Losses that stop the ensemble: single servers first, then the sets without those."""
+    """Print the minimal sets of servers whose failure leaves no quorum, single servers first."""
     print_wrapped(console, Text("Losses that stop the ensemble:"), indent=0)
     single = [loss for loss in analysis.losses if len(loss) == 1]
     for sid in sorted(frozenset().union(*single)):
@@ -117,8 +124,8 @@ def _print_blocking_sets(console: Console, analysis: QuorumAnalysis) -> None:
             console,
             Text("no server alone" + (f", nor any {survived} together" if survived > 1 else ""), "green"),
         )
-    if analysis.losses_complete and (any_of := _describe_as_threshold(larger)):
-        print_wrapped(console, Text(any_of), hanging=2)
+    if analysis.losses_complete and (threshold := _describe_as_threshold(larger)):
+        print_wrapped(console, Text(threshold), hanging=2)
         return
     if larger:
         print_inline_list(console, *map(_format_server_set, larger[:_MAX_PRINTED_SETS]))
@@ -126,7 +133,7 @@ def _print_blocking_sets(console: Console, analysis: QuorumAnalysis) -> None:
 
 
 def _describe_as_threshold(losses: tuple[frozenset[int], ...]) -> str:
-    """``any 2 of 1, 2, 3``, when the losses are just these."""
+    """Return text like ``any 2 of 1, 2, 3`` if ``losses`` are exactly the k-subsets of a set, otherwise ``""``."""
     if len(losses) < 2:
         return ""
     servers, size = sorted(frozenset().union(*losses)), len(losses[0])
@@ -138,12 +145,12 @@ def _describe_as_threshold(losses: tuple[frozenset[int], ...]) -> str:
 
 
 def _print_omitted_sets(console: Console, analysis: QuorumAnalysis, hidden: int) -> None:
-    """The number of losses that are not shown, or the reason for which they are not known."""
+    """Print how many blocking sets were omitted, or why the list is incomplete."""
     if analysis.losses_complete and hidden > 0:
         print_wrapped(console, Text(f"… and {hidden} more, which --json FILE lists", style="dim"))
     elif not analysis.losses_complete:
-        why = analysis.reason or f"the first {len(analysis.losses)} are in --json FILE"
-        print_wrapped(console, Text(f"… and more: {why}", style="dim"))
+        reason = analysis.reason or f"the first {len(analysis.losses)} are in --json FILE"
+        print_wrapped(console, Text(f"… and more: {reason}", style="dim"))
 
 
 def _format_server_set(sids: frozenset[int]) -> str:
@@ -151,14 +158,14 @@ def _format_server_set(sids: frozenset[int]) -> str:
 
 
 def serialize_quorums(ensemble: EnsembleConfig, analysis: QuorumAnalysis) -> dict[str, Any]:
-    """An ensemble and the answer about it as plain JSON values; sets are sorted lists."""
+    """Return the JSON report. Sets become sorted lists."""
     quorums = ensemble.quorums
     groups = quorums.groups if isinstance(quorums, Hierarchical) else ()
     return {
         "files": list(ensemble.files),
         "verdict": analysis.verdict,
         "reason": analysis.reason,
-        "disjoint_quorums": [sorted(q) for q in analysis.disjoint] if analysis.disjoint else None,
+        "disjoint_quorums": [sorted(quorum) for quorum in analysis.disjoint] if analysis.disjoint else None,
         "smallest_quorum": None if analysis.smallest is None else sorted(analysis.smallest),
         "stopping_servers": [sid for loss in analysis.losses if len(loss) == 1 for sid in loss],
         "stopping_sets": [sorted(loss) for loss in analysis.losses],
@@ -176,4 +183,4 @@ def serialize_quorums(ensemble: EnsembleConfig, analysis: QuorumAnalysis) -> dic
 
 
 def _serialize_servers(servers: Iterable[QuorumServer]) -> list[dict[str, Any]]:
-    return [{"server": s.sid, "addresses": list(map(str, s.addresses))} for s in servers]
+    return [{"server": server.sid, "addresses": list(map(str, server.addresses))} for server in servers]

@@ -1,4 +1,4 @@
-"""A change from one configuration to another: whether it is safe, and the servers that must be up for it."""
+"""Output of ``zabcheck quorum`` for a membership change: whether it is safe, and which servers must be running."""
 
 from __future__ import annotations
 
@@ -22,49 +22,48 @@ METHOD_DESCRIPTIONS = {"reconfig": "by reconfig", "restart": "by a rolling resta
 
 @dataclass(frozen=True)
 class QuorumChange:
-    """The analyses of two configurations, each alone and ``both`` at once."""
+    """The quorum analyses of a membership change: old configuration, new configuration, and both jointly."""
 
     old: EnsembleConfig
     new: EnsembleConfig
-    method: str
+    method: str  # "reconfig" or "restart"
     before: QuorumAnalysis
     after: QuorumAnalysis
+    # Analyses the sets that contain a quorum of both configurations. Its `disjoint` is an old and a new quorum.
     joint: QuorumAnalysis
-    """of the sets that contain a quorum of each; ``disjoint`` are an old and a new quorum"""
 
     @property
     def required_servers(self) -> list[int]:
-        """The servers without any one of which there is no such set."""
+        """The servers that belong to every joint quorum."""
         return sorted(sid for loss in self.joint.losses if len(loss) == 1 for sid in loss)
 
 
 def summarize_quorum_change(change: QuorumChange) -> Summary:
-    """The short answer."""
-    for ensemble, alone in ((change.new, change.after), (change.old, change.before)):
-        if alone.verdict != "holds":
-            return summarize_quorums(ensemble, alone)
-    both, about = (
-        change.joint,
-        f"from {change.old.files[0]} to {change.new.files[0]} {METHOD_DESCRIPTIONS[change.method]}",
-    )
-    if both.reason:
-        return Summary("incomplete", f"{about}: not decided, because {both.reason}")
-    if not both.smallest:
+    """Summarize whether the change is safe. A defect of either configuration alone takes precedence."""
+    for ensemble, analysis in ((change.new, change.after), (change.old, change.before)):
+        if analysis.verdict != "holds":
+            return summarize_quorums(ensemble, analysis)
+    joint = change.joint
+    subject = f"from {change.old.files[0]} to {change.new.files[0]} {METHOD_DESCRIPTIONS[change.method]}"
+    if joint.reason:
+        return Summary("incomplete", f"{subject}: not decided, because {joint.reason}")
+    if not joint.smallest:
         advice = "observers do not count for that: remove them first, and add them as voters then"
         return Summary(
-            "violated", f"{about} is refused: no new quorum can follow the leader", details=(advice,)
+            "violated", f"{subject} is refused: no new quorum can follow the leader", details=(advice,)
         )
-    proviso = ", unless a server restarts twice meanwhile" if both.disjoint else ""
-    is_safe = change.method == "reconfig" or not both.disjoint
+    proviso = ", unless a server restarts twice meanwhile" if joint.disjoint else ""
+    is_safe = change.method == "reconfig" or not joint.disjoint
     return Summary(
         "holds" if is_safe else "violated",
-        f"{about} {f'is safe{proviso}' if is_safe else 'can leave two leaders'}",
+        f"{subject} {f'is safe{proviso}' if is_safe else 'can leave two leaders'}",
         details=(*_describe_intersection(change), *_describe_availability(change)),
         caveats=tuple(f"warning: {warning}" for warning in change.new.warnings),
     )
 
 
 def _describe_intersection(change: QuorumChange) -> Iterator[str]:
+    """Yield whether old and new quorums intersect and, if not, the risk and how to avoid it."""
     if not change.joint.disjoint:
         yield "every old quorum has a server of every new one"
         return
@@ -76,6 +75,7 @@ def _describe_intersection(change: QuorumChange) -> Iterator[str]:
 
 
 def _describe_availability(change: QuorumChange) -> Iterator[str]:
+    """Yield which servers must be running during the change."""
     yield f"a quorum of each must be up, such as {_format_servers(change.joint.smallest or ())}"
     yield (
         f"it cannot do without {_format_servers(change.required_servers)}"
@@ -87,29 +87,28 @@ def _describe_availability(change: QuorumChange) -> Iterator[str]:
 
 
 def _format_servers(sids: Iterable[int]) -> str:
-    named = sorted(sids)
-    return f"server{'s' * (len(named) > 1)} {join_with_and(named)}"
+    ordered = sorted(sids)
+    return f"server{'s' * (len(ordered) > 1)} {join_with_and(ordered)}"
 
 
 def print_quorum_change(console: Console, change: QuorumChange) -> None:
-    """Print the answer, and all that is known of either configuration."""
+    """Print the summary of the change, then the full analysis of each configuration."""
     print_summary(console, summarize_quorum_change(change))
-    for ensemble, alone in ((change.old, change.before), (change.new, change.after)):
+    for ensemble, analysis in ((change.old, change.before), (change.new, change.after)):
         console.print()
-        print_quorums(console, ensemble, alone)
+        print_quorums(console, ensemble, analysis)
 
 
 def serialize_quorum_change(change: QuorumChange) -> dict[str, Any]:
-    """The same as plain JSON values."""
-    both = change.joint
+    joint = change.joint
     return {
         "verdict": summarize_quorum_change(change).verdict,
         "change_by": change.method,
-        "disjoint": both.disjoint and [sorted(quorum) for quorum in both.disjoint],
-        "smallest": both.smallest and sorted(both.smallest),
+        "disjoint": joint.disjoint and [sorted(quorum) for quorum in joint.disjoint],
+        "smallest": joint.smallest and sorted(joint.smallest),
         "needed": change.required_servers,
-        "losses": [sorted(loss) for loss in both.losses],
-        "losses_complete": both.losses_complete,
+        "losses": [sorted(loss) for loss in joint.losses],
+        "losses_complete": joint.losses_complete,
         "old": serialize_quorums(change.old, change.before),
         "new": serialize_quorums(change.new, change.after),
     }

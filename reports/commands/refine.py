@@ -1,4 +1,4 @@
-"""A refinement, in which a model is followed with the protocol that is proved safe: on the terminal and as JSON."""
+"""Output of ``zabcheck refine``, which checks that a model refines the proved abstract protocol."""
 
 from __future__ import annotations
 
@@ -20,25 +20,26 @@ if TYPE_CHECKING:
 
 
 def summarize_refinement(result: RefinementResult) -> Summary:
-    """The short answer."""
-    wrong, about = result.misstep, sanitize_line(result.subject or result.model)
-    claim = f"{about} takes only steps that the proved protocol allows"
-    if wrong:
-        claim = f"{about} takes a step that the proved protocol does not allow: {sanitize_line(wrong.trace.steps[-1].words)}"
+    """Summarize whether the abstract protocol allows every step of the model."""
+    violation, subject = result.misstep, sanitize_line(result.subject or result.model)
+    headline = f"{subject} takes only steps that the proved protocol allows"
+    if violation:
+        step = sanitize_line(violation.trace.steps[-1].words)
+        headline = f"{subject} takes a step that the proved protocol does not allow: {step}"
     elif result.verdict == "incomplete":
-        claim = describe_incomplete(about, "no forbidden step found", result.reason)
+        headline = describe_incomplete(subject, "no forbidden step found", result.reason)
     return Summary(
         result.verdict,
-        claim,
-        print_body=(lambda console: print_trace_summary(console, wrong.trace, wrong.plain))
-        if wrong
+        headline,
+        print_body=(lambda console: print_trace_summary(console, violation.trace, violation.plain))
+        if violation
         else None,
         statistics=f"{format_count(result.edges, 'step')}, {format_duration(result.seconds)}",
     )
 
 
 def print_refinement(console: Console, result: RefinementResult) -> None:
-    """Print the verdict, what was seen, and the run that leads to a wrong step."""
+    """Print the verdict, the search statistics, and the trace to the forbidden step if there is one."""
     print_verdict(console, summarize_refinement(result))
     print_inline_list(
         console,
@@ -47,8 +48,8 @@ def print_refinement(console: Console, result: RefinementResult) -> None:
         f"{format_count(result.structures, 'state')} of the protocol",
         format_duration(result.seconds),
     )
-    taken = (f"{name} {times:,}" for name, times in sorted(result.taken.items()))
-    print_wrapped(console, Text(f"steps of the protocol: {', '.join(taken)}", style="dim"), hanging=2)
+    counts = (f"{name} {times:,}" for name, times in sorted(result.taken.items()))
+    print_wrapped(console, Text(f"steps of the protocol: {', '.join(counts)}", style="dim"), hanging=2)
     if result.misstep:
         print_heading(
             console, "The way to the wrong step", format_count(len(result.misstep.trace.steps), "step")
@@ -59,8 +60,7 @@ def print_refinement(console: Console, result: RefinementResult) -> None:
 
 
 def serialize_refinement(result: RefinementResult) -> dict[str, Any]:
-    """A refinement as plain JSON values."""
-    misstep = result.misstep
+    violation = result.misstep
     return {
         "model": result.model,
         "scope": dict(result.scope),
@@ -73,12 +73,12 @@ def serialize_refinement(result: RefinementResult) -> dict[str, Any]:
         "protocol_states": result.structures,
         "taken": dict(result.taken),
         "misstep": None
-        if misstep is None
+        if violation is None
         else {
-            "step": misstep.step,
-            "reasons": list(misstep.reasons),
-            "plain": misstep.plain,
-            "trace": serialize_trace(misstep.trace),
+            "step": violation.step,
+            "reasons": list(violation.reasons),
+            "plain": violation.plain,
+            "trace": serialize_trace(violation.trace),
         },
         "seconds": result.seconds,
     }

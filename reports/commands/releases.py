@@ -1,4 +1,7 @@
-"""ZooKeeper's releases and known bugs, as an operator asks: am I affected, how do I see it, what fixes it."""
+"""Output of ``zabcheck releases`` and ``zabcheck bugs``: affected releases, symptoms and fixes.
+
+The functions take the commands' JSON objects, so that text and JSON have one source.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,7 @@ DATA_HARM_PHRASE = "lose data or bring it back"
 
 
 def print_release(console: Console, release: JsonObject) -> None:
-    """Print what a release is affected by: the answer, then each bug, the worst first."""
+    """Print the summary of a ZooKeeper release, then each of its known bugs."""
     bugs = release["known_bugs"]
     for sentence in summarize_release(release):
         print_wrapped(console, Text(sentence, style="bold"), indent=0)
@@ -33,47 +36,45 @@ def print_release(console: Console, release: JsonObject) -> None:
 
 
 def summarize_release(release: JsonObject) -> tuple[str, ...]:
-    """The number of known bugs that a release has, and the release to take instead."""
-    name, bugs, better = release["name"], release["known_bugs"], release["upgrade_to"]
+    """Return sentences that count a release's known bugs and name the release to upgrade to."""
+    name, bugs, upgrade = release["name"], release["known_bugs"], release["upgrade_to"]
     if not bugs:
         return (
             f"Release {name} has no known bugs: it is the next one with all of them fixed, to compare with.",
         )
     harmful = [bug for bug in bugs if bug["harms_data"]]
     others = f", and {format_count(len(bugs) - len(harmful), 'other')}" if len(bugs) > len(harmful) else ""
-    still = sum(bug["is_open"] for bug in bugs)
-    instead = "No release has fixed them yet."
-    if better:
-        fixed = len(bugs) - still
-        instead = (
-            f"{better} is the first release without {fixed} of them; no release has fixed the other {still}."
-        )
+    open_count = sum(bug["is_open"] for bug in bugs)
+    advice = "No release has fixed them yet."
+    if upgrade:
+        fixed = len(bugs) - open_count
+        advice = f"{upgrade} is the first release without {fixed} of them; no release has fixed the other {open_count}."
     return (
         f"{name} has {format_count(len(harmful), 'known bug')} that can {DATA_HARM_PHRASE}{others}.",
-        instead,
+        advice,
     )
 
 
-def print_bug_list(console: Console, bugs: Iterable[JsonObject], outside: Mapping[str, str]) -> None:
-    """Print all bugs, by what they can do, and those ``outside`` the model with the reason."""
-    for place, (harm, found) in enumerate(groupby(bugs, key=lambda bug: bug["harm"])):
-        if place:
+def print_bug_list(console: Console, bugs: Iterable[JsonObject], unmodeled: Mapping[str, str]) -> None:
+    """Print ``bugs``, which must be sorted by harm, then the ``unmodeled`` bugs with the reason for each."""
+    for index, (harm, group) in enumerate(groupby(bugs, key=lambda bug: bug["harm"])):
+        if index:
             console.print()
         print_wrapped(console, Text(f"{harm[0].upper()}{harm[1:]}", style="bold"), indent=0)
-        for bug in found:
+        for bug in group:
             print_wrapped(
                 console, Text(bug["name"], style="cyan").append(f"  {bug['history']}", style="dim"), hanging=2
             )
     console.print()
     print_wrapped(console, Text("Outside the model", style="bold"), indent=0)
-    for name, reason in outside.items():
+    for name, reason in unmodeled.items():
         print_wrapped(console, Text(name, style="cyan").append(f"  {reason}", style="dim"), hanging=2)
     console.print()
     print_wrapped(console, Text("zabcheck bugs 4643 says when one happens, and how to see it."), indent=0)
 
 
 def print_bug(console: Console, bug: JsonObject) -> None:
-    """Print one bug: what happens, since when, the cause, and the command that shows it."""
+    """Print one bug's symptoms, affected releases and cause, and the command that reproduces it."""
     _print_bug_overview(console, bug)
     print_wrapped(console, Text(f"Affected: {bug['affected']}."), indent=4)
     print_wrapped(console, Text(f"Cause: {bug['sentence']}"), indent=4)
@@ -91,7 +92,7 @@ def _print_bug_overview(console: Console, bug: JsonObject) -> None:
 def print_release_table(
     console: Console, releases: Sequence[JsonObject], bugs: Mapping[str, Sequence[JsonObject]]
 ) -> None:
-    """Print a table of releases: their bugs, those that harm data, and the release to take instead."""
+    """Print each release's bug counts and upgrade target. Consecutive releases with equal rows are merged."""
     best = next(release["name"] for release in releases if release["upgrade_to"] is None)
     print_wrapped(
         console,
@@ -103,15 +104,20 @@ def print_release_table(
         console, Text(f"{'release':<20}{'known bugs':<14}{'of data':<11}upgrade to", style="dim"), indent=0
     )
 
-    def facts(release: JsonObject) -> tuple[str, int, int, str]:
-        found = bugs[release["name"]]
-        line = release["name"].rpartition(".")[0] or release["name"]
-        return line, len(found), sum(bug["harms_data"] for bug in found), release["upgrade_to"] or ""
+    def summarize_row(release: JsonObject) -> tuple[str, int, int, str]:
+        release_bugs = bugs[release["name"]]
+        series = release["name"].rpartition(".")[0] or release["name"]
+        return (
+            series,
+            len(release_bugs),
+            sum(bug["harms_data"] for bug in release_bugs),
+            release["upgrade_to"] or "",
+        )
 
-    for (_, known, of_data, better), found in groupby(releases, key=facts):
-        alike = [release["name"] for release in found]
-        span = " to ".join(dict.fromkeys((alike[0], alike[-1])))
-        print_wrapped(console, Text(f"{span:<20}{known:<14}{of_data:<11}{better}"), indent=0)
+    for (_, bug_count, data_bug_count, upgrade), group in groupby(releases, key=summarize_row):
+        names = [release["name"] for release in group]
+        span = " to ".join(dict.fromkeys((names[0], names[-1])))
+        print_wrapped(console, Text(f"{span:<20}{bug_count:<14}{data_bug_count:<11}{upgrade}"), indent=0)
     console.print()
     print_wrapped(
         console,

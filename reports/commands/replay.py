@@ -1,4 +1,4 @@
-"""A counterexample that was taken again: its end in the model, and the disks of servers that took it too."""
+"""Output of ``zabcheck replay``: a stored trace replayed on the model and, optionally, on servers."""
 
 from __future__ import annotations
 
@@ -33,161 +33,173 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 
-def _decide_verdict(again: ReplayResult, played: ServerReplayResult | None) -> Verdict | Literal["reached"]:
+def _decide_verdict(
+    replay: ReplayResult, on_servers: ServerReplayResult | None
+) -> Verdict | Literal["reached"]:
     """Return the verdict for the text, the JSON and the exit code. Only a complete search gives ``holds``."""
-    if played and not played.agrees:
+    if on_servers and not on_servers.agrees:
         return "incomplete"
-    if again.search:
-        return again.search.verdict
-    if again.trace:
-        return "reached" if again.is_witness else "violated"
+    if replay.search:
+        return replay.search.verdict
+    if replay.trace:
+        return "reached" if replay.is_witness else "violated"
     return "incomplete"
 
 
 def summarize_replay(
-    again: ReplayResult, about: str, played: ServerReplayResult | None, outcome: Outcome | None
+    replay: ReplayResult, subject: str, on_servers: ServerReplayResult | None, outcome: Outcome | None
 ) -> Summary:
-    """Summarize whether ``about`` still has a violation, and whether servers agree with the model."""
-    verdict, run = _decide_verdict(again, played), again.trace
-    if again.search:
-        brief = summarize_check(again.search)
-        if not again.search.distinct_states:  # a simulation does not count states
-            brief = replace(brief, statistics="")
-    elif run and again.is_witness:
-        brief = Summary(
+    """Summarize whether ``subject`` still has the violation, and whether the servers agree with the model."""
+    verdict, trace = _decide_verdict(replay, on_servers), replay.trace
+    if replay.search:
+        summary = summarize_check(replay.search)
+        if not replay.search.distinct_states:  # a simulation does not count states
+            summary = replace(summary, statistics="")
+    elif trace and replay.is_witness:
+        summary = Summary(
             verdict,
-            f"{about} still reaches {again.property}: {again.sentence}",
+            f"{subject} still reaches {replay.property}: {replay.sentence}",
             print_body=lambda console: print_trace_summary(
-                console, run, format_conclusion(run, "", "is reached")
+                console, trace, format_conclusion(trace, "", "is reached")
             ),
         )
-    elif run:
-        what = describe_violation(again.property, again.fault, again.sentence)
-        brief = Summary(
+    elif trace:
+        if replay.fault:
+            violation = f"can still {replay.fault} ({replay.property})"
+        else:
+            violation = f"still {describe_violation(replay.property, '', replay.sentence)}"
+        summary = Summary(
             verdict,
-            f"{about} can still {what.removeprefix('can ')}" if again.fault else f"{about} still {what}",
-            details=tuple(map(str, again.known_bugs)),
+            f"{subject} {violation}",
+            details=tuple(map(str, replay.known_bugs)),
             print_body=lambda console: print_trace_summary(
-                console, run, format_conclusion(run, "", "is false")
+                console, trace, format_conclusion(trace, "", "is false")
             ),
         )
     else:
-        brief = Summary(verdict, f"{about} was not searched: {again.reason}")
-    claim = brief.headline
-    if played and not played.agrees:
-        claim = f"servers do not do what the model does in this run: {_describe_divergence(played)}"
-    notes = (*_list_caveats(again, played, outcome), *brief.caveats)
-    return replace(brief, verdict=verdict, headline=sanitize_line(claim), caveats=notes)
+        summary = Summary(verdict, f"{subject} was not searched: {replay.reason}")
+    headline = summary.headline
+    if on_servers and not on_servers.agrees:
+        headline = f"servers do not do what the model does in this run: {_describe_divergence(on_servers)}"
+    notes = (*_list_caveats(replay, on_servers, outcome), *summary.caveats)
+    return replace(summary, verdict=verdict, headline=sanitize_line(headline), caveats=notes)
 
 
 def _list_caveats(
-    again: ReplayResult, played: ServerReplayResult | None, outcome: Outcome | None
+    replay: ReplayResult, on_servers: ServerReplayResult | None, outcome: Outcome | None
 ) -> Iterator[str]:
     """Describe how the replay differs from the stored trace, and its outcome on real servers."""
-    if again.search:
+    if replay.search:
         yield sanitize_line(
             f"the query was run again, because the stored trace no longer "
-            f"{'reaches' if again.is_witness else 'violates'} {again.property}: {again.reason}"
+            f"{'reaches' if replay.is_witness else 'violates'} {replay.property}: {replay.reason}"
         )
-    if again.first_difference and again.first_difference != again.reason:
-        yield f"it is another run than the one in the file: {again.first_difference}"
-    if played and played.agrees:
-        yield f"{played.executed_by} took the same {format_count(played.steps, 'step')}, with the same outcome"
-        yield from played.clients
-    if outcome and _shows_witness(again):
+    if replay.first_difference and replay.first_difference != replay.reason:
+        yield f"it is another run than the one in the file: {replay.first_difference}"
+    if on_servers and on_servers.agrees:
+        yield f"{on_servers.executed_by} took the same {format_count(on_servers.steps, 'step')}, with the same outcome"
+        yield from on_servers.clients
+    if outcome and _shows_witness(replay):
         yield f"validation of their recording: {outcome.verdict}"
-    elif outcome and again.trace:
-        found = [finding.property for finding in outcome.findings if not finding.doubt]
-        shown = f"shows it too, as {join_with_and(found)}" if found else "does not show it"
-        yield f"what these servers recorded {shown}"
+    elif outcome and replay.trace:
+        violated = [finding.property for finding in outcome.findings if not finding.doubt]
+        conclusion = f"shows it too, as {join_with_and(violated)}" if violated else "does not show it"
+        yield f"what these servers recorded {conclusion}"
 
 
-def _shows_witness(again: ReplayResult) -> bool:
-    return again.is_witness and again.trace is not None and again.trace.property == again.property
+def _shows_witness(replay: ReplayResult) -> bool:
+    """Return whether the replayed trace reaches the stored goal, as opposed to violating a property."""
+    return replay.is_witness and replay.trace is not None and replay.trace.property == replay.property
 
 
-def _describe_divergence(played: ServerReplayResult) -> str:
-    """The first difference between servers and model."""
-    row = next((row for row in played.disk_comparisons if row.model != row.files), None)
-    return played.difference or (
+def _describe_divergence(on_servers: ServerReplayResult) -> str:
+    """Describe the first difference between the servers and the model."""
+    row = next((row for row in on_servers.disk_comparisons if row.model != row.files), None)
+    return on_servers.difference or (
         f"{row.what} of server {row.server} is {row.files}, not {row.model}" if row else "it was not taken"
     )
 
 
 def print_replay(
     console: Console,
-    again: ReplayResult,
-    about: str,
-    played: ServerReplayResult | None,
+    replay: ReplayResult,
+    subject: str,
+    on_servers: ServerReplayResult | None,
     outcome: Outcome | None,
-    folder: str | None,
+    data_directory: str | None,
 ) -> None:
-    """Print the verdict, the whole run, and the disks of servers that took it."""
-    brief = summarize_replay(again, about, played, outcome)
-    print_verdict(console, brief)
-    for sentence in (*brief.details, *brief.caveats):
+    """Print the verdict, the whole trace, the servers' results, and the validation of their recording."""
+    summary = summarize_replay(replay, subject, on_servers, outcome)
+    print_verdict(console, summary)
+    for sentence in (*summary.details, *summary.caveats):
         print_wrapped(console, Text(sentence), hanging=2)
-    if run := again.trace:
-        kind = "witness" if _shows_witness(again) else "counterexample"
+    if trace := replay.trace:
+        kind = "witness" if _shows_witness(replay) else "counterexample"
         print_heading(
-            console, f"The new {kind}" if again.search else "The run", format_count(len(run.steps), "step")
+            console, f"The new {kind}" if replay.search else "The run", format_count(len(trace.steps), "step")
         )
-        print_trace_steps(console, run, with_changes=True)
-        sentence = again.search.properties[run.property].sentence if again.search else again.sentence
-        print_conclusion(console, run, sentence, "is reached" if _shows_witness(again) else "is false")
-    if played is not None:
-        (_print_disk_comparison if played.disk_comparisons else _print_client_results)(
-            console, len(run.steps) if run else again.replayed_steps, played
-        )
+        print_trace_steps(console, trace, with_changes=True)
+        sentence = replay.search.properties[trace.property].sentence if replay.search else replay.sentence
+        print_conclusion(console, trace, sentence, "is reached" if _shows_witness(replay) else "is false")
+    if on_servers is not None:
+        print_results = _print_disk_comparison if on_servers.disk_comparisons else _print_client_results
+        print_results(console, len(trace.steps) if trace else replay.replayed_steps, on_servers)
     if outcome is not None:
-        _print_validation(console, outcome, folder)
+        _print_validation(console, outcome, data_directory)
 
 
-def _format_progress(taken: int, asked: int) -> str:
-    return format_count(asked, "step") if taken == asked else f"{taken} of {format_count(asked, 'step')}"
+def _format_progress(replayed: int, total: int) -> str:
+    return (
+        format_count(total, "step") if replayed == total else f"{replayed} of {format_count(total, 'step')}"
+    )
 
 
-def _print_disk_comparison(console: Console, steps: int, played: ServerReplayResult) -> None:
+def _print_disk_comparison(console: Console, steps: int, on_servers: ServerReplayResult) -> None:
+    """Print each server's final disk contents, highlighting differences from the model."""
     print_heading(console, "The same by servers", "files, databases and packets are real, only time is not")
-    same = f"{_format_progress(played.steps, steps)}, and after each of them all was as in the model"
-    print_wrapped(console, Text(same, style="green" if played.agrees else "default"))
-    if played.difference:
-        print_wrapped(console, Text(f"not any more in {played.difference}", style="bold red"), hanging=2)
+    agreement = f"{_format_progress(on_servers.steps, steps)}, and after each of them all was as in the model"
+    print_wrapped(console, Text(agreement, style="green" if on_servers.agrees else "default"))
+    if on_servers.difference:
+        print_wrapped(console, Text(f"not any more in {on_servers.difference}", style="bold red"), hanging=2)
     console.print()
-    wide, before = max(len(row.what) for row in played.disk_comparisons), None
-    for row in played.disk_comparisons:
-        server = "" if row.server == before else f"server {row.server}"
-        front = Text(f"{server:<10}{row.what:<{wide}}  ", style="dim")
+    width, previous_server = max(len(row.what) for row in on_servers.disk_comparisons), None
+    for row in on_servers.disk_comparisons:
+        server = "" if row.server == previous_server else f"server {row.server}"
+        prefix = Text(f"{server:<10}{row.what:<{width}}  ", style="dim")
         is_same = row.model == row.files
         print_with_prefix(
             console,
-            front,
+            prefix,
             Text(
                 row.files if is_same else f"{row.files}, and in the model {row.model}",
                 "" if is_same else "bold red",
             ),
         )
-        before = row.server
+        previous_server = row.server
 
 
-def _print_client_results(console: Console, steps: int, played: ServerReplayResult) -> None:
+def _print_client_results(console: Console, steps: int, on_servers: ServerReplayResult) -> None:
+    """Print whether real kazoo clients got the same responses as the model's clients."""
     print_heading(
         console, "The same on real servers", "kazoo's clients wait for their steps, links are held up"
     )
-    if played.difference:
-        print_wrapped(console, Text(f"Not shown: {played.difference}", style="bold red"), hanging=2)
+    if on_servers.difference:
+        print_wrapped(console, Text(f"Not shown: {on_servers.difference}", style="bold red"), hanging=2)
     else:
-        same = f"{_format_progress(played.steps, steps)}, and each client was told what it is in the model"
-        print_wrapped(console, Text(same, style="green"))
-    for line in played.clients:
+        agreement = (
+            f"{_format_progress(on_servers.steps, steps)}, and each client was told what it is in the model"
+        )
+        print_wrapped(console, Text(agreement, style="green"))
+    for line in on_servers.clients:
         print_wrapped(console, Text(line), hanging=2)
 
 
-def _print_validation(console: Console, outcome: Outcome, folder: str | None) -> None:
+def _print_validation(console: Console, outcome: Outcome, data_directory: str | None) -> None:
+    """Print the result of validating the recording that the servers wrote during the replay."""
     print_heading(
         console,
         "What these servers recorded",
-        f"zabcheck validate {quote(folder)}" if folder else "--data DIR keeps it",
+        f"zabcheck validate {quote(data_directory)}" if data_directory else "--data DIR keeps it",
     )
     print_wrapped(console, Text(f"{outcome.verdict}: {outcome.reason}"), hanging=2)
     for finding in outcome.findings:
@@ -197,39 +209,40 @@ def _print_validation(console: Console, outcome: Outcome, folder: str | None) ->
 
 
 def serialize_replay(
-    again: ReplayResult,
-    played: ServerReplayResult | None,
+    replay: ReplayResult,
+    on_servers: ServerReplayResult | None,
     outcome: Outcome | None,
-    folder: str | None,
+    data_directory: str | None,
 ) -> dict[str, Any]:
-    """The same as plain JSON values."""
     return {
-        "model": again.model,
-        "property": again.property,
-        "verdict": _decide_verdict(again, played),
-        "reason": again.reason,
-        "steps": again.stored_steps,
-        "taken": again.replayed_steps,
-        "parted": again.first_difference,
-        "counterexample": None if _shows_witness(again) else serialize_trace(again.trace),
-        "witness": serialize_trace(again.trace) if _shows_witness(again) else None,
-        "search": None if again.search is None else serialize_check_result(again.search),
+        "model": replay.model,
+        "property": replay.property,
+        "verdict": _decide_verdict(replay, on_servers),
+        "reason": replay.reason,
+        "steps": replay.stored_steps,
+        "taken": replay.replayed_steps,
+        "parted": replay.first_difference,
+        "counterexample": None if _shows_witness(replay) else serialize_trace(replay.trace),
+        "witness": serialize_trace(replay.trace) if _shows_witness(replay) else None,
+        "search": None if replay.search is None else serialize_check_result(replay.search),
         "servers": None
-        if played is None
+        if on_servers is None
         else {
-            "agree": played.agrees,
-            "taken": played.steps,
-            "difference": played.difference,
-            "failed": sorted(played.failed_assertions),
-            "disk": [serialize(row, json_keys.DISK_COMPARISON) for row in played.disk_comparisons],
-            "clients": played.clients,
-            "data": folder,
+            "agree": on_servers.agrees,
+            "taken": on_servers.steps,
+            "difference": on_servers.difference,
+            "failed": sorted(on_servers.failed_assertions),
+            "disk": [serialize(row, json_keys.DISK_COMPARISON) for row in on_servers.disk_comparisons],
+            "clients": on_servers.clients,
+            "data": data_directory,
         },
         "recording": None
         if outcome is None
         else {
             "verdict": outcome.verdict,
             "reason": outcome.reason,
-            "violated": [each.property.name for each in outcome.properties if each.verdict == "violated"],
+            "violated": [
+                checked.property.name for checked in outcome.properties if checked.verdict == "violated"
+            ],
         },
     }

@@ -1,4 +1,4 @@
-"""The answers to one question in several scopes, as a table."""
+"""Output of a sweep: one query checked in several scopes, shown as a table."""
 
 from __future__ import annotations
 
@@ -30,41 +30,42 @@ NOT_RUN_MESSAGE = "not asked: interrupted"
 
 @dataclass(frozen=True)
 class SweepRow:
-    """A scope, by the bounds in which it differs from the others, and its answer; nothing if it was not asked."""
+    """The result of a sweep in one scope."""
 
-    bounds: Mapping[str, int | str]
-    result: CheckResult | None
-    command: str
-    """the command line that asks it alone"""
+    bounds: Mapping[str, int | str]  # only those that vary in the sweep
+    result: CheckResult | None  # None if the sweep was interrupted before this scope
+    command: str  # checks this scope alone
 
     @property
     def verdict(self) -> str:
-        """The verdict; what was not asked is not decided."""
+        """The verdict; ``incomplete`` for a scope that was not checked."""
         return self.result.verdict if self.result else "incomplete"
 
     @property
     def explanation(self) -> str:
-        """The properties that are violated or vacuous, or the reason why it is not decided."""
+        """The reason for an incomplete result, or else the violated or vacuous properties."""
         if self.result is None:
             return NOT_RUN_MESSAGE
-        broken = [name for name, each in self.result.properties.items() if each.verdict == "violated"]
+        violated = [name for name, outcome in self.result.properties.items() if outcome.verdict == "violated"]
         vacuous = f"vacuous: {', '.join(self.result.vacuous)}" if self.result.vacuous else ""
-        return self.result.reason or ", ".join(broken) or vacuous
+        return self.result.reason or ", ".join(violated) or vacuous
 
 
 def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
-    """The short answer: the worst verdict, how many have which, and the table."""
-    found = Counter(row.verdict for row in rows)
-    worst = next(verdict for verdict in VERDICTS_BY_SEVERITY if found[verdict])
-    having = ", ".join(f"{verdict} in {found[verdict]}" for verdict in VERDICTS_BY_SEVERITY if found[verdict])
+    """Summarize a sweep: the worst verdict, the number of scopes per verdict, and the table."""
+    counts = Counter(row.verdict for row in rows)
+    worst = next(verdict for verdict in VERDICTS_BY_SEVERITY if counts[verdict])
+    totals = ", ".join(
+        f"{verdict} in {counts[verdict]}" for verdict in VERDICTS_BY_SEVERITY if counts[verdict]
+    )
     missing = sum(row.result is None for row in rows)
-    left = f" ({missing} not asked)" if missing else ""
+    suffix = f" ({missing} not asked)" if missing else ""
     if vacuous := sum(bool(row.result and row.result.vacuous) for row in rows):
-        left += f" ({vacuous} vacuous)"
+        suffix += f" ({vacuous} vacuous)"
     first = next(row for row in rows if row.verdict == worst)
     return Summary(
         worst,
-        f"{model} in {format_count(len(rows), 'scope')}: {having}{left}",
+        f"{model} in {format_count(len(rows), 'scope')}: {totals}{suffix}",
         print_body=lambda console: _print_table(console, rows),
         next_commands=((f"the first that is {worst}" if worst != "holds" else "one alone", first.command),),
     )
@@ -81,7 +82,7 @@ def _print_table(console: Console, rows: Sequence[SweepRow]) -> None:
     if any(row.explanation for row in rows):
         table.add_column("", overflow="fold")
     for row in rows:
-        size = (
+        statistics = (
             (format_count(row.result.distinct_states), format_duration(row.result.seconds))
             if row.result
             else ("", "")
@@ -90,19 +91,19 @@ def _print_table(console: Console, rows: Sequence[SweepRow]) -> None:
         table.add_row(
             *(str(row.bounds[name]) for name in names),
             verdict,
-            *size,
+            *statistics,
             *([Text(sanitize_line(row.explanation))] if row.explanation else []),
         )
     console.print(table)
 
 
-def build_interrupted_suite(title: str, asked: str) -> Suite:
-    """A question that an interruption left, for CI."""
-    return Suite(title, (Case("search", "undecided", NOT_RUN_MESSAGE),), (), asked)
+def build_interrupted_suite(title: str, subject: str) -> Suite:
+    """Return a CI suite with one undecided case, for a scope that an interrupt left unchecked."""
+    return Suite(title, (Case("search", "undecided", NOT_RUN_MESSAGE),), (), subject)
 
 
 def serialize_sweep(verdict: str, rows: Sequence[SweepRow]) -> dict[str, Any]:
-    """The table as plain JSON values; ``result`` is what a check of one scope writes."""
+    """Return the JSON report. Each ``result`` is the JSON report of a single check."""
     return {
         "verdict": verdict,
         "results": [

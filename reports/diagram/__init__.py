@@ -1,9 +1,9 @@
-"""Sequence diagrams of runs: a counterexample, a worked example, or the events around what is wrong in a recording.
+"""Sequence diagrams, state graphs, charts, and the HTML pages that embed them.
 
-A `Diagram` is plain data: lanes, rows, arrows between them, and the state. It is made by `of_trace`, `of_performance`
-(`runs`) or `of_outcome` (`events`), and shown by functions of it alone: `svg.drawn` (a picture), `page.page` (a
-self-contained HTML file), `lines.show_diagram` (a terminal), `formats` (other tools).
-Whoever has a run of a model, such as a page that explores one, makes a `Trace` of it with
-`zabcheck.checker.counterexample.builder` and
-calls ``svg.drawn(of_trace(trace))``.
+A `Diagram` (`data`) is plain data: a *lane* per actor, a *row* per step or event, and an *arrow* per message.
+`from_trace` and `from_recording` build one; `svg`, `page`, `terminal` and `export` render it. For example,
+``render_sequence_svg(build_trace_diagram(trace))`` draws a `Trace` from `zabcheck.checker.counterexample.builder`.
+
+May import ``reports.ci_formats``, ``reports.json_keys``, ``reports.text``, ``reports.tty``, the result and event types
+of ``checker`` and ``traces``, and rich, jinja2, markupsafe and networkx.
 """

@@ -1,4 +1,4 @@
-"""Statistics of a search, in numbers and charts: of its states, not of the clock, and so the same for every run."""
+"""Statistics and SVG charts of a search. They exclude timings, so they are reproducible."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import CheckResult
 
+# Sizes in pixels.
 WIDTH, HEIGHT, AXIS_LEFT, BOTTOM_MARGIN, TOP_MARGIN = 520, 170, 84, 24, 14
 ROW_HEIGHT = 20
-NAME_COLUMN_WIDTH, NUMBER_COLUMN_WIDTH = 244, 84
-"""Room for the names beside bars that lie, and for their numbers."""
+NAME_COLUMN_WIDTH, NUMBER_COLUMN_WIDTH = 244, 84  # left and right of horizontal bars
 TITLE_HEIGHT, GAP = 30, 16
 
 
 @dataclass(frozen=True)
 class Chart:
-    """A chart: its title, and its elements in a box that is `WIDTH` wide."""
+    """A titled chart: SVG elements in a box that is `WIDTH` pixels wide."""
 
     title: str
     height: int
@@ -35,19 +35,19 @@ class Chart:
 
     @property
     def svg(self) -> str:
-        """The chart as an SVG element that leaves its style to the page."""
+        """The chart as an ``<svg>`` element without a style sheet, for embedding in a page."""
         return render_svg_root(WIDTH, self.height, self.elements, label=sanitize_line(self.title))
 
 
 def list_search_statistics(result: CheckResult) -> tuple[tuple[str, str], ...]:
-    """The summary: each number with its name. Of random walks only the steps are counted."""
+    """Return the search statistics as label and value pairs. A simulation has only a step count."""
     if not result.distinct_states:
         return (("steps of random walks", format_count(result.generated_states)),)
     levels = result.states_by_depth
     widest = max(range(len(levels)), key=levels.__getitem__, default=0)
     growth = max((after / before for before, after in pairwise(levels) if before), default=0)
-    fired = sum(1 for each in result.transitions.values() if each.fired)
-    facts = (
+    fired = sum(1 for coverage in result.transitions.values() if coverage.fired)
+    statistics = (
         ("distinct states", format_count(result.distinct_states)),
         (
             "states they stand for",
@@ -61,94 +61,97 @@ def list_search_statistics(result: CheckResult) -> tuple[tuple[str, str], ...]:
         ("states without a step", format_count(result.terminal_states)),
         ("transitions that fired", f"{fired} of {len(result.transitions)}"),
     )
-    return tuple((name, value) for name, value in facts if value)
+    return tuple((name, value) for name, value in statistics if value)
 
 
 def build_search_charts(result: CheckResult) -> tuple[Chart, ...]:
-    """New states on each level, all states so far, the queue, and how often each transition fired."""
-    made: list[Chart] = []
+    """Chart new states per BFS level, cumulative states, queue length, and firings per transition."""
+    charts: list[Chart] = []
     if levels := result.states_by_depth:
         totals = list(accumulate(levels))
-        waiting = list(zip([0, *totals], [*levels, 0], strict=True))
+        queue_lengths = list(zip([0, *totals], [*levels, 0], strict=True))
         states, depth = (
             format_count(result.distinct_states, "distinct state"),
             format_count(result.depth, "level"),
         )
-        made = [
+        charts = [
             _build_bar_chart(f"{states} in {depth}: new on each level", levels, "level", "new state"),
             _build_bar_chart("All states up to each level", totals, "level", "state"),
             _build_area_chart(
                 "The queue after each level: states that wait when so many are explored",
-                waiting if result.verdict == "holds" else waiting[:-1],  # else the last level still waits
+                # Only a complete search ends with an empty queue.
+                queue_lengths if result.verdict == "holds" else queue_lengths[:-1],
                 "state",
             ),
         ]
-    fired = sorted(((name, each.fired) for name, each in result.transitions.items()), key=lambda row: -row[1])
-    return (
-        (*made, _build_horizontal_bar_chart("How often each transition fired", fired))
-        if fired
-        else tuple(made)
+    fired = sorted(
+        ((name, coverage.fired) for name, coverage in result.transitions.items()), key=lambda row: -row[1]
     )
+    if fired:
+        charts.append(_build_horizontal_bar_chart("How often each transition fired", fired))
+    return tuple(charts)
 
 
 def render_statistics_svg(result: CheckResult) -> str:
-    """Numbers and charts as one SVG file."""
+    """Render the search statistics and charts as one standalone SVG file."""
     return _render_chart_sheet(
         result.verdict, result.title, list_search_statistics(result), build_search_charts(result)
     )
 
 
-def _build_bar_chart(title: str, numbers: Sequence[int], place: str, what: str) -> Chart:
-    """A bar for each of ``numbers``, which are of successive places, as in ``level 7: 12 states``."""
-    most, floor = max(numbers, default=0) or 1, HEIGHT - BOTTOM_MARGIN
-    wide = (WIDTH - AXIS_LEFT) / max(len(numbers), 1)
+def _build_bar_chart(title: str, numbers: Sequence[int], x_label: str, unit: str) -> Chart:
+    """Chart one vertical bar per number. Tooltips read ``{x_label} 7: 12 {unit}s``."""
+    maximum, baseline = max(numbers, default=0) or 1, HEIGHT - BOTTOM_MARGIN
+    width = (WIDTH - AXIS_LEFT) / max(len(numbers), 1)
     parts = []
-    for at, number in enumerate(numbers):
-        high = max((floor - TOP_MARGIN) * number / most, 0.5)
-        said = render_element("title", "", f"{place} {at + 1}: {format_count(number, what)}")
+    for index, number in enumerate(numbers):
+        height = max((baseline - TOP_MARGIN) * number / maximum, 0.5)
+        tooltip = render_element("title", "", f"{x_label} {index + 1}: {format_count(number, unit)}")
         box = {
-            "x": round(AXIS_LEFT + at * wide, 1),
-            "y": round(floor - high, 1),
-            "width": round(wide - min(wide / 5, 3), 1),
-            "height": round(high, 1),
+            "x": round(AXIS_LEFT + index * width, 1),
+            "y": round(baseline - height, 1),
+            "width": round(width - min(width / 5, 3), 1),
+            "height": round(height, 1),
         }
-        parts.append(render_element("rect", "bar", said, **box))
-    parts += _render_axes(most, f"{place} 1", f"{place} {len(numbers)}")
+        parts.append(render_element("rect", "bar", tooltip, **box))
+    parts += _render_axes(maximum, f"{x_label} 1", f"{x_label} {len(numbers)}")
     return Chart(title, HEIGHT, "".join(parts))
 
 
-def _build_area_chart(title: str, points: Sequence[tuple[int, int]], what: str) -> Chart:
-    """A line through ``points``, whose first numbers, of ``what``, grow."""
-    last, most, floor = points[-1][0] or 1, max(high for _, high in points) or 1, HEIGHT - BOTTOM_MARGIN
-    way = " ".join(
-        f"{AXIS_LEFT + (WIDTH - AXIS_LEFT) * x / last:.1f},{floor - (floor - TOP_MARGIN) * y / most:.1f}"
+def _build_area_chart(title: str, points: Sequence[tuple[int, int]], unit: str) -> Chart:
+    """Chart a filled line through ``points``, whose x values ascend and count ``unit``."""
+    last, maximum, baseline = (
+        points[-1][0] or 1,
+        max(height for _, height in points) or 1,
+        HEIGHT - BOTTOM_MARGIN,
+    )
+    vertices = " ".join(
+        f"{AXIS_LEFT + (WIDTH - AXIS_LEFT) * x / last:.1f},{baseline - (baseline - TOP_MARGIN) * y / maximum:.1f}"
         for x, y in points
     )
-    area = render_element("polygon", "area", points=f"{AXIS_LEFT},{floor} {way} {WIDTH},{floor}")
-    line = render_element("polyline", "move", points=way)
-    return Chart(title, HEIGHT, area + line + "".join(_render_axes(most, "0", format_count(last, what))))
+    area = render_element("polygon", "area", points=f"{AXIS_LEFT},{baseline} {vertices} {WIDTH},{baseline}")
+    line = render_element("polyline", "move", points=vertices)
+    return Chart(title, HEIGHT, area + line + "".join(_render_axes(maximum, "0", format_count(last, unit))))
 
 
-def _render_axes(most: int, first: str, last: str) -> list[str]:
-    floor = HEIGHT - BOTTOM_MARGIN
+def _render_axes(maximum: int, first: str, last: str) -> list[str]:
+    baseline = HEIGHT - BOTTOM_MARGIN
     return [
-        render_element("line", "lane", x1=AXIS_LEFT, y1=floor, x2=WIDTH, y2=floor),
-        render_text(AXIS_LEFT - 8, TOP_MARGIN + 8, format_count(most), "soft", anchor="end"),
-        render_text(AXIS_LEFT - 8, floor, "0", "soft", anchor="end"),
+        render_element("line", "lane", x1=AXIS_LEFT, y1=baseline, x2=WIDTH, y2=baseline),
+        render_text(AXIS_LEFT - 8, TOP_MARGIN + 8, format_count(maximum), "soft", anchor="end"),
+        render_text(AXIS_LEFT - 8, baseline, "0", "soft", anchor="end"),
         render_text(AXIS_LEFT, HEIGHT - 6, first, "soft"),
         render_text(WIDTH, HEIGHT - 6, last, "soft", anchor="end"),
     ]
 
 
 def _build_horizontal_bar_chart(title: str, numbers: Sequence[tuple[str, int]]) -> Chart:
-    """A bar that lies for each name with a number; what is never so has none."""
-    most, room = (
-        max((number for _, number in numbers), default=0) or 1,
-        WIDTH - NAME_COLUMN_WIDTH - NUMBER_COLUMN_WIDTH,
-    )
+    """Chart one horizontal bar per name. A count of zero is labelled "never"."""
+    maximum = max((number for _, number in numbers), default=0) or 1
+    max_width = WIDTH - NAME_COLUMN_WIDTH - NUMBER_COLUMN_WIDTH
     parts = []
-    for at, (name, number) in enumerate(numbers):
-        y, wide = at * ROW_HEIGHT, room * number / most
+    for index, (name, number) in enumerate(numbers):
+        y, width = index * ROW_HEIGHT, max_width * number / maximum
         parts.append(
             render_text(NAME_COLUMN_WIDTH - 8, y + 14, abbreviate(sanitize_line(name), 32), anchor="end")
         )
@@ -159,24 +162,24 @@ def _build_horizontal_bar_chart(title: str, numbers: Sequence[tuple[str, int]]) 
                     "bar",
                     x=NAME_COLUMN_WIDTH,
                     y=y + 4,
-                    width=round(max(wide, 0.5), 1),
+                    width=round(max(width, 0.5), 1),
                     height=ROW_HEIGHT - 8,
                 )
             )
         label = format_count(number) if number else "never"
-        parts.append(render_text(round(NAME_COLUMN_WIDTH + wide + 6, 1), y + 14, label, "soft"))
+        parts.append(render_text(round(NAME_COLUMN_WIDTH + width + 6, 1), y + 14, label, "soft"))
     return Chart(title, max(len(numbers) * ROW_HEIGHT, ROW_HEIGHT), "".join(parts))
 
 
 def _render_chart_sheet(
-    title: str, words: str, facts: Sequence[tuple[str, str]], charts: Sequence[Chart]
+    title: str, subtitle: str, statistics: Sequence[tuple[str, str]], charts: Sequence[Chart]
 ) -> str:
-    """Charts below each other, and above them what else there is to say, as a picture that is a file of its own."""
+    """Render a standalone SVG with a title, the statistics, and the charts stacked below them."""
     parts, y = [f"<style>{STYLE}</style>", render_text(0, 16, sanitize_line(title), "title")], TITLE_HEIGHT
-    for line in wrap(sanitize_line(words), 80):
+    for line in wrap(sanitize_line(subtitle), 80):
         parts.append(render_text(0, y + 4, line))
         y += 16
-    for name, value in facts:
+    for name, value in statistics:
         parts += [
             render_text(0, y + 10, name, "soft"),
             render_text(NAME_COLUMN_WIDTH, y + 10, sanitize_line(value)),
@@ -186,5 +189,5 @@ def _render_chart_sheet(
         parts.append(render_text(0, y + GAP + 14, chart.title, "title"))
         parts.append(f'<g transform="translate(0,{y + GAP + TITLE_HEIGHT})">{chart.elements}</g>')
         y += GAP + TITLE_HEIGHT + chart.height
-    named = f"<title>{escape_text(sanitize_line(title))}</title>"
-    return render_svg_root(WIDTH, y, named + "\n".join(parts), label=sanitize_line(title), margin=GAP)
+    title_element = f"<title>{escape_text(sanitize_line(title))}</title>"
+    return render_svg_root(WIDTH, y, title_element + "\n".join(parts), label=sanitize_line(title), margin=GAP)

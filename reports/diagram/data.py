@@ -1,7 +1,7 @@
-"""The content of a sequence diagram, of a run or of a recording, for all that draw it.
+"""The data model of a sequence diagram, shared by all renderers.
 
-All texts are legible (`reports.text.sanitize`) but not escaped. Rows are counted from 1; row 0 is what was there
-before the first of them.
+All text is sanitized (`reports.text.sanitize`) but not escaped. Rows are numbered from 1; row 0 denotes the initial
+state. Lanes are indices into `Diagram.lanes`.
 """
 
 from __future__ import annotations
@@ -14,71 +14,65 @@ from zabcheck.checker.result import FieldChange
 if TYPE_CHECKING:
     from zabcheck.checker.counterexample.lifecycle import Lifecycle
 
+# environment: a step that affects several actors.
+# event: a recorded event that is evidence for a finding.
+# context: any other recorded event.
 RowKind = Literal["step", "fault", "environment", "event", "context"]
-"""``environment``: something that happens to several. ``event``: of a recording, and part of what shows the finding;
-``context``: of a recording, around it."""
 
 
 @dataclass(frozen=True)
 class RowChange(FieldChange):
-    """A field of the state that a row changes; a ``durable`` one outlives a crash."""
+    """A change to a state field in one row. A ``durable`` field survives a crash."""
 
     durable: bool = False
 
 
 @dataclass(frozen=True)
 class Row:
-    """One step or event."""
+    """One model step or recorded event in a sequence diagram."""
 
     name: str
-    detail: str
-    """its arguments, or what was observed"""
-    sentence: str
-    """its meaning, or the file and line that it is from"""
+    detail: str  # the step's arguments, or the event's fields
+    sentence: str  # the transition's description, or the event's file and line
     kind: RowKind
-    lanes: tuple[int, ...]
-    """the lanes that take it; those that it concerns if it is one of the environment"""
-    fault: bool = False
+    lanes: tuple[int, ...]  # the actors that take the step, or that an environment step affects
+    fault: bool = False  # an injected fault, or the event at which a finding was detected
     changes: tuple[RowChange, ...] = ()
-    down: frozenset[int] = frozenset()
-    """lanes of those who do not run after it"""
-    remark: str = ""
-    """words in front of it: a remark of an example"""
-    story: str = ""
-    """its effect in words, where the model tells it"""
+    down: frozenset[int] = frozenset()  # lanes whose actor is not running after this row
+    remark: str = ""  # commentary shown above the row
+    description: str = ""  # the effect of this particular step, if the model narrates it
 
     @property
     def label(self) -> str:
-        """The text beside it in a picture."""
-        return self.story or self.name
+        """The text shown next to the row."""
+        return self.description or self.name
 
     @property
     def durable_writes(self) -> tuple[str, ...]:
-        """The fields on disk that it changes."""
-        return tuple(changed.field for changed in self.changes if changed.durable)
+        """The names of the durable fields that the row changes."""
+        return tuple(change.field for change in self.changes if change.durable)
 
 
 @dataclass(frozen=True)
 class Arrow:
-    """A message from one lane to another. A lane is ``None`` where nobody knows it."""
+    """A message between two lanes. An unknown sender or receiver is ``None``."""
 
     sender: int | None
     receiver: int | None
     text: str
-    sent: int
-    ended: int | None
-    """the row that took it off its channel; ``None`` if it is in transit after the last one"""
-    received: bool
-    """otherwise it was lost, if it ended"""
+    sent: int  # row number
+    ended: int | None  # the row that removed it from its channel; None if it is still in transit
+    received: bool  # a message that ended without being received was lost
 
 
 @dataclass(frozen=True)
 class BaselineColumn:
-    """The same steps without the bug, to be read beside those of a run."""
+    """A column that compares each step of a counterexample with the same step in the model without the bug."""
 
     title: str
-    notes: tuple[str, ...]
-    """for each row, `SAME` or what is else there; as many as were tried"""
+    notes: tuple[
+        str, ...
+    ]  # per row, `SAME_AS_BASELINE` or the difference; ends where the baseline refuses a step
 
 
 SAME_AS_BASELINE = "the same"
@@ -86,40 +80,31 @@ SAME_AS_BASELINE = "the same"
 
 @dataclass(frozen=True)
 class Diagram:
-    """A run, and what is wrong at the end of it."""
+    """A sequence diagram of a model trace or of recorded events, with the verdict that it illustrates."""
 
     headline: str
-    """the verdict in a few words"""
-    clause: str
-    """the claim that is false, and its arguments"""
-    facts: tuple[tuple[str, str], ...]
-    """more about it, each with its name"""
-    lanes: tuple[str, ...]
-    initial: tuple[tuple[str, str], ...]
-    """the state before the first row: fields and values; empty for events"""
+    clause: str  # the violated condition, with its arguments
+    facts: tuple[tuple[str, str], ...]  # labelled details of the verdict
+    lanes: tuple[str, ...]  # titles
+    initial: tuple[tuple[str, str], ...]  # fields and values of the initial state; empty for a recording
     rows: tuple[Row, ...]
     arrows: tuple[Arrow, ...]
-    evidence: frozenset[str] = frozenset()
-    """the fields that the verdict rests on"""
-    cycle_from: int | None = None
-    """after this row begins what is repeated for ever; after the last one, where the run may stop there"""
-    followed: Lifecycle | None = None
-    """the course of the thing that it is about, if that has moments"""
-    beside: BaselineColumn | None = None
-    known: tuple[str, ...] = ()
-    """sentences that belong to the headline, such as the name of the known bug that is seen"""
+    evidence: frozenset[str] = frozenset()  # the fields that the property read
+    cycle_from: int | None = None  # in a lasso, the number of rows before the cycle
+    lifecycle: Lifecycle | None = None  # of the transaction or lock concerned; None if it has no events
+    baseline: BaselineColumn | None = None
+    notes: tuple[str, ...] = ()  # shown below the headline, such as the name of a known bug
 
     @property
     def is_model_trace(self) -> bool:
-        """True if the rows are steps of a model, and not events of a recording."""
+        """Whether the rows are model steps, as opposed to recorded events."""
         return bool(self.initial)
 
     @property
     def has_step_descriptions(self) -> bool:
-        """True if the model says in words what its steps do."""
-        return any(row.story for row in self.rows)
+        return any(row.description for row in self.rows)
 
     @property
     def ends_in_stuttering(self) -> bool:
-        """True if the run may stop for ever after its last row."""
+        """Whether this is a liveness counterexample that stays in its last state forever."""
         return self.cycle_from == len(self.rows)

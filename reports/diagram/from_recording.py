@@ -1,4 +1,4 @@
-"""The diagram of what is wrong in a recording: the events that show it, at their times, and who sent what to whom."""
+"""Builds the sequence diagram of a recording from the events that are relevant to its findings."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from zabcheck.reports.text.events import (
 )
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
 from zabcheck.reports.tty.timeline import format_event_details, format_event_source
-from zabcheck.traces import event as kinds
+from zabcheck.traces import event as event_types
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -24,32 +24,34 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
 
 _DURABLE_EVENTS = (
-    kinds.EpochSet,
-    kinds.Logged,
-    kinds.LoggedAgain,
-    kinds.SnapshotTaken,
-    kinds.LogFileOpened,
-    kinds.Record,
+    event_types.EpochSet,
+    event_types.Logged,
+    event_types.LoggedAgain,
+    event_types.SnapshotTaken,
+    event_types.LogFileOpened,
+    event_types.Record,
 )
 
 
 def build_outcome_diagram(outcome: Outcome) -> Diagram:
-    """The diagram of all findings at once: the events that show them, and at which something became of what is lost."""
+    """Build one diagram for all findings, from their evidence and the lifecycle of any lost transaction."""
     first, events = outcome.findings[0], [shown.event for shown in outcome.shown]
     lanes = _collect_lanes(events)
-    titles = {lane: i for i, lane in enumerate(lanes)}
-    followed = outcome.followed if outcome.followed and outcome.followed.moments else None
-    happenings = {moment.number: moment.happening for moment in followed.moments} if followed else {}
+    lane_indices = {lane: i for i, lane in enumerate(lanes)}
+    lifecycle = outcome.followed if outcome.followed and outcome.followed.moments else None
+    descriptions = {entry.number: entry.happening for entry in lifecycle.moments} if lifecycle else {}
     rows: list[Row] = []
     for number, (time, event) in enumerate(outcome.shown, 1):
-        said = happenings.get(number) or f"{format_event_source(event)} {format_event_details(event)}"
+        description = (
+            descriptions.get(number) or f"{format_event_source(event)} {format_event_details(event)}"
+        )
         down = rows[-1].down if rows else frozenset()
         rows.append(
             _build_row(
                 event,
-                f"{format_time_of_day(time)} {said}".strip(),
+                f"{format_time_of_day(time)} {description}".strip(),
                 outcome.findings,
-                titles[_get_lane(event)],
+                lane_indices[_get_lane(event)],
                 down,
             )
         )
@@ -57,88 +59,96 @@ def build_outcome_diagram(outcome: Outcome) -> Diagram:
         headline=f"{sanitize_name(first.property)} is {'not decided' if first.doubt else 'violated'}",
         clause=sanitize_line(first.observed),
         facts=tuple(
-            (name, sanitize_line(words)) for name, words in list_finding_facts(first) if name != "observed"
+            (name, sanitize_line(text)) for name, text in list_finding_facts(first) if name != "observed"
         ),
         lanes=tuple(format_lane_title(lane) for lane in lanes),
         initial=(),
         rows=tuple(rows),
-        arrows=tuple(_build_arrows(events, titles)),
-        followed=followed,
+        arrows=tuple(_build_arrows(events, lane_indices)),
+        lifecycle=lifecycle,
     )
 
 
-def _build_row(event: Base, story: str, findings: Sequence[Finding], lane: int, down: frozenset[int]) -> Row:
-    """An event as a row; ``down`` are the lanes of those that did not run before it."""
-    is_end, detail = format_event_kind(event) == "stopped", sanitize_line(format_event_fields(event))
-    place = "the last sign of life before it starts again" if is_end else event.at or event.track
-    shows = {f.property: event == f.events[-1] for f in findings if event in f.events}
+def _build_row(
+    event: Base, description: str, findings: Sequence[Finding], lane: int, down: frozenset[int]
+) -> Row:
+    """Build the row of ``event``. ``down`` holds the lanes that were not running before the event."""
+    is_stop, detail = format_event_kind(event) == "stopped", sanitize_line(format_event_fields(event))
+    location = "the last sign of life before it starts again" if is_stop else event.at or event.track
+    # For each finding with this event as evidence: was the violation detected here?
+    is_violation_at = {
+        finding.property: event == finding.events[-1] for finding in findings if event in finding.events
+    }
     return Row(
         name=sanitize_name(
-            f"sent {event.type}" if isinstance(event, kinds.Sent) else format_event_kind(event)
+            f"sent {event.type}" if isinstance(event, event_types.Sent) else format_event_kind(event)
         ),
         detail=detail,
-        sentence=sanitize_line(place),
-        kind="event" if shows else "context",
+        sentence=sanitize_line(location),
+        kind="event" if is_violation_at else "context",
         lanes=(lane,),
-        fault=any(shows.values()),
+        fault=any(is_violation_at.values()),
         changes=(RowChange("on disk", "", detail, durable=True),)
         if isinstance(event, _DURABLE_EVENTS)
         else (),
-        down=down | {lane} if is_end else down - {lane},
-        remark=sanitize_line(f"shows {', '.join(shows)}") if shows else "",
-        story=sanitize_line(story),
+        down=down | {lane} if is_stop else down - {lane},
+        remark=sanitize_line(f"shows {', '.join(is_violation_at)}") if is_violation_at else "",
+        description=sanitize_line(description),
     )
 
 
 def _get_lane(event: Base) -> str:
-    if isinstance(event, kinds.Operation | kinds.SessionState | kinds.Claim):
+    """Return the name of the lane that shows ``event``. All clients share one lane."""
+    if isinstance(event, event_types.Operation | event_types.SessionState | event_types.Claim):
         return "clients"
     return event.track if event.server is None else str(event.server)
 
 
 def _collect_lanes(events: Sequence[Base]) -> list[str]:
-    """All servers that took part, by number, then all clients as one, and whatever else has a track."""
+    """Return the lane names: servers in numeric order, then the clients' lane and any other tracks."""
     servers = {str(sid) for event in events for sid in _get_endpoints(event) if sid is not None}
     return sorted(servers, key=int) + sorted({_get_lane(event) for event in events} - servers)
 
 
 def _get_endpoints(event: Base) -> tuple[int | None, ...]:
-    """The servers that an event is about."""
-    other: Any = next(
+    """Return the event's server and, for a message, its peer."""
+    peer: Any = next(
         (getattr(event, name) for name in ("to", "sender", "learner") if hasattr(event, name)), None
     )
-    return (event.server, other)
+    return (event.server, peer)
 
 
 def _build_arrows(events: Sequence[Base], lanes: dict[str, int]) -> list[Arrow]:
-    """The messages that the events tell of, each from the row that sent it if that is among them."""
-    made: list[Arrow] = []
-    sent: dict[object, int] = {}
+    """Build an arrow for each message event. The arrow starts at the matching send event if that is shown."""
+    arrows: list[Arrow] = []
+    send_rows: dict[object, int] = {}
     for row, event in enumerate(events, 1):
-        server, other = _get_endpoints(event)
-        if server is None or other is None or server == other:
+        server, peer = _get_endpoints(event)
+        if server is None or peer is None or server == peer:
             continue
-        said = _format_message(event)
-        if isinstance(event, kinds.NotificationSent | kinds.SyncSent):
-            sent[said, server, other] = row
-        elif isinstance(event, kinds.Notified | kinds.Counted | kinds.LearnerCame):
-            begin = sent.pop((said, other, server), row)
-            made.append(
-                Arrow(lanes[str(other)], lanes[str(server)], sanitize_line(said), begin, row, received=True)
+        message = _format_message(event)
+        if isinstance(event, event_types.NotificationSent | event_types.SyncSent):
+            send_rows[message, server, peer] = row
+        elif isinstance(event, event_types.Notified | event_types.Counted | event_types.LearnerCame):
+            sent_row = send_rows.pop((message, peer, server), row)
+            arrows.append(
+                Arrow(
+                    lanes[str(peer)], lanes[str(server)], sanitize_line(message), sent_row, row, received=True
+                )
             )
-        elif isinstance(event, kinds.Sent | kinds.Ballot):
-            made.append(
-                Arrow(lanes[str(server)], lanes[str(other)], sanitize_line(said), row, row, received=True)
+        elif isinstance(event, event_types.Sent | event_types.Ballot):
+            arrows.append(
+                Arrow(lanes[str(server)], lanes[str(peer)], sanitize_line(message), row, row, received=True)
             )
-    return made
+    return arrows
 
 
 def _format_message(event: Base) -> str:
-    """The message that an event tells of, the same for who sends it and who receives it."""
-    if isinstance(event, kinds.Notified | kinds.NotificationSent | kinds.Ballot):
+    """Format the message in ``event``. Send and receive events yield the same text, so that they can be matched."""
+    if isinstance(event, event_types.Notified | event_types.NotificationSent | event_types.Ballot):
         return f"vote {event.leader} zxid={event.zxid} epoch={event.epoch} round={event.round}"
-    if isinstance(event, kinds.Counted):
+    if isinstance(event, event_types.Counted):
         return f"ack {event.zxid}"
-    if isinstance(event, kinds.Sent):
+    if isinstance(event, event_types.Sent):
         return event.type if event.zxid is None else f"{event.type} {event.zxid}"
     return format_event_kind(event)

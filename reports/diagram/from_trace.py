@@ -1,4 +1,4 @@
-"""Diagrams of runs of a model: counterexamples, witnesses and worked examples."""
+"""Builds sequence diagrams of model traces: counterexamples, witnesses and scripted scenarios."""
 
 from __future__ import annotations
 
@@ -16,78 +16,83 @@ if TYPE_CHECKING:
 
 
 def build_trace_diagram(trace: Trace, sentence: str = "", conclusion: str = "is false") -> Diagram:
-    """The diagram of a counterexample or witness; ``what`` becomes of its property, which says ``sentence``."""
-    made, course = _RowBuilder(trace.lanes, trace.initial), trace.followed
+    """Build the diagram of a counterexample or witness.
+
+    ``sentence`` describes the trace's property; ``conclusion`` follows the property's name in the headline.
+    """
+    builder, lifecycle = _RowBuilder(trace.lanes, trace.initial), trace.followed
     facts = [("property", sanitize_line(sentence))] if sentence and trace.clause else []
-    facts += [(made.format_field(name), sanitize_line(value)) for name, value in trace.evidence]
+    facts += [(builder.format_field(name), sanitize_line(value)) for name, value in trace.evidence]
     return Diagram(
         headline=f"{sanitize_name(trace.property)} {conclusion}",
         clause=sanitize_line(format_conclusion(trace, sentence, conclusion)),
         facts=tuple(facts),
-        lanes=made.titles,
-        initial=made.initial,
+        lanes=builder.titles,
+        initial=builder.initial,
         rows=tuple(
-            made.build_row(
-                step, format_root_cause(course) if course and course.turning_point == number else ""
+            builder.build_row(
+                step, format_root_cause(lifecycle) if lifecycle and lifecycle.turning_point == number else ""
             )
             for number, step in enumerate(trace.steps, 1)
         ),
-        arrows=made.build_arrows(trace.messages),
-        evidence=frozenset(made.format_field(name) for name, _ in trace.evidence),
+        arrows=builder.build_arrows(trace.messages),
+        evidence=frozenset(builder.format_field(name) for name, _ in trace.evidence),
         cycle_from=trace.cycle_from,
-        followed=course if course and course.moments else None,
-        beside=_build_baseline_column(trace.compared, trace.steps) if trace.compared else None,
+        lifecycle=lifecycle if lifecycle and lifecycle.moments else None,
+        baseline=_build_baseline_column(trace.compared, trace.steps) if trace.compared else None,
     )
 
 
-def _build_baseline_column(compared: BaselineComparison, steps: tuple[Step, ...]) -> BaselineColumn:
-    """A comparison as a column: up to the step that is not possible there, and why it is not."""
+def _build_baseline_column(comparison: BaselineComparison, steps: tuple[Step, ...]) -> BaselineColumn:
+    """Compare each step with the bug-free baseline, up to the first step that the baseline does not enable."""
     notes = [
-        SAME_AS_BASELINE if one.words == other.words else sanitize_line(other.words)
-        for one, other in zip(steps, compared.steps, strict=False)
+        SAME_AS_BASELINE if step.words == baseline_step.words else sanitize_line(baseline_step.words)
+        for step, baseline_step in zip(steps, comparison.steps, strict=False)
     ]
-    if compared.refused:
-        instead = f"; it does this instead: {compared.instead}" if compared.instead else ""
+    if comparison.refused:
+        instead = f"; it does this instead: {comparison.instead}" if comparison.instead else ""
         notes.append(sanitize_line(f"not possible{instead}"))
-    return BaselineColumn(sanitize_line(compared.title), tuple(notes))
+    return BaselineColumn(sanitize_line(comparison.title), tuple(notes))
 
 
-def build_scenario_diagram(performance: ScenarioResult) -> Diagram:
-    """The diagram of a worked example; each act's remark stands in front of its first step."""
-    made = _RowBuilder(performance.lanes, performance.initial)
+def build_scenario_diagram(scenario: ScenarioResult) -> Diagram:
+    """Build the diagram of a scripted scenario. Each stage's remark precedes the stage's first step."""
+    builder = _RowBuilder(scenario.lanes, scenario.initial)
     rows = [
-        made.build_row(step, act.remark if place == 0 else "")
-        for act in performance.acts
-        for place, step in enumerate(act.steps)
+        builder.build_row(step, stage.remark if index == 0 else "")
+        for stage in scenario.acts
+        for index, step in enumerate(stage.steps)
     ]
-    claims = [("✓" if claim.holds else "✗", sanitize_line(claim.sentence)) for claim in performance.claims]
+    expectations = [
+        ("✓" if expectation.holds else "✗", sanitize_line(expectation.sentence))
+        for expectation in scenario.claims
+    ]
     return Diagram(
-        headline=sanitize_name(performance.name),
-        clause=sanitize_line(performance.stopped or performance.sentence),
-        facts=tuple(claims),
-        lanes=made.titles,
-        initial=made.initial,
+        headline=sanitize_name(scenario.name),
+        clause=sanitize_line(scenario.stopped or scenario.sentence),
+        facts=tuple(expectations),
+        lanes=builder.titles,
+        initial=builder.initial,
         rows=tuple(rows),
-        arrows=made.build_arrows(performance.messages),
-        followed=performance.followed,
+        arrows=builder.build_arrows(scenario.messages),
+        lifecycle=scenario.followed,
     )
 
 
 class _RowBuilder:
-    """Turns names of lanes and fields into those that are shown."""
+    """Converts a trace's steps and messages to rows and arrows, with lane indices and short field labels."""
 
     def __init__(self, lanes: tuple[str, ...], initial: tuple[tuple[str, str], ...]) -> None:
-        self._lanes = {lane: place for place, lane in enumerate(lanes)}
+        self._lanes = {lane: index for index, lane in enumerate(lanes)}
         self._labels = FieldLabels(name for name, _ in initial)
         self.titles = tuple(format_lane_title(lane) for lane in lanes)
         self.initial = tuple((self.format_field(name), sanitize_line(value)) for name, value in initial)
 
     def format_field(self, label: str) -> str:
-        """The short name of a field."""
+        """Return the display label of a state field."""
         return sanitize_name(self._labels[label])
 
     def build_row(self, step: Step, remark: str = "") -> Row:
-        """A step as a row."""
         return Row(
             name=sanitize_name(step.transition),
             detail=sanitize_line(", ".join(f"{name} = {value}" for name, value in step.arguments.items())),
@@ -97,33 +102,32 @@ class _RowBuilder:
             fault=step.fault,
             changes=tuple(
                 RowChange(
-                    self.format_field(c.field),
-                    sanitize_line(c.before),
-                    sanitize_line(c.after),
-                    c.field in step.durable,
+                    self.format_field(change.field),
+                    sanitize_line(change.before),
+                    sanitize_line(change.after),
+                    change.field in step.durable,
                 )
-                for c in step.changes
+                for change in step.changes
             ),
             down=frozenset(self._lanes[lane] for lane in step.down),
             remark=sanitize_line(remark),
-            story=sanitize_line(step.story),
+            description=sanitize_line(step.story),
         )
 
     def build_arrows(self, messages: Iterable[Message]) -> tuple[Arrow, ...]:
-        """Messages as arrows."""
         return tuple(
             Arrow(
-                self._lanes.get(m.sender),
-                self._lanes.get(m.receiver),
-                sanitize_line(m.text),
-                m.sent,
-                m.ended,
-                m.received,
+                self._lanes.get(message.sender),
+                self._lanes.get(message.receiver),
+                sanitize_line(message.text),
+                message.sent,
+                message.ended,
+                message.received,
             )
-            for m in messages
+            for message in messages
         )
 
 
 def format_lane_title(name: str) -> str:
-    """The name of a lane: a bare number is that of a server."""
+    """Return a lane's display title. A bare number is a server id and becomes ``s1``."""
     return f"s{name}" if name.isdecimal() else sanitize_name(name)

@@ -1,4 +1,4 @@
-"""The first page of a folder with evidence: all that failed, each with its picture and the way to its own page."""
+"""The index page of a gate's evidence directory, which links to the page of each failed check."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ STYLE = (
 )
 
 
-def render_index_page(question: str, failed: Iterable[tuple[str, Case]]) -> bytes:
-    """The page of what failed; each case comes with the folder that has its files."""
+def render_index_page(query: str, failed: Iterable[tuple[str, Case]]) -> bytes:
+    """Render ``index.html``. ``failed`` pairs each failed case with the name of its evidence subdirectory."""
     cases = [
         (
-            folder,
+            directory,
             replace(
                 case,
                 name=sanitize_line(case.name),
@@ -34,16 +34,16 @@ def render_index_page(question: str, failed: Iterable[tuple[str, Case]]) -> byte
                 details=sanitize_text(case.details),
             ),
         )
-        for folder, case in failed
+        for directory, case in failed
     ]
-    made = TEMPLATES.get_template("index.html").render(
+    html = TEMPLATES.get_template("index.html").render(
         verdict="failed",
-        question=sanitize_line(question),
+        query=sanitize_line(query),
         title=f"{format_count(len(cases), 'check')} not as expected",
         cases=cases,
-        picture="picture.svg",
-        allowed="img-src 'self' file:",
-        style=Markup(STYLE),  # noqa: S704 - our own
+        diagram_name="picture.svg",
+        csp_directive="img-src 'self' file:",
+        style=Markup(STYLE),  # noqa: S704 - a package resource
         style_hash=compute_csp_hash(STYLE),
     )
-    return made.encode("utf-8", "replace")
+    return html.encode("utf-8", "replace")

@@ -1,4 +1,4 @@
-"""A diagram on a terminal: a column for each lane, a line for each step, arrows where messages are received."""
+"""Renders a sequence diagram as text: one column per lane, one line per step, and arrows for received messages."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 
     from zabcheck.reports.diagram.data import Arrow, Diagram, Row
 
+# In terminal columns. Lanes that do not fit are cut off at the right edge.
 MIN_LANE_WIDTH = 8
-"""Columns of a lane, at least; what does not fit is cut off at the edge."""
 MAX_LANE_WIDTH = 40
 
 
 def print_diagram(console: Console, diagram: Diagram) -> None:
-    """Print ``diagram``, as wide as the console."""
+    """Print a legend and ``diagram``, fitted to the console's width."""
     fault = "fault" if diagram.is_model_trace else "the place of the violation"
     print_heading(console, "Diagram", f"● step  ✕ {fault}  ◆ writes to disk  ┊ does not run  ╳ lost")
     for line in _TextRenderer(diagram, console.width).render():
@@ -30,46 +30,48 @@ def print_diagram(console: Console, diagram: Diagram) -> None:
 
 
 class _TextRenderer:
+    """Lays out a sequence diagram on a grid of character cells."""
+
     def __init__(self, diagram: Diagram, width: int) -> None:
         self._diagram, self._width = diagram, width
         self._number_width = len(str(len(diagram.rows)))
         longest = max((cell_len(row.label) for row in diagram.rows), default=0)
         self._label_width = min(longest, max(width // 3, 12))
         lanes = max(len(diagram.lanes), 1)
-        room = width - self._number_width - self._label_width - 6
-        self._lane_width = min(max(room // lanes, MIN_LANE_WIDTH), MAX_LANE_WIDTH)
+        available = width - self._number_width - self._label_width - 6
+        self._lane_width = min(max(available // lanes, MIN_LANE_WIDTH), MAX_LANE_WIDTH)
         self._previously_down: frozenset[int] = frozenset()
 
     def render(self) -> list[Text]:
-        """All of them."""
-        d, made = self._diagram, []
+        """Return the lane titles, followed by a line per row and its remarks."""
+        diagram, lines = self._diagram, []
         left = " " * (self._number_width + self._label_width + 4)
         titles = "".join(
-            f"{abbreviate(title, self._lane_width - 1):<{self._lane_width}}" for title in d.lanes
+            f"{abbreviate(title, self._lane_width - 1):<{self._lane_width}}" for title in diagram.lanes
         )
-        made.append(Text(left + titles, style="bold"))
-        for place, row in enumerate(d.rows, 1):
-            if d.cycle_from == place - 1:
-                made.append(Text(f"{'':>{self._number_width + 2}}then for ever:", style="bold red"))
+        lines.append(Text(left + titles, style="bold"))
+        for number, row in enumerate(diagram.rows, 1):
+            if diagram.cycle_from == number - 1:
+                lines.append(Text(f"{'':>{self._number_width + 2}}then for ever:", style="bold red"))
             indent = " " * (self._number_width + 2)
-            said = wrap(row.remark, self._width, initial_indent=indent, subsequent_indent=indent)
-            made += (Text(line, style="dim") for line in said)
-            made.append(self._render_row(place, row))
+            remark_lines = wrap(row.remark, self._width, initial_indent=indent, subsequent_indent=indent)
+            lines += (Text(line, style="dim") for line in remark_lines)
+            lines.append(self._render_row(number, row))
             self._previously_down = row.down
-        if d.ends_in_stuttering:
-            made.append(
+        if diagram.ends_in_stuttering:
+            lines.append(
                 Text(f"{'':>{self._number_width + 2}}then nothing more has to happen", style="bold red")
             )
-        return made
+        return lines
 
-    def _render_row(self, place: int, row: Row) -> Text:
-        line = Text(f"{place:>{self._number_width}}  ", style="dim")
+    def _render_row(self, number: int, row: Row) -> Text:
+        line = Text(f"{number:>{self._number_width}}  ", style="dim")
         name = f"{abbreviate(row.label, self._label_width):<{self._label_width}}  "
         line.append(name, style="not dim red" if row.fault else "not dim")
         arrived = [
-            a
-            for a in self._diagram.arrows
-            if a.ended == place and a.received and None not in (a.sender, a.receiver)
+            arrow
+            for arrow in self._diagram.arrows
+            if arrow.ended == number and arrow.received and None not in (arrow.sender, arrow.receiver)
         ]
         cells = self._draw_lifelines(row)
         if row.kind == "environment" and len(row.lanes) != 1:
@@ -78,14 +80,19 @@ class _TextRenderer:
             cells[lane * self._lane_width] = "✕" if row.fault else "◆" if row.durable_writes else "●"
         if arrived:
             self._draw_arrow(cells, arrived[0])
-        if lost := next((a for a in self._diagram.arrows if a.ended == place and not a.received), None):
-            at = lost.receiver if lost.receiver is not None else 0
+        if lost := next(
+            (arrow for arrow in self._diagram.arrows if arrow.ended == number and not arrow.received), None
+        ):
+            lost_lane = lost.receiver if lost.receiver is not None else 0
             self._draw_text(
-                cells, at * self._lane_width + 2, "╳ " + abbreviate(lost.text, max(self._lane_width - 5, 1))
+                cells,
+                lost_lane * self._lane_width + 2,
+                "╳ " + abbreviate(lost.text, max(self._lane_width - 5, 1)),
             )
         return line.append("".join(cells).rstrip(), style="not dim cyan" if arrived else "not dim")
 
     def _draw_lifelines(self, row: Row) -> list[str]:
+        """Return the cells of a new line with a vertical bar per lane, dotted while the lane's actor is down."""
         cells = [" "] * (self._lane_width * len(self._diagram.lanes))
         for lane in range(len(self._diagram.lanes)):
             cells[lane * self._lane_width] = (
@@ -101,8 +108,8 @@ class _TextRenderer:
             cells[lane * self._lane_width] = "✕" if row.fault else "●"
 
     def _draw_arrow(self, cells: list[str], arrow: Arrow) -> None:
-        assert arrow.sender is not None  # noqa: S101 - the caller looked
-        assert arrow.receiver is not None  # noqa: S101 - the caller looked
+        assert arrow.sender is not None  # noqa: S101 - checked by the caller
+        assert arrow.receiver is not None  # noqa: S101 - checked by the caller
         begin, end = arrow.sender * self._lane_width, arrow.receiver * self._lane_width
         if begin == end:
             self._draw_text(cells, end + 2, abbreviate(arrow.text, self._lane_width - 3))
@@ -115,7 +122,8 @@ class _TextRenderer:
         self._draw_text(cells, left + max((right - left - len(label) - 2) // 2, 1), f" {label} ")
 
     @staticmethod
-    def _draw_text(cells: list[str], column: int, words: str) -> None:
-        for offset, character in enumerate(words):
+    def _draw_text(cells: list[str], column: int, text: str) -> None:
+        """Overwrite ``cells`` from ``column`` on, skipping characters that are not exactly one cell wide."""
+        for offset, character in enumerate(text):
             if column + offset < len(cells) and cell_len(character) == 1:
                 cells[column + offset] = character

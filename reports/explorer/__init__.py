@@ -1,7 +1,9 @@
-"""The pages of the explorer, of a model and of a recording, as files that are served.
+"""The explorer's front end: templates, scripts and styles for the model page and the recording page.
 
-All that a page shows it asks for as JSON, and puts into the document as text, never as markup; but for the diagram of a
-run, a picture in which every text is escaped.
+The scripts fetch all content as JSON from `zabcheck.explorer` and insert it as text, never as markup. The only
+exception is the SVG sequence diagram, in which all text is already escaped.
+
+May import ``reports.diagram``, ``reports.text`` and the result types of ``checker``.
 """
 
 from __future__ import annotations
@@ -12,14 +14,14 @@ from zabcheck.reports.diagram.page import FRAME_STYLE, TEMPLATES
 from zabcheck.reports.diagram.svg import STYLE
 
 _SCRIPTS = {
-    "model": ("asking.js", "story.js", "run.js", "model.js"),
-    "recording": ("asking.js", "story.js", "recording.js"),
+    "model": ("common.js", "summary.js", "trace.js", "model.js"),
+    "recording": ("common.js", "summary.js", "recording.js"),
 }
 _MEDIA_TYPES = {"html": "text/html", "css": "text/css", "js": "text/javascript"}
 
 
 def load_page_files(page: str) -> dict[str, tuple[str, bytes]]:
-    """The files of ``page``, which is ``model`` or ``recording``: the media type and content of each path."""
+    """Return the media type and content of each URL path of ``page``, which is ``model`` or ``recording``."""
     scripts = _SCRIPTS[page]
     contents = {name: _read_resource(name) for name in (*scripts, "explorer.css")}
     contents["diagram.css"] = FRAME_STYLE + STYLE

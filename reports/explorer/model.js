@@ -1,19 +1,20 @@
-// The page of a model. The address names the place, so that it can be shared and the browser goes back and forward:
-// #<position>[.<initial state>]:<step>/<step>/…  with steps by name; those behind the position are the run's later ones.
+// The model page. The URL hash holds the cursor, so that links can be shared and the browser's history works:
+//   #<position>[.<initial state index>]:<step name>/<step name>/...
+// The path may extend beyond the position; those steps are the ones that "Forward" takes.
 "use strict";
 
-let about = null;
-let here = { root: 0, position: 0, path: [] };
-let shown = null;
+let about = null; // the response of /api/about
+let cursor = { root: 0, position: 0, path: [] };
+let state = null; // the response of /api/place for the cursor
 
-// -- places and addresses --
+// -- Navigation --
 
-function address(place) {
-  const root = place.root ? `.${place.root}` : "";
-  return `#${place.position}${root}:${place.path.map(encodeURIComponent).join("/")}`;
+function formatHash(target) {
+  const root = target.root ? `.${target.root}` : "";
+  return `#${target.position}${root}:${target.path.map(encodeURIComponent).join("/")}`;
 }
 
-function placeOf(hash) {
+function parseHash(hash) {
   const match = /^#(\d+)(?:\.(\d+))?:(.*)$/.exec(hash);
   if (!match) return null;
   try {
@@ -24,212 +25,264 @@ function placeOf(hash) {
   }
 }
 
-const go = (place) => visit(address(place), show);
-const at = (position) => go({ ...here, position: Math.max(0, Math.min(position, here.path.length)) });
-const before = () => here.path.slice(0, here.position);
+const navigate = (target) => navigateToHash(formatHash(target), renderLocation);
+const goToPosition = (position) =>
+  navigate({ ...cursor, position: Math.max(0, Math.min(position, cursor.path.length)) });
+const getPathPrefix = () => cursor.path.slice(0, cursor.position);
 
-function take(name) {
-  if (here.path[here.position] === name) at(here.position + 1);
-  else go({ root: here.root, position: here.position + 1, path: [...before(), name] });
+// Takes a step from the current state. The rest of the path is kept only if it starts with that step.
+function takeStep(name) {
+  if (cursor.path[cursor.position] === name) goToPosition(cursor.position + 1);
+  else navigate({ root: cursor.root, position: cursor.position + 1, path: [...getPathPrefix(), name] });
 }
 
-async function show() {
-  here = placeOf(location.hash) || { root: 0, position: 0, path: about.start.path, ...about.start };
-  const question = () => ask("place", { root: here.root, path: before() });
-  await latest("place", question, (place) => {
-    if (place.stopped) {
-      here = { ...here, position: place.taken.length, path: place.taken };
-      history.replaceState(null, "", address(here));
+async function renderLocation() {
+  cursor = parseHash(location.hash) || { root: 0, position: 0, path: about.start.path, ...about.start };
+  const request = () => callApi("place", { root: cursor.root, path: getPathPrefix() });
+  await renderLatest("place", request, (response) => {
+    if (response.stopped) {
+      cursor = { ...cursor, position: response.taken.length, path: response.taken };
+      history.replaceState(null, "", formatHash(cursor));
     }
-    shown = place;
-    draw();
-    say(place.stopped, Boolean(place.stopped));
+    state = response;
+    render();
+    setStatus(response.stopped, Boolean(response.stopped));
   });
 }
 
-// -- drawing --
+// -- Rendering --
 
-function draw() {
-  element("position").textContent = `step ${here.position} of ${here.path.length}`;
-  markStory(here.position);
-  enableMoves(here.position > 0, here.position < here.path.length);
-  drawRun();
-  drawSteps();
-  drawState();
-  drawProperties();
-  drawMarks();
+function render() {
+  byId("position").textContent = `step ${cursor.position} of ${cursor.path.length}`;
+  highlightSummaryEvent(cursor.position);
+  enableNavigation(cursor.position > 0, cursor.position < cursor.path.length);
+  renderTrace();
+  renderEnabledSteps();
+  renderState();
+  renderProperties();
+  renderBookmarks();
 }
 
-function effect(changes) {
+function summarizeChanges(changes) {
   if (!changes.length) return "nothing changes";
-  const few = changes.slice(0, 3).map((change) => `${change.field} → ${short(change.after)}`).join(" · ");
-  return changes.length > 3 ? `${few} · ${changes.length - 3} more` : few;
+  const preview = changes
+    .slice(0, 3)
+    .map((change) => `${change.field} → ${truncate(change.after)}`)
+    .join(" · ");
+  return changes.length > 3 ? `${preview} · ${changes.length - 3} more` : preview;
 }
 
-const short = (text) => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
+const truncate = (text) => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
 
-function drawSteps() {
-  const wanted = element("filter").value.toLowerCase();
-  const matching = shown.enabled.filter((step) => step.name.toLowerCase().includes(wanted));
+function renderEnabledSteps() {
+  const filterText = byId("filter").value.toLowerCase();
+  const matching = state.enabled.filter((step) => step.name.toLowerCase().includes(filterText));
   const items = matching.map((step) => {
-    const button = make("button", "", step.name === here.path[here.position] ? "next" : "");
+    const button = createElement("button", "", step.name === cursor.path[cursor.position] ? "next" : "");
     button.title = about.transitions[step.transition] || "";
-    button.append(make("span", step.name, "name"), make("span", effect(step.changes), "effect"));
-    button.addEventListener("click", () => take(step.name));
-    return listed(button);
+    button.append(
+      createElement("span", step.name, "name"),
+      createElement("span", summarizeChanges(step.changes), "effect"),
+    );
+    button.addEventListener("click", () => takeStep(step.name));
+    return createListItem(button);
   });
   if (!items.length) {
-    items.push(make("li", shown.enabled.length ? "No step matches." : "No step is possible: the run ends here."));
+    items.push(
+      createElement("li", state.enabled.length ? "No step matches." : "No step is possible: the run ends here."),
+    );
   }
-  element("steps").replaceChildren(...items);
-  element("steps-title").textContent = `Steps from here (${shown.enabled.length})`;
+  byId("steps").replaceChildren(...items);
+  byId("steps-title").textContent = `Steps from here (${state.enabled.length})`;
 }
 
-// "servers[s1].peers[s2].ack" is "peers[s2].ack" of "servers[s1]"; a field of no family is of the state itself.
-function groupOf(field) {
+// Returns the map entry that a field belongs to: "servers[s1]" for "servers[s1].peers[s2].ack", "" at the top level.
+function getFieldGroup(field) {
   const match = /^([^.[]*\[[^\]]*\])[.[]/.exec(field);
   return match ? match[1] : "";
 }
 
-function drawState() {
-  const changed = new Map(shown.changed.map((change) => [change.field, change]));
-  const wanted = element("fields").value.toLowerCase();
+function renderState() {
+  const changed = new Map(state.changed.map((change) => [change.field, change]));
+  const filterText = byId("fields").value.toLowerCase();
   const groups = new Map();
-  for (const [field, value] of shown.fields) {
-    if (element("changed").checked && !changed.has(field)) continue;
-    if (!field.toLowerCase().includes(wanted)) continue;
-    const group = groupOf(field);
+  for (const [field, value] of state.fields) {
+    if (byId("changed").checked && !changed.has(field)) continue;
+    if (!field.toLowerCase().includes(filterText)) continue;
+    const group = getFieldGroup(field);
     if (!groups.has(group)) groups.set(group, []);
-    groups.get(group).push(rowOf(field, group, value, changed.get(field)));
+    groups.get(group).push(createFieldRow(field, group, value, changed.get(field)));
   }
-  if (!groups.size) groups.set("", [noRow()]);
-  element("state").replaceChildren(...[...groups].map(([group, rows]) => {
-    const body = make("tbody");
-    if (group) {
-      const head = make("th", group);
-      head.scope = "rowgroup";
-      head.colSpan = 2;
-      const row = make("tr");
-      row.append(head);
-      body.append(row);
-    }
-    body.append(...rows);
-    return body;
-  }));
+  if (!groups.size) groups.set("", [createEmptyRow()]);
+  byId("state").replaceChildren(
+    ...[...groups].map(([group, rows]) => {
+      const body = createElement("tbody");
+      if (group) {
+        const head = createElement("th", group);
+        head.scope = "rowgroup";
+        head.colSpan = 2;
+        const row = createElement("tr");
+        row.append(head);
+        body.append(row);
+      }
+      body.append(...rows);
+      return body;
+    }),
+  );
 }
 
-function rowOf(field, group, value, change) {
+function createFieldRow(field, group, value, change) {
   const name = field.slice(group.length).replace(/^\./, "");
-  const content = change ? [make("del", change.before), " ", value] : [value];
-  return labelled(name, field, content, change ? "changed" : "");
+  const content = change ? [createElement("del", change.before), " ", value] : [value];
+  return createLabelledRow(name, field, content, change ? "changed" : "");
 }
 
-function noRow() {
-  const row = make("tr");
-  const cell = make("td", element("changed").checked ? "The last step changed no such field." : "No field matches.");
+function createEmptyRow() {
+  const row = createElement("tr");
+  const cell = createElement(
+    "td",
+    byId("changed").checked ? "The last step changed no such field." : "No field matches.",
+  );
   cell.colSpan = 2;
   row.append(cell);
   return row;
 }
 
-function drawProperties() {
-  element("violated").replaceChildren(...shown.properties.filter((judged) => judged.violated).map((judged) =>
-    listed(make("strong", judged.name), judged.said.slice(judged.name.length))));
-  element("properties").replaceChildren(...shown.properties.map((judged) => {
-    const { kind, sentence } = about.properties[judged.name];
-    const classes = judged.violated ? "violated" : judged.holds ? "true" : "open";
-    return judgedItem(judged.name, judged.holds ? "true" : "false", classes, kind, judged.said || sentence);
-  }));
+function renderProperties() {
+  byId("violated").replaceChildren(
+    ...state.properties
+      .filter((property) => property.violated)
+      .map((property) =>
+        createListItem(createElement("strong", property.name), property.said.slice(property.name.length)),
+      ),
+  );
+  byId("properties").replaceChildren(
+    ...state.properties.map((property) => {
+      const { kind, sentence } = about.properties[property.name];
+      const classes = property.violated ? "violated" : property.holds ? "true" : "open";
+      return createPropertyItem(
+        property.name,
+        property.holds ? "true" : "false",
+        classes,
+        kind,
+        property.said || sentence,
+      );
+    }),
+  );
 }
 
-// -- bookmarks, kept by the browser --
+// -- Bookmarks, stored in localStorage --
 
-const shelf = () => `zabcheck:${about.title}`;
+const getStorageKey = () => `zabcheck:${about.title}`;
 
-function marks() {
+function loadBookmarks() {
   try {
-    return JSON.parse(localStorage.getItem(shelf())) || [];
+    return JSON.parse(localStorage.getItem(getStorageKey())) || [];
   } catch {
     return [];
   }
 }
 
-function keep(list) {
-  localStorage.setItem(shelf(), JSON.stringify(list));
-  drawMarks();
+function saveBookmarks(bookmarks) {
+  localStorage.setItem(getStorageKey(), JSON.stringify(bookmarks));
+  renderBookmarks();
 }
 
-function mark() {
-  const name = here.position ? `${here.position}: ${here.path[here.position - 1]}` : "initial state";
-  keep([...marks().filter((each) => each.hash !== address(here)), { name, hash: address(here) }]);
-  say("This place is bookmarked.");
+function addBookmark() {
+  const name = cursor.position ? `${cursor.position}: ${cursor.path[cursor.position - 1]}` : "initial state";
+  saveBookmarks([
+    ...loadBookmarks().filter((bookmark) => bookmark.hash !== formatHash(cursor)),
+    { name, hash: formatHash(cursor) },
+  ]);
+  setStatus("This place is bookmarked.");
 }
 
-function drawMarks() {
-  const list = marks();
-  element("marks-part").hidden = !list.length;
-  element("marks").replaceChildren(...list.filter((each) => placeOf(each.hash)).map((each) => {
-    const link = make("a", each.name);
-    link.href = each.hash;
-    const remove = make("button", "×");
-    remove.setAttribute("aria-label", `Remove the bookmark ${each.name}`);
-    remove.addEventListener("click", () => keep(marks().filter((other) => other.hash !== each.hash)));
-    return listed(link, remove);
-  }));
+function renderBookmarks() {
+  const bookmarks = loadBookmarks();
+  byId("marks-part").hidden = !bookmarks.length;
+  byId("marks").replaceChildren(
+    ...bookmarks
+      .filter((bookmark) => parseHash(bookmark.hash))
+      .map((bookmark) => {
+        const link = createElement("a", bookmark.name);
+        link.href = bookmark.hash;
+        const remove = createElement("button", "×");
+        remove.setAttribute("aria-label", `Remove the bookmark ${bookmark.name}`);
+        remove.addEventListener("click", () =>
+          saveBookmarks(loadBookmarks().filter((other) => other.hash !== bookmark.hash)),
+        );
+        return createListItem(link, remove);
+      }),
+  );
 }
 
-// -- from here on --
+// -- Random walks and searches --
 
-async function onward(what, body, words) {
+// Asks `endpoint` for steps that continue from the current state, and moves to their end.
+async function extendPath(endpoint, body, busyMessage) {
   document.body.setAttribute("aria-busy", "true");
-  say(words);
+  setStatus(busyMessage);
   try {
-    const found = await ask(what, { root: here.root, path: before(), ...body });
-    if (!found.steps) say(found.reason, true);
-    else if (!found.steps.length) say(what === "seek" ? "It is so here." : "No step is possible here.");
-    else go({ root: here.root, position: here.position + found.steps.length, path: [...before(), ...found.steps] });
+    const result = await callApi(endpoint, { root: cursor.root, path: getPathPrefix(), ...body });
+    if (!result.steps) setStatus(result.reason, true);
+    else if (!result.steps.length) setStatus(endpoint === "seek" ? "It is so here." : "No step is possible here.");
+    else
+      navigate({
+        root: cursor.root,
+        position: cursor.position + result.steps.length,
+        path: [...getPathPrefix(), ...result.steps],
+      });
   } catch (error) {
-    say(error.message, true);
+    setStatus(error.message, true);
   } finally {
     document.body.removeAttribute("aria-busy");
   }
 }
 
-const wander = () => onward(
-  "wander",
-  { steps: Math.max(1, Number(element("count").value) || 1), seed: Math.floor(Math.random() * 2 ** 31) },
-  "Walking …",
-);
-const seek = () => onward("seek", { property: element("goal").value }, "Looking …");
+const walkRandomly = () =>
+  extendPath(
+    "wander",
+    { steps: Math.max(1, Number(byId("count").value) || 1), seed: Math.floor(Math.random() * 2 ** 31) },
+    "Walking …",
+  );
+const searchForProperty = () => extendPath("seek", { property: byId("goal").value }, "Looking …");
 
-const moves = {
-  ArrowLeft: () => at(here.position - 1),
-  ArrowRight: () => at(here.position + 1),
-  Home: () => at(0),
-  End: () => at(here.path.length),
-  r: wander,
-  b: mark,
+const keyActions = {
+  ArrowLeft: () => goToPosition(cursor.position - 1),
+  ArrowRight: () => goToPosition(cursor.position + 1),
+  Home: () => goToPosition(0),
+  End: () => goToPosition(cursor.path.length),
+  r: walkRandomly,
+  b: addBookmark,
 };
 
-function optionsOf(demand, label) {
-  const group = make("optgroup");
+// Returns the search targets of one kind: safety properties to violate, or other predicates to satisfy.
+function createPropertyOptions(isSafety, label) {
+  const group = createElement("optgroup");
   group.label = label;
-  group.append(...Object.keys(about.properties).filter((name) => about.properties[name].demand === demand).map((name) => {
-    const option = make("option", demand ? `${name} is false` : name);
-    option.value = name;
-    return option;
-  }));
+  group.append(
+    ...Object.keys(about.properties)
+      .filter((name) => about.properties[name].demand === isSafety)
+      .map((name) => {
+        const option = createElement("option", isSafety ? `${name} is false` : name);
+        option.value = name;
+        return option;
+      }),
+  );
   return group;
 }
 
-begin((said) => {
-  about = said;
-  entitle(about.model);
-  element("about").textContent = about.sentence;
-  element("question").textContent = about.title;
-  drawStory(about.story, (position) => address({ ...about.start, position }));
-  element("goal").replaceChildren(optionsOf(false, "Where it is true"), optionsOf(true, "Where it is violated"));
-  onActions(moves, { wander, seek, mark, root: moves.Home });
-  element("filter").addEventListener("input", () => shown && drawSteps());
-  for (const id of ["fields", "changed"]) element(id).addEventListener("input", () => shown && drawState());
-}, show);
+initializePage((description) => {
+  about = description;
+  setTitle(about.model);
+  byId("about").textContent = about.sentence;
+  byId("question").textContent = about.title;
+  renderSummary(about.story, (position) => formatHash({ ...about.start, position }));
+  byId("goal").replaceChildren(
+    createPropertyOptions(false, "Where it is true"),
+    createPropertyOptions(true, "Where it is violated"),
+  );
+  bindActions(keyActions, { wander: walkRandomly, seek: searchForProperty, mark: addBookmark, root: keyActions.Home });
+  byId("filter").addEventListener("input", () => state && renderEnabledSteps());
+  for (const id of ["fields", "changed"]) byId(id).addEventListener("input", () => state && renderState());
+}, renderLocation);

@@ -1,131 +1,153 @@
-// The page of a recording. The address names the event: #<number>.
+// The recording page. The URL hash holds the index of the current event: #<index>.
 "use strict";
 
-let about = null;
-let here = 0;
-let shown = [];
-const marked = new Set();
+let about = null; // the response of /api/about
+let currentIndex = 0;
+let visibleEvents = [];
+const findingIndices = new Set(); // of the events that are evidence for a finding
 
-const numberOf = (hash) => {
+const parseHash = (hash) => {
   const match = /^#(\d+)$/.exec(hash);
   return match ? Math.min(Number(match[1]), Math.max(about.count - 1, 0)) : null;
 };
 
-const go = (number) => visit(`#${number}`, show);
+const goToEvent = (index) => navigateToHash(`#${index}`, renderLocation);
 
-async function show() {
+async function renderLocation() {
   if (!about.count) {
-    say("There are no events.");
+    setStatus("There are no events.");
     return;
   }
-  here = numberOf(location.hash) ?? about.start;
-  markStory(here);
-  element("judged-part").hidden = true;
-  element("position").textContent = `event ${here + 1} of ${about.count}`;
-  const given = { at: here, track: element("track").value, text: element("filter").value };
-  const question = () => Promise.all([ask("events", given), ask("event", { at: here })]);
-  await latest("event", question, ([around, event]) => {
-    shown = around.events;
-    drawEvents();
-    drawEvent(event.fields);
-    markFindings();
-    say("");
+  currentIndex = parseHash(location.hash) ?? about.start;
+  highlightSummaryEvent(currentIndex);
+  byId("judged-part").hidden = true;
+  byId("position").textContent = `event ${currentIndex + 1} of ${about.count}`;
+  const query = { at: currentIndex, track: byId("track").value, text: byId("filter").value };
+  const request = () => Promise.all([callApi("events", query), callApi("event", { at: currentIndex })]);
+  await renderLatest("event", request, ([around, event]) => {
+    visibleEvents = around.events;
+    renderEventList();
+    renderEventFields(event.fields);
+    highlightCurrentFinding();
+    setStatus("");
   });
 }
 
-// The nearest shown event before or after this one.
-const next = () => shown.find((event) => event.index > here)?.index;
-const previous = () => shown.findLast((event) => event.index < here)?.index;
-const move = (number) => number !== undefined && go(number);
+// The nearest event after or before the current one that passes the filters.
+const findNextIndex = () => visibleEvents.find((event) => event.index > currentIndex)?.index;
+const findPreviousIndex = () => visibleEvents.findLast((event) => event.index < currentIndex)?.index;
+const goToEventIfAny = (index) => index !== undefined && goToEvent(index);
 
-function drawEvents() {
-  enableMoves(previous() !== undefined, next() !== undefined);
-  const items = shown.map((event) => {
-    const button = make("button", "", marked.has(event.index) ? "marked" : "");
-    button.append(make("span", event.label, "track"), make("code", event.text));
-    if (event.index === here) button.setAttribute("aria-current", "true");
-    button.addEventListener("click", () => go(event.index));
-    return listed(button);
+function renderEventList() {
+  enableNavigation(findPreviousIndex() !== undefined, findNextIndex() !== undefined);
+  const items = visibleEvents.map((event) => {
+    const button = createElement("button", "", findingIndices.has(event.index) ? "marked" : "");
+    button.append(createElement("span", event.label, "track"), createElement("code", event.text));
+    if (event.index === currentIndex) button.setAttribute("aria-current", "true");
+    button.addEventListener("click", () => goToEvent(event.index));
+    return createListItem(button);
   });
-  if (!items.length) items.push(make("li", "No event matches."));
-  element("events").replaceChildren(...items);
-  reveal(element("events"));
+  if (!items.length) items.push(createElement("li", "No event matches."));
+  byId("events").replaceChildren(...items);
+  scrollToCurrent(byId("events"));
 }
 
-function drawEvent({ wall, ...fields }) { // `time` shows the same clock, formatted
-  const body = make("tbody");
-  body.append(...Object.entries(fields).map(([name, value]) => labelled(name, name, [value])));
-  element("event").replaceChildren(body);
+function renderEventFields({ wall, ...fields }) {
+  // `time` shows the same clock, formatted
+  const body = createElement("tbody");
+  body.append(...Object.entries(fields).map(([name, value]) => createLabelledRow(name, name, [value])));
+  byId("event").replaceChildren(body);
 }
 
-// The findings, the cause first: it is open, and what follows from it can be opened.
-function drawFindings() {
+// Lists the findings. The first is the root cause and starts expanded.
+function renderFindings() {
   const items = about.findings.map((finding, i) => {
-    const details = make("details");
-    const name = make("summary");
-    name.append(make("strong", finding.property), finding.doubt ? " is not decided" : " is violated");
-    const places = make("ul");
-    places.append(...finding.places.map(({ index, label }) => {
-      const link = make("a", label);
-      link.href = `#${index}`;
-      return listed(link);
-    }));
-    details.append(name, ...finding.facts.map(([label, words]) => make("p", `${label}: ${words}`)), make("p", "shown by"), places);
+    const details = createElement("details");
+    const name = createElement("summary");
+    name.append(createElement("strong", finding.property), finding.doubt ? " is not decided" : " is violated");
+    const links = createElement("ul");
+    links.append(
+      ...finding.places.map(({ index, label }) => {
+        const link = createElement("a", label);
+        link.href = `#${index}`;
+        return createListItem(link);
+      }),
+    );
+    details.append(
+      name,
+      ...finding.facts.map(([label, text]) => createElement("p", `${label}: ${text}`)),
+      createElement("p", "shown by"),
+      links,
+    );
     details.open = i === 0;
-    const item = listed(details);
+    const item = createListItem(details);
     item.className = finding.doubt ? "doubt" : "";
     return item;
   });
-  if (!items.length) items.push(make("li", "none", "none"));
-  element("findings").replaceChildren(...items);
+  if (!items.length) items.push(createElement("li", "none", "none"));
+  byId("findings").replaceChildren(...items);
 }
 
-function markFindings() {
-  for (const link of element("findings").querySelectorAll("a")) {
-    if (link.hash === `#${here}`) link.setAttribute("aria-current", "true");
+function highlightCurrentFinding() {
+  for (const link of byId("findings").querySelectorAll("a")) {
+    if (link.hash === `#${currentIndex}`) link.setAttribute("aria-current", "true");
     else link.removeAttribute("aria-current");
   }
 }
 
-async function judge() {
-  const at = here;
-  say("Judging …");
-  await latest("event", () => ask("judge", { at }), (judged) => {
-    const order = ["violated", "holds", "inconclusive", "not decidable"];
-    const sorted = judged.properties.sort((a, b) => order.indexOf(a.verdict) - order.indexOf(b.verdict));
-    element("properties").replaceChildren(...sorted.map((property) => {
-      const classes = { violated: "violated", holds: "true" }[property.verdict] || "open";
-      const places = property.checked ? ` (${property.checked})` : "";
-      return judgedItem(property.name, `${property.verdict}${places}`, classes, about.properties[property.name]);
-    }));
-    element("judged-title").textContent = `Decided up to event ${at + 1}`;
-    element("judged-part").hidden = false;
-    say("");
-  });
+// Shows each property's verdict for the recording up to the current event.
+async function validatePrefix() {
+  const at = currentIndex;
+  setStatus("Judging …");
+  await renderLatest(
+    "event",
+    () => callApi("judge", { at }),
+    (result) => {
+      const order = ["violated", "holds", "inconclusive", "not decidable"];
+      const sorted = result.properties.sort((a, b) => order.indexOf(a.verdict) - order.indexOf(b.verdict));
+      byId("properties").replaceChildren(
+        ...sorted.map((property) => {
+          const classes = { violated: "violated", holds: "true" }[property.verdict] || "open";
+          const checkCount = property.checked ? ` (${property.checked})` : "";
+          return createPropertyItem(
+            property.name,
+            `${property.verdict}${checkCount}`,
+            classes,
+            about.properties[property.name],
+          );
+        }),
+      );
+      byId("judged-title").textContent = `Decided up to event ${at + 1}`;
+      byId("judged-part").hidden = false;
+      setStatus("");
+    },
+  );
 }
 
-const moves = {
-  ArrowLeft: () => move(previous()),
-  ArrowRight: () => move(next()),
-  Home: () => go(0),
-  End: () => go(about.count - 1),
+const keyActions = {
+  ArrowLeft: () => goToEventIfAny(findPreviousIndex()),
+  ArrowRight: () => goToEventIfAny(findNextIndex()),
+  Home: () => goToEvent(0),
+  End: () => goToEvent(about.count - 1),
 };
 
-begin((said) => {
-  about = said;
-  entitle(about.title);
-  element("about").textContent = [`${about.verdict}: ${about.reason}`, about.limit].filter(Boolean).join("; ");
-  for (const finding of about.findings) finding.places.forEach(({ index }) => marked.add(index));
-  drawFindings();
-  drawStory(about.story, (number) => `#${number}`);
-  element("track").append(...Object.entries(about.tracks).map(([track, title]) => {
-    const option = make("option", title);
-    option.value = track;
-    return option;
-  }));
+initializePage((description) => {
+  about = description;
+  setTitle(about.title);
+  byId("about").textContent = [`${about.verdict}: ${about.reason}`, about.limit].filter(Boolean).join("; ");
+  for (const finding of about.findings) finding.places.forEach(({ index }) => findingIndices.add(index));
+  renderFindings();
+  renderSummary(about.story, (index) => `#${index}`);
+  byId("track").append(
+    ...Object.entries(about.tracks).map(([track, title]) => {
+      const option = createElement("option", title);
+      option.value = track;
+      return option;
+    }),
+  );
   if (!about.count) return;
-  onActions(moves, { judge });
-  element("judge").disabled = !about.judges;
-  element("track").addEventListener("change", show);
-  element("filter").addEventListener("input", show);
-}, show);
+  bindActions(keyActions, { judge: validatePrefix });
+  byId("judge").disabled = !about.judges;
+  byId("track").addEventListener("change", renderLocation);
+  byId("filter").addEventListener("input", renderLocation);
+}, renderLocation);

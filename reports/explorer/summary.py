@@ -1,4 +1,4 @@
-"""The first words of a page of the explorer: what is wrong, and the moments that led to it, each a place to go to."""
+"""The summary at the top of an explorer page: the violation, and links to the events that led to it."""
 
 from __future__ import annotations
 
@@ -17,26 +17,21 @@ if TYPE_CHECKING:
     from zabcheck.checker.counterexample.lifecycle import Lifecycle
 
 
-def serialize_violation_summary(wrong: str, followed: Lifecycle | None) -> dict[str, Any]:
-    """The story as plain JSON values; ``wrong`` says in a sentence what is, ``number`` of a moment is its place."""
-    if followed and not followed.moments:
-        followed = None  # a run may be about nothing that can be followed
-    turning_point = followed.turning_point if followed else None
+def serialize_violation_summary(headline: str, lifecycle: Lifecycle | None) -> dict[str, Any]:
+    """Return the summary as JSON. Each event's ``number`` is the step or event index that its link opens."""
+    if lifecycle is None or not lifecycle.moments:
+        return {"wrong": sanitize_line(headline), "heading": "", "moments": [], "expected": ""}
     return {
-        "wrong": sanitize_line(wrong),
-        "heading": format_lifecycle_heading(followed) if followed else "",
+        "wrong": sanitize_line(headline),
+        "heading": format_lifecycle_heading(lifecycle),
         "moments": [
             {
-                "number": moment.number,
-                "when": format_event_time(moment),
-                "words": words,
-                "mistake": format_root_cause(followed) if moment.number == turning_point else "",
+                "number": event.number,
+                "when": format_event_time(event),
+                "words": description,
+                "mistake": format_root_cause(lifecycle) if event.number == lifecycle.turning_point else "",
             }
-            for moment, words in (describe_lifecycle_events(followed) if followed else ())
-        ]
-        if followed
-        else [],
-        "expected": f"{EXPECTED_LABEL}: {sanitize_line(followed.expected)}"
-        if followed and followed.expected
-        else "",
+            for event, description in describe_lifecycle_events(lifecycle)
+        ],
+        "expected": f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}" if lifecycle.expected else "",
     }

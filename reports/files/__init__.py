@@ -1,1 +1,6 @@
-"""The package ``zabcheck.reports.files``."""
+"""Atomic output of report files and evidence directories.
+
+Both can be checked for writability before a long search starts, and neither is ever left partially written.
+
+May import only ``zabcheck.format_versions``.
+"""

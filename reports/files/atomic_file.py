@@ -1,4 +1,4 @@
-"""Files that reports are written to: found unwritable before the long run, and never left half-written."""
+"""Output files that are replaced atomically and never left partially written."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
+# These may be redirected to a log, so they are appended to and never truncated.
 STANDARD_STREAMS = ("-", "/dev/stdout", "/dev/stderr", "/dev/fd/1", "/dev/fd/2")
-"""These may be redirected to a log, so they are appended to and never truncated."""
 
+# Permissions of the files that `OutputFile.remove` deleted. A replacement file inherits them.
 _REMOVED_FILE_MODES: dict[Path, int] = {}
-"""Permissions of the files that `Destination.remove` removed, which new ones in their place get."""
 
 
 class OutputFile:
-    """The destination of a report: a file, a device, or (``-``) standard output.
+    """The destination of a report: a regular file, a device, or ``-`` for standard output.
 
-    A file is replaced at once by a complete new one, so that readers see the old content or the new, and a
-    full disk leaves the old.
+    A regular file is written to a temporary file, fsynced and renamed. Readers see either the old or the new content,
+    and a full disk preserves the old content.
     """
 
     def __init__(self, name: str) -> None:
@@ -34,7 +34,7 @@ class OutputFile:
         self.is_standard_output = name in ("-", "/dev/stdout")
 
     def check_writable(self) -> None:
-        """Raise the `OSError` that writing would raise, as far as it can be known now."""
+        """Raise the `OSError` that `write` would raise, as far as it can be predicted."""
         if self.is_standard_output:
             return
         target = self._resolve_target()
@@ -49,7 +49,7 @@ class OutputFile:
         temporary.unlink()
 
     def remove(self) -> None:
-        """Remove the file, if there is one that could be replaced."""
+        """Delete the file if it is a writable regular file, remembering its permissions. Errors are ignored."""
         with suppress(OSError):
             target = self._resolve_target()
             if not (self.is_standard_output or _is_special_file(target)) and os.access(target, os.W_OK):
@@ -58,17 +58,17 @@ class OutputFile:
 
     @property
     def is_missing(self) -> bool:
-        """True if this is a file that is not there."""
+        """Whether the destination is a path that does not exist."""
         return not self.is_standard_output and not self._resolve_target().exists()
 
     def write(self, data: bytes) -> None:
-        """Write ``data``, all of it or nothing."""
+        """Replace the destination's content with ``data``, atomically if it is a regular file."""
         with self.open() as stream:
             stream.write(data)
 
     @contextmanager
     def open(self) -> Iterator[BinaryIO]:
-        """A stream to write to, piece by piece; the file is there only when all of it is."""
+        """Yield a stream to write to. A regular file is replaced only if the block exits without an exception."""
         if self.is_standard_output:
             sys.stdout.flush()
             yield sys.stdout.buffer
@@ -92,7 +92,7 @@ class OutputFile:
             raise
 
     def _resolve_target(self) -> Path:
-        """The file itself, where the name is a symbolic link."""
+        """Return the path to write, following symbolic links except under /dev and /proc. Reject directories."""
         path = Path(self.name)
         target = path if path.parts[:2] in (("/", "dev"), ("/", "proc")) else Path(os.path.realpath(path))
         if target.is_dir() or not self.name:
@@ -101,7 +101,7 @@ class OutputFile:
 
 
 def _is_special_file(target: Path) -> bool:
-    """True if no file can take the place of ``target``, as of a device, a pipe or a socket."""
+    """Return whether ``target`` must be written in place, like a device, pipe or socket."""
     try:
         return target.parts[:2] in (("/", "dev"), ("/", "proc")) or not stat.S_ISREG(target.stat().st_mode)
     except FileNotFoundError:
@@ -109,12 +109,13 @@ def _is_special_file(target: Path) -> bool:
 
 
 def _create_temporary_file(target: Path) -> tuple[int, Path]:
+    """Create a hidden file in the directory of ``target``, and return its descriptor and path."""
     descriptor, name = tempfile.mkstemp(prefix=f".{target.name[:60]}.", suffix=".tmp", dir=target.parent)
     return descriptor, Path(name)
 
 
 def _choose_file_mode(target: Path) -> int:
-    """The permissions of the file that is there, or those that a new one would get."""
+    """Return the permissions of the existing or previously removed file, or else the umask's default."""
     try:
         return stat.S_IMODE(target.stat().st_mode)
     except FileNotFoundError:

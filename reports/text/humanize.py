@@ -1,4 +1,4 @@
-"""Numbers and lists as people read them: counts, sizes, durations, rates and tiny probabilities."""
+"""Human-readable counts, sizes, durations, rates and probabilities."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ _BINARY_UNITS = ("bytes", "KiB", "MiB", "GiB", "TiB")
 
 
 def format_count(number: float, noun: str = "") -> str:
-    """``12,345 states``; the noun gets an s unless there is exactly one."""
-    shown = f"{number:,.0f}"
+    """Format a count with thousands separators and a pluralized noun: ``12,345 states``."""
+    digits = f"{number:,.0f}"
     if not noun:
-        return shown
+        return digits
     plural = "ies" if noun.endswith("y") else noun[-1] + "s"
-    return f"{shown} {noun if shown == '1' else noun[:-1] + plural}"
+    return f"{digits} {noun if digits == '1' else noun[:-1] + plural}"
 
 
 def format_approximate(number: float) -> str:
-    """Three digits and a unit, for numbers that move: ``1.23 M``."""
+    """Format a number with three significant digits and an SI prefix: ``1.23 M``."""
     for unit, size in (("G", 1e9), ("M", 1e6), ("k", 1e3)):
         if number >= 0.9995 * size:
             return f"{_format_three_digits(number / size)} {unit}"
@@ -29,7 +29,7 @@ def format_approximate(number: float) -> str:
 
 
 def format_bytes(number: float) -> str:
-    """Bytes in binary units: ``45.2 MiB``."""
+    """Format a size in binary units: ``45.2 MiB``."""
     unit = 0
     while number >= 1023.5 and unit < len(_BINARY_UNITS) - 1:
         number /= 1024
@@ -38,7 +38,7 @@ def format_bytes(number: float) -> str:
 
 
 def format_duration(seconds: float) -> str:
-    """``0.4 s``, ``12 s``, ``3:05`` or ``1:02:03``."""
+    """Format a duration as ``0.4 s``, ``12 s``, ``3:05`` or ``1:02:03``."""
     if seconds < 9.95:
         return f"{seconds:.1f} s"
     if seconds < 59.5:
@@ -49,12 +49,12 @@ def format_duration(seconds: float) -> str:
 
 
 def format_rate(number: float, seconds: float, noun: str) -> str:
-    """A number per second; empty when there was too little time to tell."""
+    """Format a rate such as ``1.23 M states/s``. Return an empty string if the interval is too short to measure."""
     return f"{format_approximate(number / seconds)} {noun}/s" if seconds > 0.001 else ""
 
 
 def format_probability_bound(bound: float) -> str:
-    """The next power of ten above a bound: ``1e-20``."""
+    """Round ``bound`` up to a power of ten: ``1e-20``."""
     return f"1e{math.ceil(math.log10(bound))}"
 
 
@@ -63,6 +63,6 @@ def _format_three_digits(number: float) -> str:
 
 
 def join_with_and(items: Iterable[object]) -> str:
-    """Some things as words: ``1, 2 and 3``."""
+    """Join one or more items as ``1, 2 and 3``."""
     *others, last = map(str, items)
     return f"{', '.join(others)} and {last}" if others else last

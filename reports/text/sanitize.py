@@ -1,59 +1,57 @@
-"""Text that comes from models and recordings, made harmless: the one place where it is done.
+"""Sanitizes untrusted text from models and recordings. All reports use these functions.
 
-Characters that control rather than show (of terminals, of XML, of the direction of writing) are replaced one by one by
-a character that shows, so that lengths stay and nothing can be hidden. What means something in HTML, XML or Mermaid is
-escaped by whoever writes those.
+Each control or formatting character (terminal escapes, characters invalid in XML, bidirectional overrides) is replaced
+by one visible character, which preserves lengths and hides nothing. Escaping for HTML, XML or Mermaid is left to the
+renderers of those formats.
 """
 
 from __future__ import annotations
 
 import unicodedata
 
+# In characters. JSON reports are not truncated.
 MAX_LINE_LENGTH = 2_000
-"""Characters of a value in a page; the JSON report has all of them."""
 MAX_NAME_LENGTH = 200
-"""Characters of a name in a page."""
 MAX_TEXT_LENGTH = 20_000
-"""Characters of a passage."""
 
 
 class _ReplacementTable(dict[int, int]):
-    """Every character, by its number, as it is shown."""
+    """A lazily filled `str.translate` table that maps non-printing code points to visible ones."""
 
-    def __missing__(self, number: int) -> int:
-        if number < 0x20:
-            shown = 0x2400 + number
-        elif number == 0x7F:
-            shown = 0x2421
-        elif unicodedata.category(chr(number)) in ("Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"):
-            shown = 0xFFFD
+    def __missing__(self, code_point: int) -> int:
+        if code_point < 0x20:
+            replacement = 0x2400 + code_point  # the Control Pictures block
+        elif code_point == 0x7F:
+            replacement = 0x2421
+        elif unicodedata.category(chr(code_point)) in ("Cc", "Cf", "Cs", "Co", "Cn", "Zl", "Zp"):
+            replacement = 0xFFFD
         else:
-            shown = number
-        self[number] = shown
-        return shown
+            replacement = code_point
+        self[code_point] = replacement
+        return replacement
 
 
 _REPLACEMENTS = _ReplacementTable()
 
 
 def replace_controls(text: str) -> str:
-    """``text`` on one line, with a visible character for each that controls something."""
+    """Replace each control character, including newlines, with a visible character."""
     return text if text.isascii() and text.isprintable() else text.translate(_REPLACEMENTS)
 
 
 def sanitize_line(text: str, max_length: int = MAX_LINE_LENGTH) -> str:
-    """``text``, legible, and cut with a remark if it is very long."""
+    """Replace control characters, including newlines, and truncate long text with a note of its full length."""
     if len(text) <= max_length:
         return replace_controls(text)
     return f"{replace_controls(text[:max_length])}… ({len(text):,} characters)"
 
 
 def sanitize_name(text: str) -> str:
-    """The same of a name, which is very long much earlier."""
+    """Apply `sanitize_line` with the shorter limit for names."""
     return sanitize_line(text, MAX_NAME_LENGTH)
 
 
 def sanitize_text(text: str, max_length: int = MAX_TEXT_LENGTH) -> str:
-    """``text`` of several lines, each legible, for formats that keep them; cut with a remark if it is very long."""
-    shown = "\n".join(map(replace_controls, text[:max_length].split("\n")))
-    return shown if len(text) <= max_length else f"{shown}… ({len(text):,} characters)"
+    """Sanitize multi-line text like `sanitize_line`, but keep its newlines."""
+    sanitized = "\n".join(map(replace_controls, text[:max_length].split("\n")))
+    return sanitized if len(text) <= max_length else f"{sanitized}… ({len(text):,} characters)"

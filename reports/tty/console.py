@@ -1,7 +1,7 @@
-"""The terminal, log or pipe that results are written to, and the layout of lines on it.
+"""Console creation and line layout for terminals, logs and pipes.
 
-Colour, width and cursor control follow the terminal and ``NO_COLOR``; a pipe or file gets plain text. Lines are
-indented, wrapped under their indent, or cut at the edge.
+Colour, width and cursor control follow the terminal and ``NO_COLOR``; pipes and files get plain text. The ``print_*``
+functions sanitize their text.
 """
 
 from __future__ import annotations
@@ -20,27 +20,24 @@ VERDICT_STYLES = {
     **dict.fromkeys(("incomplete", "not checked", "inconclusive", "unknown", "undecided"), "yellow"),
     "not decidable": "dim",
 }
-"""The colour of each verdict."""
 
-PIPE_WIDTH = 100
-"""Columns for output that no terminal limits and no ``COLUMNS`` sets."""
-MIN_WIDTH = 20
-"""Columns that are used even where there are fewer: with less, text would be lost."""
+PIPE_WIDTH = 100  # used when there is no terminal and COLUMNS is not set
+MIN_WIDTH = 20  # used even on narrower terminals, where wrapping would lose text
 
 
 class PlainConsole(Console):
-    """A console that prints text as it is, without markup or guesses at what to colour."""
+    """A rich console that does not interpret markup or emoji codes and does not highlight."""
 
     def __init__(self, stream: TextIO, width: int | None) -> None:
         super().__init__(file=stream, width=width, highlight=False, markup=False, emoji=False)
 
     def on_broken_pipe(self) -> None:
-        """Leave it to the caller: the default ends the process, with the status of a violation."""
+        """Re-raise the error. Rich's default exits with status 1, which would signal a violation."""
         raise  # noqa: PLE0704 - rich calls this while it handles the BrokenPipeError
 
 
 def create_console(stream: TextIO, width: int | None = None) -> Console:
-    """A console on ``stream``; its width is that of the terminal, or enough for a log."""
+    """Create a console on ``stream``, by default as wide as the terminal or `PIPE_WIDTH`."""
     if width is None and not stream.isatty() and not os.environ.get("COLUMNS", "").isdigit():
         width = PIPE_WIDTH
     console = PlainConsole(stream, width)
@@ -48,39 +45,41 @@ def create_console(stream: TextIO, width: int | None = None) -> Console:
 
 
 def print_wrapped(console: Console, text: Text, *, indent: int = 2, hanging: int = 0) -> None:
-    """Print a sentence, wrapped where it must be; lines after the first are indented by ``hanging`` more."""
+    """Print ``text`` wrapped to the console. Continuation lines are indented by ``hanging`` more columns."""
     text.plain = sanitize_line(text.plain, MAX_TEXT_LENGTH)
     for i, line in enumerate(text.wrap(console, console.width - indent - hanging)):
         line.rstrip()
         console.print(Text(" " * (indent + hanging * (i > 0))).append_text(line), no_wrap=True, crop=True)
 
 
-def print_with_prefix(console: Console, front: Text, text: Text) -> None:
-    """Print ``text`` behind ``front``, wrapped under itself; further to the left where that leaves little room."""
-    front.plain = sanitize_line(front.plain)
-    column = front.cell_len if front.cell_len < console.width // 2 else 4
+def print_with_prefix(console: Console, prefix: Text, text: Text) -> None:
+    """Print ``prefix`` and ``text``, aligning continuation lines with ``text`` unless the prefix is very wide."""
+    prefix.plain = sanitize_line(prefix.plain)
+    column = prefix.cell_len if prefix.cell_len < console.width // 2 else 4
     text.plain = sanitize_line(text.plain, MAX_TEXT_LENGTH)
-    first = (text.wrap(console, max(console.width - front.cell_len - 2, 1)) or [Text()])[0]
+    first = (text.wrap(console, max(console.width - prefix.cell_len - 2, 1)) or [Text()])[0]
     rest = text[len(first) :]
-    under = (rest[1:] if rest.plain.startswith(" ") else rest).wrap(console, console.width - column - 2)
-    for line in (front + first, *(Text(" " * column) + line for line in under if line)):
+    continuation = (rest[1:] if rest.plain.startswith(" ") else rest).wrap(
+        console, console.width - column - 2
+    )
+    for line in (prefix + first, *(Text(" " * column) + line for line in continuation if line)):
         line.rstrip()
         console.print(Text("  ").append_text(line), no_wrap=True, crop=True)
 
 
-def print_inline_list(console: Console, *facts: str) -> None:
-    """Print short facts side by side, as many on a line as fit; empty ones are left out."""
+def print_inline_list(console: Console, *items: str) -> None:
+    """Print the non-empty ``items`` separated by dots, as many per line as fit."""
     line = ""
-    for fact in filter(None, facts):
-        if line and len(line) + len(fact) + 5 > console.width:
+    for item in filter(None, items):
+        if line and len(line) + len(item) + 5 > console.width:
             print_wrapped(console, Text(line))
             line = ""
-        line += f" · {fact}" if line else fact
+        line += f" · {item}" if line else item
     print_wrapped(console, Text(line))
 
 
 def print_truncated(console: Console, line: Text) -> None:
-    """Print one line of a table, cut at the edge of the console with ``…``."""
+    """Print one line, truncated with ``…`` at the console's width."""
     line.plain = sanitize_line(line.plain)
     line.rstrip()
     line.truncate(console.width, overflow="ellipsis")
@@ -88,7 +87,7 @@ def print_truncated(console: Console, line: Text) -> None:
 
 
 def print_heading(console: Console, title: str, explanation: str = "") -> None:
-    """Print an empty line and the heading of a part."""
+    """Print a blank line and a section heading."""
     console.print()
     line = Text(title, style="bold")
     if explanation:

@@ -1,7 +1,6 @@
-"""The progress of a search while it runs: a live display on a terminal, single lines in a log, or nothing.
+"""Search progress: a live display on a terminal, periodic lines in a log, or nothing.
 
-A reporter is a context manager; inside it, it is called with each `Progress`. It never fails: when its stream
-cannot be written, progress is simply not shown.
+A reporter is a context manager that is called with each `Progress`. Write errors disable it instead of propagating.
 """
 
 from __future__ import annotations
@@ -32,17 +31,12 @@ if TYPE_CHECKING:
 
 SPARKLINE_BARS = "▁▂▃▄▅▆▇█"
 REFRESH_SECONDS = 0.1
-"""Seconds between two updates of the live display."""
-
 LOG_INTERVAL_SECONDS = 5.0
-"""Seconds between two lines in a log."""
-
 RATE_WINDOW_SECONDS = 5.0
-"""Seconds over which the rate is taken."""
 
 
 def create_reporter(stream: TextIO | None, title: str, *, quiet: bool = False) -> ProgressReporter:
-    """The reporter that suits ``stream``: live when it is a terminal that can move its cursor."""
+    """Return a live reporter if ``stream`` is a terminal with cursor control, else a log or silent reporter."""
     if quiet or stream is None or stream.closed:
         return ProgressReporter()
     console = create_console(stream)
@@ -52,7 +46,7 @@ def create_reporter(stream: TextIO | None, title: str, *, quiet: bool = False) -
 
 
 class ProgressReporter:
-    """A reporter that shows nothing; the others are kinds of it."""
+    """The base class of progress reporters. Used directly, it prints nothing."""
 
     def __init__(self) -> None:
         self._printed_remarks: set[str] = set()
@@ -61,26 +55,26 @@ class ProgressReporter:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Erase what is to be erased."""
+        """Clear any transient output."""
 
     def __call__(self, progress: Progress) -> None:
-        """Show the progress, if it is time."""
+        """Report ``progress``. Subclasses limit the rate of output."""
 
     def _take_new_remarks(self, progress: Progress) -> list[str]:
-        """A line for each remark that was not made before."""
+        """Return a line for each remark that has not been printed, and mark those remarks as printed."""
         new = [remark for remark in progress.remarks if remark not in self._printed_remarks]
         self._printed_remarks.update(new)
         return [f"zabcheck: {remark}" for remark in new]
 
 
 class RateEstimator:
-    """The rate of the last seconds, and from it the time that is left."""
+    """Estimates the search rate over a sliding window, and from it the remaining time."""
 
     def __init__(self) -> None:
-        self._samples: deque[tuple[float, int]] = deque()
+        self._samples: deque[tuple[float, int]] = deque()  # seconds and distinct states
 
     def add_sample(self, progress: Progress) -> None:
-        """Take another sample; a search may begin anew."""
+        """Add a sample. A falling state count means that the search restarted, and resets the window."""
         if self._samples and progress.distinct_states < self._samples[-1][1]:
             self._samples.clear()
         self._samples.append((progress.seconds, progress.distinct_states))
@@ -96,7 +90,7 @@ class RateEstimator:
         return (after - before) / (end - start) if end > start else 0.0
 
     def describe_remaining(self, progress: Progress) -> str:
-        """The states and the time that are left, in words."""
+        """Describe the estimated remaining states and time; empty when no breadth-first search is running."""
         levels = progress.states_by_depth
         if not levels or progress.phase:
             return ""
@@ -106,17 +100,18 @@ class RateEstimator:
                 return f"left unknown, levels still grow ×{growth:.2f}" if growth >= 1 else "left unknown yet"
             return "left unknown yet"
         states = max(estimate - levels[-1], 0.0)
-        about = f"about {format_approximate(states)} states left"
-        return f"{about}, {format_duration(states / self.rate)}" if self.rate else about
+        remaining = f"about {format_approximate(states)} states left"
+        return f"{remaining}, {format_duration(states / self.rate)}" if self.rate else remaining
 
 
-def _format_statistics(progress: Progress, pace: RateEstimator) -> list[str]:
-    if not progress.depth:  # random walks, which remember no states
-        pace_of_steps = format_rate(progress.generated_states, progress.seconds, "steps")
+def _format_statistics(progress: Progress, estimator: RateEstimator) -> list[str]:
+    """Return the items of a progress line, for a simulation, a phase after the search, or the search itself."""
+    if not progress.depth:  # a simulation, which stores no states
+        step_rate = format_rate(progress.generated_states, progress.seconds, "steps")
         return [
             format_duration(progress.seconds),
             format_count(progress.generated_states, "step"),
-            pace_of_steps,
+            step_rate,
         ]
     if progress.phase:
         states = format_count(progress.distinct_states, "state")
@@ -126,21 +121,21 @@ def _format_statistics(progress: Progress, pace: RateEstimator) -> list[str]:
             progress.phase,
             format_bytes(progress.memory_bytes),
         ]
-    facts = [
+    items = [
         format_duration(progress.seconds),
         format_count(progress.distinct_states, "state"),
-        f"{format_approximate(pace.rate)}/s",
+        f"{format_approximate(estimator.rate)}/s",
         f"level {progress.depth}",
         f"frontier {format_approximate(progress.frontier)}",
         format_bytes(progress.memory_bytes),
     ]
     if progress.evaluations:
-        facts.append(f"{format_approximate(progress.evaluations)} evaluations")
-    return facts
+        items.append(f"{format_approximate(progress.evaluations)} evaluations")
+    return items
 
 
 class LogReporter(ProgressReporter):
-    """A plain line every few seconds."""
+    """Prints a plain progress line every `LOG_INTERVAL_SECONDS`."""
 
     def __init__(self, stream: TextIO) -> None:
         super().__init__()
@@ -149,7 +144,6 @@ class LogReporter(ProgressReporter):
         self._estimator = RateEstimator()
 
     def __call__(self, progress: Progress) -> None:
-        """Print a line, if it is time."""
         if self._stream is None:
             return
         self._estimator.add_sample(progress)
@@ -159,22 +153,15 @@ class LogReporter(ProgressReporter):
             if progress.seconds < self._next_line_at:
                 return
             self._next_line_at = progress.seconds + LOG_INTERVAL_SECONDS
-            print(
-                "  ".join(
-                    [
-                        *_format_statistics(progress, self._estimator),
-                        self._estimator.describe_remaining(progress),
-                    ]
-                ).rstrip(),
-                file=self._stream,
-                flush=True,
-            )
+            items = _format_statistics(progress, self._estimator)
+            items.append(self._estimator.describe_remaining(progress))
+            print("  ".join(items).rstrip(), file=self._stream, flush=True)
         except OSError:
             self._stream = None
 
 
 class LiveReporter(ProgressReporter):
-    """A few lines that are redrawn in place and erased at the end."""
+    """Shows progress in a few terminal lines that are redrawn in place and erased at the end."""
 
     def __init__(self, console: Console, title: str) -> None:
         super().__init__()
@@ -195,7 +182,6 @@ class LiveReporter(ProgressReporter):
         self._try_draw(lambda live: live.stop())
 
     def __call__(self, progress: Progress) -> None:
-        """Redraw, if it is time."""
         self._estimator.add_sample(progress)
         if lines := self._take_new_remarks(progress):
             self._try_draw(lambda live: live.console.print(*lines, sep="\n", highlight=False))
@@ -205,7 +191,7 @@ class LiveReporter(ProgressReporter):
         self._try_draw(lambda live: live.update(self.render(progress), refresh=True))
 
     def _try_draw(self, action: Callable[[Live], None]) -> None:
-        """Draw; when the terminal is gone, go on without."""
+        """Run ``action`` on the live display, and disable the display if the terminal has gone away."""
         if self._live is None:
             return
         try:
@@ -214,26 +200,26 @@ class LiveReporter(ProgressReporter):
             self._live = None
 
     def render(self, progress: Progress) -> Text:
-        """All the lines of one moment."""
-        facts = _format_statistics(progress, self._estimator)
+        """Return the lines of the display for ``progress``."""
+        items = _format_statistics(progress, self._estimator)
         lines = [
             self._fit_line(self._title, "bold"),
-            self._fit_line("  " + " · ".join(facts[:4])),
+            self._fit_line("  " + " · ".join(items[:4])),
         ]
         if progress.depth and not progress.phase:
             lines += [
-                self._fit_line("  " + " · ".join(facts[4:])),
+                self._fit_line("  " + " · ".join(items[4:])),
                 self._fit_line("  " + self.render_sparkline(progress.states_by_depth), "cyan"),
                 self._fit_line("  " + self._estimator.describe_remaining(progress), "dim"),
             ]
         return Text("\n").join(lines)
 
     def render_sparkline(self, levels: list[int]) -> str:
-        """The sizes of the latest levels as bars, as many as fit on the line."""
+        """Draw the sizes of the latest BFS levels as bars, as many as fit on one line."""
         latest = levels[-(self._console.width - 4) :]
-        most = max(latest, default=0)
+        maximum = max(latest, default=0)
         return "".join(
-            SPARKLINE_BARS[min(n * len(SPARKLINE_BARS) // (most + 1), len(SPARKLINE_BARS) - 1)]
+            SPARKLINE_BARS[min(n * len(SPARKLINE_BARS) // (maximum + 1), len(SPARKLINE_BARS) - 1)]
             for n in latest
         )
 

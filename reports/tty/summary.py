@@ -1,7 +1,7 @@
-"""The short answer of a command: about ten lines, each of them whole, in the same order for every command.
+"""The default output of every command: about ten lines, never truncated, in a fixed order.
 
-First the verdict in words; then what is known of it, the story, what was not asked, the size of the question, and the
-commands that one would type next. ``--verbose`` prints more, ``--quiet`` the first line alone.
+The order is verdict, details, body, caveats, statistics, and suggested commands. ``--verbose`` prints more;
+``--quiet`` prints only the verdict line.
 """
 
 from __future__ import annotations
@@ -22,59 +22,51 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Summary:
-    """An answer in few words; what is empty is left out."""
+    """The default terminal output of a command. Empty parts are omitted."""
 
-    verdict: str
-    """the word that scripts read"""
-    headline: str
-    """the harm, or all that holds, with its subject"""
-    details: tuple[str, ...] = ()
-    """the known bug that it is, and the release that has the fix"""
-    print_body: Callable[[Console], None] | None = None
-    """prints what happened"""
-    caveats: tuple[str, ...] = ()
-    """questions that were not asked or not decided, each with the option that asks it"""
+    verdict: str  # the first word of the output, which scripts parse
+    headline: str  # the subject, and the harm found or the properties that hold
+    details: tuple[str, ...] = ()  # such as the matching known bug and its fix
+    print_body: Callable[[Console], None] | None = None  # such as the counterexample
+    caveats: tuple[str, ...] = ()  # unchecked or undecided items, with the options that would check them
     statistics: str = ""
-    """numbers for who compares this with another tool"""
-    next_commands: tuple[tuple[str, str], ...] = ()
-    """commands, each after what it is good for"""
+    next_commands: tuple[tuple[str, str], ...] = ()  # purpose and command line
 
     @property
     def verdict_line(self) -> str:
-        """The verdict in one line."""
+        """The verdict and headline on one line, as ``--quiet`` prints them."""
         return replace_controls(f"{self.verdict}: {self.headline}")
 
 
-def describe_incomplete(about: str, nothing: str, reason: str) -> str:
-    """The claim of an answer that a limit or somebody cut short: ``nothing`` was found until then."""
-    return f"{about}: {nothing}, but {'it was interrupted' if reason == 'interrupted' else reason}"
+def describe_incomplete(subject: str, not_found: str, reason: str) -> str:
+    """Return the headline of a search that stopped early: ``{subject}: {not_found}, but {reason}``."""
+    return f"{subject}: {not_found}, but {'it was interrupted' if reason == 'interrupted' else reason}"
 
 
-def print_summary(console: Console, brief: Summary) -> None:
-    """Print the whole of a short answer."""
-    print_verdict(console, brief)
-    for sentence in brief.details:
+def print_summary(console: Console, summary: Summary) -> None:
+    print_verdict(console, summary)
+    for sentence in summary.details:
         print_wrapped(console, Text(sentence), hanging=2)
-    if brief.print_body:
-        brief.print_body(console)
-    for sentence in brief.caveats:
+    if summary.print_body:
+        summary.print_body(console)
+    for sentence in summary.caveats:
         print_wrapped(console, Text(sentence), hanging=2)
-    if brief.statistics:
-        print_wrapped(console, Text(brief.statistics, style="dim"), hanging=2)
-    print_next_commands(console, brief.next_commands)
+    if summary.statistics:
+        print_wrapped(console, Text(summary.statistics, style="dim"), hanging=2)
+    print_next_commands(console, summary.next_commands)
 
 
 def print_next_commands(console: Console, commands: tuple[tuple[str, str], ...]) -> None:
-    """Print commands, each after what it is good for, but for one with a name that would harm the terminal."""
-    printable = [(what, command) for what, command in commands if sanitize_line(command) == command]
-    wide = max((len(what) for what, _ in printable), default=0)
-    for what, command in printable:
-        line = Text(f"  {what + ':':<{wide + 1}}  ", style="dim").append(command, style="not dim")
-        console.print(line, soft_wrap=True)  # a line break would be pasted with it
+    """Print each command after its purpose. Omit commands that sanitizing would alter."""
+    printable = [(purpose, command) for purpose, command in commands if sanitize_line(command) == command]
+    width = max((len(purpose) for purpose, _ in printable), default=0)
+    for purpose, command in printable:
+        line = Text(f"  {purpose + ':':<{width + 1}}  ", style="dim").append(command, style="not dim")
+        console.print(line, soft_wrap=True)  # wrapping would break copy and paste
 
 
-def print_verdict(console: Console, brief: Summary) -> None:
-    """Print the verdict alone, wrapped where it must be."""
-    style = VERDICT_STYLES[brief.verdict.rpartition(" ")[2]]
-    line = Text().append(brief.verdict, style=style).append(f": {brief.headline}", style="bold")
+def print_verdict(console: Console, summary: Summary) -> None:
+    """Print the coloured verdict and the headline."""
+    style = VERDICT_STYLES[summary.verdict.rpartition(" ")[2]]
+    line = Text().append(summary.verdict, style=style).append(f": {summary.headline}", style="bold")
     print_wrapped(console, line, indent=0, hanging=2)

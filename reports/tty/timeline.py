@@ -1,4 +1,4 @@
-"""A recording as a timeline: one event to a line, a colour for each server; restarts and gaps are drawn."""
+"""Prints a recording as a timeline: one event per line, coloured by server, with restarts and gaps marked."""
 
 from __future__ import annotations
 
@@ -35,11 +35,10 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
 
 _COLOURS = ("cyan", "green", "magenta", "yellow", "blue", "red")
-_BOUNDARY_EVENTS = (Started, Missing, Refused, Image)
+_BOUNDARY_EVENTS = (Started, Missing, Refused, Image)  # printed as horizontal rules
+# Fields of client and packet events that the time and source columns already show.
 _LABEL_FIELDS = frozenset({"client", "connection", "to", "start", "end"})
-"""Fields that the label or the time tells, of what clients and captures say."""
-MIN_GAP_SECONDS = 10.0
-"""Seconds without any event that are drawn."""
+MIN_GAP_SECONDS = 10.0  # shorter silences are not marked
 
 
 def print_timeline(
@@ -48,43 +47,43 @@ def print_timeline(
     zone: int | None = None,
     skews: Mapping[int, float] | None = None,
 ) -> None:
-    """Print events in the order given, each with its time.
+    """Print ``entries``, pairs of time and event, in the given order.
 
-    Everything but the date begins with a time, or comes after all that has one. ``zone`` is how many seconds the times
-    are ahead of UTC, ``skews`` what is to be added to the clocks of servers that are wrong.
+    Apart from date lines, every line starts with a time or follows all lines that do. ``zone`` is the offset from
+    UTC, and ``skews`` the correction to add to each skewed server's clock, both in seconds.
     """
-    today, before, met = "", None, set[int | None]()
+    current_date, previous_time, seen_servers = "", None, set[int | None]()
     for time, event in entries:
         on_disk = event.track.endswith("/disk")
         if time is not None and not on_disk:
-            if before is None:
+            if previous_time is None:
                 _print_clock_notes(console, format_date(time), zone, skews or {})
-            elif format_date(time) != today:
+            elif format_date(time) != current_date:
                 print_truncated(console, Text(f"-- {format_date(time)}", style="bold"))
-            elif time - before >= MIN_GAP_SECONDS:
+            elif time - previous_time >= MIN_GAP_SECONDS:
                 print_truncated(
                     console,
                     Text(
-                        f"{format_time_of_day(before)} ┆ {format_duration(time - before)} without an event",
+                        f"{format_time_of_day(previous_time)} ┆ {format_duration(time - previous_time)} without an event",
                         style="dim",
                     ),
                 )
-            today, before = format_date(time), time
-        again = event.server in met
-        met |= {event.server} if event.track.endswith("/log") else set()
+            current_date, previous_time = format_date(time), time
+        is_restart = event.server in seen_servers
+        seen_servers |= {event.server} if event.track.endswith("/log") else set()
         line = Text("" if on_disk or time is None else f"{format_time_of_day(time)} ", style="dim")
         colour = _COLOURS[event.server % len(_COLOURS)] if event.server is not None else "default"
         line.append(f"{format_event_source(event):<8} ", style=f"not dim {colour}")
         if isinstance(event, _BOUNDARY_EVENTS):
-            words = f"══ {_describe_boundary(event, again=again)} "
-            line.append(words.ljust(console.width - line.cell_len, "═"), style=f"not dim bold {colour}")
+            rule = f"══ {_describe_boundary(event, is_restart=is_restart)} "
+            line.append(rule.ljust(console.width - line.cell_len, "═"), style=f"not dim bold {colour}")
         else:
             line.append(format_event_details(event), style="not dim default")
         print_truncated(console, line)
 
 
 def format_event_source(event: Base) -> str:
-    """The server, client or connection that an event is of."""
+    """Return the server, client or connection that produced ``event``."""
     if isinstance(event, (Sent, Ballot)):
         return f"{event.server or '?'} → {event.to or '?'}"
     if isinstance(event, (Operation, SessionState)):
@@ -93,37 +92,39 @@ def format_event_source(event: Base) -> str:
 
 
 def format_event_details(event: Base) -> str:
-    """The event in words, without what its label says."""
+    """Describe ``event`` without the parts that `format_event_source` shows."""
     if isinstance(event, Sent):
         return f"{event.type} {format_event_fields(event, _LABEL_FIELDS | {'type'})}"
     if isinstance(event, (Notified, Ballot)):
-        caster = f" of {event.sender}" if isinstance(event, Notified) else ""
+        voter = f" of {event.sender}" if isinstance(event, Notified) else ""
         state = "" if event.state == "looking" else f", {event.state}"
-        return f"vote{caster} for {event.leader}{state}, zxid {event.zxid}, epoch {event.epoch}, round {event.round}"
+        return f"vote{voter} for {event.leader}{state}, zxid {event.zxid}, epoch {event.epoch}, round {event.round}"
     if isinstance(event, Step) and event.transition:
         return f"{event.transition}({', '.join(event.arguments.values())})"
-    known = _LABEL_FIELDS if isinstance(event, (Operation, SessionState)) else frozenset()
-    return f"{format_event_kind(event)} {format_event_fields(event, known)}"
+    omitted = _LABEL_FIELDS if isinstance(event, (Operation, SessionState)) else frozenset()
+    return f"{format_event_kind(event)} {format_event_fields(event, omitted)}"
 
 
-def _describe_boundary(event: Started | Missing | Refused | Image, *, again: bool) -> str:
+def _describe_boundary(event: Started | Missing | Refused | Image, *, is_restart: bool) -> str:
+    """Describe an event that starts a new section of the timeline, such as a server start or a disk image."""
     if isinstance(event, Started):
         release = f", release {event.release}" if event.release else ""
-        return f"{'starts again' if again else 'starts'}{release}"
+        return f"{'starts again' if is_restart else 'starts'}{release}"
     if isinstance(event, Image):
         return f"copy {event.name.rpartition('/')[2]} of its disk" if event.name else "its disk at the end"
     return event.what if isinstance(event, Missing) else f"does not start: {event.reason}"
 
 
 def _print_clock_notes(console: Console, date: str, zone: int | None, skews: Mapping[int, float]) -> None:
-    """Print the date, the zone, and the clocks that are wrong."""
-    named = "whose zone is not known"
+    """Print the date, the time zone, and each server's clock skew."""
+    zone_text = "whose zone is not known"
     if zone is not None:
         hours, minutes = divmod(abs(zone) // 60, 60)
-        named = f"in UTC{'-' if zone < 0 else '+'}{hours:02}:{minutes:02}" if zone else "in UTC"
+        zone_text = f"in UTC{'-' if zone < 0 else '+'}{hours:02}:{minutes:02}" if zone else "in UTC"
     print_wrapped(
-        console, Text(f"-- {date or 'no date'}, times as in the logs, {named}", style="bold"), indent=0
+        console, Text(f"-- {date or 'no date'}, times as in the logs, {zone_text}", style="bold"), indent=0
     )
     for server, skew in sorted(skews.items()):
-        words = f"-- the clock of server {server} is {format_duration(abs(skew))} {'behind' if skew > 0 else 'ahead'}; "
-        print_wrapped(console, Text(f"{words}its lines stand where they belong"), indent=0)
+        offset = f"{format_duration(abs(skew))} {'behind' if skew > 0 else 'ahead'}"
+        note = f"-- the clock of server {server} is {offset}; its lines stand where they belong"
+        print_wrapped(console, Text(note), indent=0)

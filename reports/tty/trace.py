@@ -1,4 +1,4 @@
-"""A run on the terminal: its steps in words, with all that they change, and its end."""
+"""Prints model traces: the steps with their state changes, and the violated or reached property."""
 
 from __future__ import annotations
 
@@ -21,12 +21,11 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import ScenarioResult, Step, Trace
 
 
-MAX_SUMMARY_STEPS = 5
-"""Steps at the end of a run that are told where the model does not say what to follow."""
+MAX_SUMMARY_STEPS = 5  # final steps shown in the summary of a trace without a lifecycle
 
 
 class FieldLabels:
-    """Shorter names for fields: ``servers[s1].role`` is ``s1.role`` where no other field could be meant."""
+    """Maps state fields to short labels: ``servers[s1].role`` becomes ``s1.role`` if that is unambiguous."""
 
     def __init__(self, fields: Iterable[str]) -> None:
         fields = list(fields)
@@ -39,91 +38,94 @@ class FieldLabels:
 
     @staticmethod
     def _strip_map_name(field: str) -> str:
-        family, bracket, rest = field.partition("[")
-        key, closed, below = rest.partition("].")
-        return f"{key}.{below}" if family and bracket and closed and key.isidentifier() else field
+        """Turn ``map[key].rest`` into ``key.rest``. Other paths are unchanged."""
+        map_name, bracket, rest = field.partition("[")
+        key, closed, suffix = rest.partition("].")
+        return f"{key}.{suffix}" if map_name and bracket and closed and key.isidentifier() else field
 
     def __getitem__(self, field: str) -> str:
         return sanitize_name(self._short.get(field, field))
 
 
 class StepPrinter:
-    """Prints the steps of one run, which are numbered through; ``whole`` with changes even where there are words."""
+    """Prints the numbered steps of one trace, marking the root cause.
+
+    A step with a description shows its state changes only if ``with_changes`` is set.
+    """
 
     def __init__(
         self,
         console: Console,
         initial: Iterable[tuple[str, str]],
-        last: int,
-        course: Lifecycle | None = None,
+        step_count: int,
+        lifecycle: Lifecycle | None = None,
         *,
-        whole: bool = False,
+        with_changes: bool = False,
     ) -> None:
         self._console = console
         self._labels = FieldLabels(name for name, _ in initial)
-        self._number_width = len(str(last))
-        self._lifecycle = course
-        self._with_changes = whole
+        self._number_width = len(str(step_count))
+        self._lifecycle = lifecycle
+        self._with_changes = with_changes
 
     def print_steps(self, steps: Sequence[Step], first: int = 1) -> None:
-        """Print some steps, of which the first has the number ``first``."""
+        """Print ``steps``, numbered from ``first``."""
         for number, step in enumerate(steps, first):
-            front = Text(f"{number:>{self._number_width}}  ", style="dim")
+            prefix = Text(f"{number:>{self._number_width}}  ", style="dim")
             if step.story:
-                print_with_prefix(self._console, front, Text(sanitize_line(step.story)))
-                front = Text(" " * (self._number_width + 2))
+                print_with_prefix(self._console, prefix, Text(sanitize_line(step.story)))
+                prefix = Text(" " * (self._number_width + 2))
             if self._with_changes or not step.story:
                 name = Text(sanitize_name(step.name.removesuffix("()")), style="cyan")
                 print_with_prefix(
-                    self._console, front, name.append("  ").append_text(self._format_changes(step))
+                    self._console, prefix, name.append("  ").append_text(self._format_changes(step))
                 )
             if self._lifecycle and number == self._lifecycle.turning_point:
                 self._print_root_cause(self._lifecycle)
 
-    def _print_root_cause(self, course: Lifecycle) -> None:
-        """Print why the step above is the mistake, and what should have happened."""
-        front = Text(f"{'^':>{self._number_width}}  ")
-        print_with_prefix(self._console, front, Text(format_root_cause(course), style="bold red"))
-        if course.expected:
+    def _print_root_cause(self, lifecycle: Lifecycle) -> None:
+        """Print why the preceding step is the root cause, and the expected behaviour."""
+        prefix = Text(f"{'^':>{self._number_width}}  ")
+        print_with_prefix(self._console, prefix, Text(format_root_cause(lifecycle), style="bold red"))
+        if lifecycle.expected:
             print_with_prefix(
                 self._console,
-                Text(" " * len(front)),
-                Text(f"{EXPECTED_LABEL}: {sanitize_line(course.expected)}"),
+                Text(" " * len(prefix)),
+                Text(f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}"),
             )
 
     def _format_changes(self, step: Step) -> Text:
-        changed = Text()
-        for each in step.changes:
-            changed.append(" · " if changed else "", style="dim").append(
-                f"{self._labels[each.field]} ", style="dim"
+        text = Text()
+        for change in step.changes:
+            text.append(" · " if text else "", style="dim").append(
+                f"{self._labels[change.field]} ", style="dim"
             )
-            changed.append(
-                format_diff(sanitize_line(each.before), sanitize_line(each.after)), style="not dim"
+            text.append(
+                format_diff(sanitize_line(change.before), sanitize_line(change.after)), style="not dim"
             )
-        return changed or Text("nothing changes", style="dim")
+        return text or Text("nothing changes", style="dim")
 
 
 def print_trace_steps(
     console: Console, trace: Trace, *, with_changes: bool = False, last: int | None = None
 ) -> None:
-    """Print the steps of ``trace``, or only so many ``last`` ones, and where it is repeated for ever."""
+    """Print all steps of ``trace``, or only the ``last`` few, marking the cycle of a liveness counterexample."""
     total = len(trace.steps)
-    shown = StepPrinter(console, trace.initial, total, trace.followed, whole=with_changes)
+    printer = StepPrinter(console, trace.initial, total, trace.followed, with_changes=with_changes)
     first = 0 if last is None else max(total - last, 0)
-    turn = total if trace.cycle_from is None else max(trace.cycle_from, first)
-    shown.print_steps(trace.steps[first:turn], first + 1)
+    cycle_start = total if trace.cycle_from is None else max(trace.cycle_from, first)
+    printer.print_steps(trace.steps[first:cycle_start], first + 1)
     if trace.cycle_from is not None:
-        stops = trace.cycle_from == total
+        stutters = trace.cycle_from == total
         since = f" from step {trace.cycle_from + 1} on" if trace.cycle_from < first else ""
-        print_wrapped(console, Text("then nothing more has to happen" if stops else f"then for ever{since}:"))
-    shown.print_steps(trace.steps[turn:], turn + 1)
+        print_wrapped(
+            console, Text("then nothing more has to happen" if stutters else f"then for ever{since}:")
+        )
+    printer.print_steps(trace.steps[cycle_start:], cycle_start + 1)
 
 
 def print_trace_summary(console: Console, trace: Trace, ending: str) -> None:
-    """Print what is wrong in the end, and how it came: what became of the thing that ``trace`` is about.
-
-    Where that is not known, the last steps stand there, and the ``ending`` below them.
-    """
+    """Print the lifecycle of the trace's transaction or lock or, without one, the last steps and ``ending``."""
     if trace.followed and trace.followed.moments:
         if trace.clause not in ("", trace.followed.reason):
             print_wrapped(console, Text(sanitize_line(trace.clause)), hanging=2)
@@ -134,55 +136,54 @@ def print_trace_summary(console: Console, trace: Trace, ending: str) -> None:
     print_wrapped(console, Text(ending), hanging=2)
 
 
-def print_conclusion(console: Console, trace: Trace, sentence: str, what: str) -> None:
-    """Print ``what`` (such as "is false") becomes of the property after the last step, for whom, on what evidence.
-
-    For liveness, that is what becomes of it after the step since which it is demanded.
-    """
+def print_conclusion(console: Console, trace: Trace, sentence: str, conclusion: str) -> None:
+    """Print the line from `format_conclusion`, followed by the state fields that the property read."""
     labels = FieldLabels(name for name, _ in trace.initial)
-    line = Text(format_conclusion(trace, sentence, what))
+    line = Text(format_conclusion(trace, sentence, conclusion))
     line.stylize("bold", 0, len(trace.property))
     console.print()
     print_wrapped(console, line)
-    wide = max((len(labels[name]) for name, _ in trace.evidence), default=0)
+    width = max((len(labels[name]) for name, _ in trace.evidence), default=0)
     for name, value in trace.evidence:
-        fact = Text(f"{labels[name]:<{wide}} = ", style="dim").append(sanitize_line(value), style="not dim")
+        fact = Text(f"{labels[name]:<{width}} = ", style="dim").append(sanitize_line(value), style="not dim")
         print_wrapped(console, fact, indent=4, hanging=2)
 
 
-def print_scenario(console: Console, performance: ScenarioResult) -> None:
-    """Print a script as it was played: remarks with their steps, then the claims."""
+def print_scenario(console: Console, scenario: ScenarioResult) -> None:
+    """Print a scripted scenario: each stage's remark and steps, then whether each expectation holds."""
     print_wrapped(
         console,
-        Text(f"{performance.name}: ", style="bold").append(performance.sentence, style="not bold"),
+        Text(f"{scenario.name}: ", style="bold").append(scenario.sentence, style="not bold"),
         indent=0,
     )
-    total = sum(len(act.steps) for act in performance.acts)
-    shown, taken = StepPrinter(console, performance.initial, total), 0
-    for act in performance.acts:
+    total = sum(len(stage.steps) for stage in scenario.acts)
+    printer, printed = StepPrinter(console, scenario.initial, total), 0
+    for stage in scenario.acts:
         console.print()
-        print_wrapped(console, Text(act.remark), indent=0)
-        shown.print_steps(act.steps, taken + 1)
-        taken += len(act.steps)
-    if performance.stopped:
+        print_wrapped(console, Text(stage.remark), indent=0)
+        printer.print_steps(stage.steps, printed + 1)
+        printed += len(stage.steps)
+    if scenario.stopped:
         console.print()
-        print_wrapped(
-            console, Text(f"It goes no further: {performance.stopped}.", style="bold red"), indent=0
-        )
+        print_wrapped(console, Text(f"It goes no further: {scenario.stopped}.", style="bold red"), indent=0)
     print_heading(console, "In the end")
-    for claim in performance.claims:
-        mark = Text("✓ ", style="green") if claim.holds else Text("✗ ", style="bold red")
-        print_wrapped(console, mark.append(claim.sentence, style="default not bold"), hanging=2)
+    for expectation in scenario.claims:
+        mark = Text("✓ ", style="green") if expectation.holds else Text("✗ ", style="bold red")
+        print_wrapped(console, mark.append(expectation.sentence, style="default not bold"), hanging=2)
 
 
-def format_conclusion(trace: Trace, sentence: str, what: str) -> str:
-    """The end of ``trace`` as a sentence: the property, ``what`` is shown of it, and for which arguments."""
-    line = f"{trace.property} {what}"
+def format_conclusion(trace: Trace, sentence: str, conclusion: str) -> str:
+    """Format a sentence like ``Agreement is false for a = s1 after step 4: ...``.
+
+    ``conclusion`` is the predicate ("is false") and ``sentence`` the property's description. For liveness, the step
+    is the one from which the property is required.
+    """
+    line = f"{trace.property} {conclusion}"
     if trace.arguments:
         line += " for " + ", ".join(f"{name} = {value}" for name, value in trace.arguments.items())
     step = len(trace.steps) if trace.since is None else trace.since
-    at_first = " in the initial state" if trace.since is None else " from the initial state on"
-    line += f" after step {step}" if step else at_first
+    initially = " in the initial state" if trace.since is None else " from the initial state on"
+    line += f" after step {step}" if step else initially
     line += f", where {trace.when} is true" if trace.when else ""
     if trace.clause or sentence:
         line += f": {trace.clause or sentence}"

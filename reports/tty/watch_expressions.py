@@ -1,7 +1,7 @@
-"""Expressions over the state, watched along a run; `watching.js` reads the same ones in a page.
+"""Watch expressions (``replay --watch``), which are evaluated in every state of a trace.
 
-They are a part of Python's grammar, and every value is the text that a trace has of it: so both agree on what is equal,
-and nothing of a model runs. docs/reports.md has the whole of it as a table.
+The syntax is a subset of Python's; docs/reports.md lists it. All values are the strings that the trace stores, so no
+model code runs. ``diagram/expression.js`` implements the same language for HTML reports and must agree with this one.
 """
 
 from __future__ import annotations
@@ -26,10 +26,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import Trace
 
-UNKNOWN = "?"
-"""The value of an expression that has none, such as a sum with ``None``."""
-MAX_VALUE_WIDTH = 30
-"""Columns of the values on the terminal."""
+UNKNOWN = "?"  # the value of an undefined expression, such as a sum with None
+MAX_VALUE_WIDTH = 30  # terminal columns
 GRAMMAR = "fields, words, numbers, [n], len(), + - *, == != < <= > >=, in, not, and, or"
 FALSY_VALUES = ("False", "None", "0", "", "⟨⟩", "{}", "[]", "()")
 _ALLOWED_NODES = (
@@ -40,130 +38,134 @@ _ALLOWED_NODES = (
 
 
 class WatchExpression:
-    """An expression over fields, which stand in it as they are shown."""
+    """A parsed watch expression over the labels of state fields. Invalid text raises `UsageError`."""
 
     def __init__(self, text: str, fields: Sequence[str]) -> None:
         self.text = text
         self._field_by_placeholder: dict[str, str] = {}
-        """by the names that stand for them"""
         names = "|".join(map(re.escape, sorted(fields, key=len, reverse=True)))
-        parts = rf"""(?<![\w.])(?P<field>{names})(?!\w)|'[^']*'|"[^"]*"|(?<![\w.])(?P<zxid>\d+(?:\.\d+)+)"""
+        token_pattern = (
+            rf"""(?<![\w.])(?P<field>{names})(?!\w)|'[^']*'|"[^"]*"|(?<![\w.])(?P<zxid>\d+(?:\.\d+)+)"""
+        )
         try:
-            self._tree = ast.parse(re.sub(parts, self._substitute_token, text).strip(), mode="eval")
+            self._tree = ast.parse(re.sub(token_pattern, self._substitute_token, text).strip(), mode="eval")
         except (SyntaxError, ValueError):
             raise UsageError(f"cannot watch {text}: it is no expression") from None
         nodes = list(ast.walk(self._tree))
         paths = [ast.unparse(node) for node in nodes if isinstance(node, ast.Attribute)]
         if paths or not self._field_by_placeholder:
-            words = [node.id for node in nodes if isinstance(node, ast.Name)]
-            unknown = [*paths, *words, text][0]
-            guess = suggest_name(unknown, [*fields, *(field.rpartition(".")[2] for field in fields)])
-            raise UsageError(f"cannot watch {text}: the state has no field {unknown}{guess}")
+            identifiers = [node.id for node in nodes if isinstance(node, ast.Name)]
+            unknown = [*paths, *identifiers, text][0]
+            suggestion = suggest_name(unknown, [*fields, *(field.rpartition(".")[2] for field in fields)])
+            raise UsageError(f"cannot watch {text}: the state has no field {unknown}{suggestion}")
         for node in nodes:
-            is_len = not isinstance(node, ast.Call) or (
+            is_allowed_call = not isinstance(node, ast.Call) or (
                 ast.unparse(node.func) == "len" and len(node.args) == 1
             )
-            if not isinstance(node, _ALLOWED_NODES) or not is_len:
+            if not isinstance(node, _ALLOWED_NODES) or not is_allowed_call:
                 raise UsageError(f"cannot watch {text}: there is only {GRAMMAR}")
 
-    def _substitute_token(self, found: re.Match[str]) -> str:
-        """The part of Python that stands for a field or a zxid."""
-        if field := found["field"]:
+    def _substitute_token(self, match: re.Match[str]) -> str:
+        """Make a token valid Python: a field label becomes a placeholder name, and a zxid a string literal."""
+        if field := match["field"]:
             name = f"_field_{len(self._field_by_placeholder)}"
             self._field_by_placeholder[name] = field
             return name
-        return repr(found["zxid"]) if found["zxid"] else found[0]
+        return repr(match["zxid"]) if match["zxid"] else match[0]
 
     def evaluate(self, state: Mapping[str, str]) -> str:
-        """The value in a state."""
+        """Return the expression's value in ``state``, or `UNKNOWN` if it is undefined there."""
         try:
             return self._evaluate_node(self._tree.body, state)
         except (ValueError, IndexError):
             return UNKNOWN
 
     def _evaluate_node(self, node: ast.expr, state: Mapping[str, str]) -> str:
-        def of(part: ast.expr) -> str:
-            return self._evaluate_node(part, state)
+        def evaluate(operand: ast.expr) -> str:
+            return self._evaluate_node(operand, state)
 
         match node:
             case ast.Name(id=name):
                 return state[self._field_by_placeholder[name]] if name in self._field_by_placeholder else name
             case ast.BoolOp(op=op, values=[*first, last]):
-                for part in first:
-                    if is_truthy(value := of(part)) == isinstance(op, ast.Or):
+                for operand in first:
+                    if is_truthy(value := evaluate(operand)) == isinstance(op, ast.Or):
                         return value
-                return of(last)
-            case ast.UnaryOp(op=ast.Not(), operand=part):
-                return str(not is_truthy(of(part)))
-            case ast.UnaryOp(operand=part):
-                return str(-int(of(part)))
+                return evaluate(last)
+            case ast.UnaryOp(op=ast.Not(), operand=operand):
+                return str(not is_truthy(evaluate(operand)))
+            case ast.UnaryOp(operand=operand):
+                return str(-int(evaluate(operand)))
             case ast.BinOp(left=left, op=op, right=right):
-                one, other = int(of(left)), int(of(right))
-                add = one + other if isinstance(op, ast.Add) else one - other
-                return str(one * other if isinstance(op, ast.Mult) else add)
+                a, b = int(evaluate(left)), int(evaluate(right))
+                total = a + b if isinstance(op, ast.Add) else a - b
+                return str(a * b if isinstance(op, ast.Mult) else total)
             case ast.Compare(left=left, ops=ops, comparators=others):
-                values = [of(part) for part in (left, *others)]
+                values = [evaluate(operand) for operand in (left, *others)]
                 return str(all(map(_compare, ops, values, values[1:])))
-            case ast.Subscript(value=whole, slice=place):
-                return split_elements(of(whole))[int(of(place))]
-            case ast.Call(args=[part]):
-                return str(len(split_elements(of(part))))
+            case ast.Subscript(value=container, slice=index):
+                return split_elements(evaluate(container))[int(evaluate(index))]
+            case ast.Call(args=[operand]):
+                return str(len(split_elements(evaluate(operand))))
         return str(ast.literal_eval(node))
 
 
 def is_truthy(value: str) -> bool:
-    """True unless a value is empty, zero, ``None`` or ``False``."""
+    """Apply Python's truth rules to a formatted value."""
     return value not in FALSY_VALUES
 
 
 def split_elements(value: str) -> tuple[str, ...]:
-    """The members of the tuple or set that a value begins with."""
-    found = split_first_bracketed(value)
-    if found is None:
+    """Return the elements of the first tuple or set in ``value``. Raise `ValueError` if there is none."""
+    parsed = split_first_bracketed(value)
+    if parsed is None:
         raise ValueError(value)
-    return found[0].parts
+    return parsed[0].parts
 
 
-def _compare(op: ast.cmpop, one: str, other: str) -> bool:
+def _compare(op: ast.cmpop, left: str, right: str) -> bool:
+    """Compare formatted values. ``in`` matches whole tokens; ordering is numeric, and by component for zxids."""
     match op:
         case ast.Eq():
-            return one == other
+            return left == right
         case ast.NotEq():
-            return one != other
+            return left != right
         case ast.In() | ast.NotIn():
-            is_in = re.search(rf"(?<![\w.-]){re.escape(one)}(?![\w.])", other) is not None
+            is_in = re.search(rf"(?<![\w.-]){re.escape(left)}(?![\w.])", right) is not None
             return is_in == isinstance(op, ast.In)
-    first, second = ([int(part) for part in value.split(".")] for value in (one, other))
+    first, second = ([int(part) for part in value.split(".")] for value in (left, right))
     if isinstance(op, (ast.Lt, ast.GtE)):
         return (first < second) == isinstance(op, ast.Lt)
     return (first > second) == isinstance(op, ast.Gt)
 
 
 def parse_watch_expressions(trace: Trace, texts: Iterable[str]) -> list[WatchExpression]:
-    """The expressions that are typed; for the end of a field, as ``role`` is, every field that ends so."""
+    """Parse ``texts``. A field suffix such as ``role`` expands to all fields that end with it."""
     labels = FieldLabels(name for name, _ in trace.initial)
     fields = [labels[name] for name, _ in trace.initial]
-    found = []
+    expressions = []
     for text in texts:
-        ends = [field for field in fields if field == text or field.endswith(f".{text}")]
-        found += [WatchExpression(each, fields) for each in ends or [text]]
-    return found
+        matching = [field for field in fields if field == text or field.endswith(f".{text}")]
+        expressions += [WatchExpression(source, fields) for source in matching or [text]]
+    return expressions
 
 
 def print_watch_values(console: Console, trace: Trace, expressions: Iterable[WatchExpression]) -> None:
-    """Print the value of each expression at first, and where it changes, with the step that changes it."""
+    """Print each expression's initial value, and every step that changes the value."""
     for expression in expressions:
         print_heading(console, sanitize_line(expression.text))
         changes = list(_iter_value_changes(expression, trace))
-        wide = min(max(len(value) for _, value in changes), MAX_VALUE_WIDTH)
+        width = min(max(len(value) for _, value in changes), MAX_VALUE_WIDTH)
         for number, value in changes:
-            front = Text(f"{number or '':>4}  ", style="dim").append(f"{value:<{wide}}", style="not dim bold")
-            words = trace.steps[number - 1].words if number else "at first"
-            print_with_prefix(console, front.append("  "), Text(sanitize_line(words)))
+            prefix = Text(f"{number or '':>4}  ", style="dim").append(
+                f"{value:<{width}}", style="not dim bold"
+            )
+            description = trace.steps[number - 1].words if number else "at first"
+            print_with_prefix(console, prefix.append("  "), Text(sanitize_line(description)))
 
 
 def _iter_value_changes(expression: WatchExpression, trace: Trace) -> Iterator[tuple[int, str]]:
-    """The steps after which an expression has another value, with that value."""
+    """Yield step 0 with the initial value, then each step number at which the value changes, with the new value."""
     labels = FieldLabels(name for name, _ in trace.initial)
     state = {labels[name]: value for name, value in trace.initial}
     before = expression.evaluate(state)

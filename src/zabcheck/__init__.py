@@ -1,6 +1,9 @@
-"""Explore the protocols of ZooKeeper exhaustively, validate recordings, and run them.
+"""A model checker and trace validator for ZooKeeper's Zab and FastLeaderElection.
 
-The public names are loaded when they are first used, so that importing the package costs nothing.
+The public names are imported lazily, which keeps ``import zabcheck`` fast. The modules at this level hold the public
+API (`api`) and the helpers that its front ends share.
+
+May import ``checker``, ``model``, ``traces``, ``formats``, the quorum reports, and the kazoo model of ``testing``.
 """
 
 from __future__ import annotations
@@ -8,8 +11,7 @@ from __future__ import annotations
 import sys
 import time
 
-IMPORTED_AT_NS = time.time_ns()
-"""The cache is disabled once a file of the package is newer than this."""
+IMPORTED_AT_NS = time.time_ns()  # the cache is disabled once a file of the package is newer than this
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -22,13 +24,13 @@ if TYPE_CHECKING:
 else:
 
     def __getattr__(name: str) -> object:
-        """The public name, from the module that has it."""
+        """Import a public name on first use."""
         if name not in __all__:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        from importlib import import_module  # noqa: PLC0415 - only where something is used
+        from importlib import import_module  # noqa: PLC0415 - keeps the package's import cheap
 
-        homes = {"check": "api", "validate": "api", "Outcome": "traces.results.outcome"}
-        return getattr(import_module(f"zabcheck.{homes.get(name, 'checker')}"), name)
+        modules = {"check": "api", "validate": "api", "Outcome": "traces.results.outcome"}
+        return getattr(import_module(f"zabcheck.{modules.get(name, 'checker')}"), name)
 
 
 class _OldNameFinder:

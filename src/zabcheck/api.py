@@ -1,6 +1,6 @@
-"""The front door: `check` asks a model, `validate` judges a recording, each with all that belongs to the answer.
+"""The public API: `check` model-checks a model, and `validate` validates a recording.
 
-The command line, the gate, the fixtures of pytest and the explorer translate words into these calls.
+The command line, the gate, the pytest fixtures and the explorer all go through this module.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.exploration.query import build_query as plain_question
-from zabcheck.checker.run import run_query as plain_answer
+from zabcheck.checker.exploration.query import build_query
+from zabcheck.checker.run import run_query
 from zabcheck.model_loader import ModelSource, load_model
 
 if TYPE_CHECKING:
@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
     from zabcheck.traces.results.outcome import Outcome
 
+# The scope fields that a zoo.cfg determines.
 ENSEMBLE_FIELDS = {"servers", "observers", "quorum_system", "observer_numbers"}
-"""The fields of a scope that a ``zoo.cfg`` decides; a model that has them takes one."""
 
 
 def check(
@@ -39,52 +39,52 @@ def check(
     variant: str | Sequence[str] = (),
     engine: str | None = None,
 ) -> CheckResult:
-    """Explore a model in a scope, and decide its properties.
+    """Explore all states of a model within a scope, and check its properties.
 
     Args:
-        model: the name of a model, the path of a ``.py`` file, a module, a `Model`, or a function ``(client, me)`` that
-            uses kazoo.
+        model: the name of a shipped model, the path of a ``.py`` file, a module, a `Model`, or a function
+            ``(client, me)`` that uses kazoo.
         scope: bounds by name, such as ``{"servers": 3, "release": "3.8.0"}``, or an instance of the model's scope
-            class, of which a field that equals its default counts as not set. What is not set is widened where a
-            variant or a property needs it, and a remark of the result says so. Of model ``zookeeper``, ``quorum`` names
-            a ``zoo.cfg`` that says who votes and what is a quorum.
-        options: properties, limits, workers, symmetry, witness.
-        variant: a known bug, ambiguity or mutant to switch on, or several.
-        engine: ``"native"`` or ``"interpreted"``; native by default, where it was built.
+            class, in which a field that equals its default counts as unset. Unset bounds are widened if a variant or
+            property requires it, and the result's remarks say so. For the model ``zookeeper``, ``quorum`` names a
+            ``zoo.cfg`` that defines the voters and quorums.
+        options: the properties to check, limits, workers, symmetry reduction and witness.
+        variant: one or more known bugs, ambiguities or mutants to enable.
+        engine: ``"native"`` or ``"interpreted"``. The default is the native engine if it was built.
 
     Raises:
-        UsageError: an unknown name, an impossible scope, options that exclude each other, or an unreadable file.
-        ContractError: a model that broke the rules for models.
+        UsageError: an unknown name, an invalid scope, conflicting options, or an unreadable file.
+        ContractError: the model violates the rules for models.
     """
     return run_and_explain(prepare_query(load_model(model), scope, options, variant), engine)
 
 
 def run_and_explain(
-    asked: Query, engine: str | None = None, simulation: Simulation | None = None
+    query: Query, engine: str | None = None, simulation: Simulation | None = None
 ) -> CheckResult:
-    """The answer to a question that was put together before, with the turning point of what is violated.
+    """Run a prepared query, and annotate any counterexample with its root cause.
 
-    A known bug often violates something small long before it does harm: it is first asked by the property that tells
-    what it is known for, and by all others only if that one holds. Likewise, a variant that only goals catch is first
+    A known bug often violates a minor invariant long before it does harm. Its characteristic property is therefore
+    checked first, and the others only if that property holds. Likewise, a variant that only goals catch is first
     checked against those goals, because an unreached goal fails a check only if the goal is selected.
     """
-    from zabcheck.root_cause import add_root_causes  # noqa: PLC0415 - needs the engines
+    from zabcheck.root_cause import add_root_causes  # noqa: PLC0415 - imports the engines
 
     result = None
-    if simulation is None and (telling := _select_priority_properties(asked)):
-        options = dataclasses.replace(asked.options, properties=telling)
-        result = plain_answer(dataclasses.replace(asked, options=options), engine)
+    if simulation is None and (priority := _select_priority_properties(query)):
+        options = dataclasses.replace(query.options, properties=priority)
+        result = run_query(dataclasses.replace(query, options=options), engine)
     if result is None or result.verdict == "holds":
-        result = plain_answer(asked, engine, simulation)
-    remarks = (*result.remarks, *_explain_variants(asked, result))
-    return add_root_causes(asked, dataclasses.replace(result, remarks=remarks))
+        result = run_query(query, engine, simulation)
+    remarks = (*result.remarks, *_explain_variants(query, result))
+    return add_root_causes(query, dataclasses.replace(result, remarks=remarks))
 
 
-def _select_priority_properties(asked: Query) -> tuple[str, ...]:
+def _select_priority_properties(query: Query) -> tuple[str, ...]:
     """Return the properties to check first for a single variant; none if the caller selected properties."""
-    options = asked.options
+    options = query.options
     if (
-        len(asked.variants) != 1
+        len(query.variants) != 1
         or options.properties
         or options.witness
         or options.all_violations
@@ -92,36 +92,36 @@ def _select_priority_properties(asked: Query) -> tuple[str, ...]:
         or options.resume
     ):
         return ()
-    bug, properties = asked.model.variants[asked.variants[0]], asked.model.properties
+    bug, properties = query.model.variants[query.variants[0]], query.model.properties
     if all(name in properties and properties[name].kind is PropertyKind.GOAL for name in bug.caught_by):
         return bug.caught_by
-    is_about_runs = bug.caught_by and properties[bug.caught_by[0]].kind in LIVENESS_KINDS
-    return bug.caught_by[:1] if bug.affects and (options.liveness or not is_about_runs) else ()
+    is_liveness = bug.caught_by and properties[bug.caught_by[0]].kind in LIVENESS_KINDS
+    return bug.caught_by[:1] if bug.affects and (options.liveness or not is_liveness) else ()
 
 
-def _explain_variants(asked: Query, result: CheckResult) -> Iterator[str]:
+def _explain_variants(query: Query, result: CheckResult) -> Iterator[str]:
     """Yield a remark for each harmless variant, and for each harmful variant that a passing check missed."""
-    for name in asked.variants:
-        variant = asked.model.variants[name]
+    for name in query.variants:
+        variant = query.model.variants[name]
         if variant.harmless:
             yield f"{name} is harmless by design: {variant.harmless}"
         elif variant.caught_by and result.verdict == "holds":
-            yield from _explain_miss(asked, result, variant)
+            yield from _explain_miss(query, result, variant)
 
 
-def _explain_miss(asked: Query, result: CheckResult, variant: Variant) -> Iterator[str]:
+def _explain_miss(query: Query, result: CheckResult, variant: Variant) -> Iterator[str]:
     """Yield the differences between a passing check and the check that catches ``variant``."""
-    # `question` already reports conflicts with `variant.needs`; all other bounds are expected at their defaults.
-    defaults = {f.name: f.default for f in dataclasses.fields(asked.model.scope)}
+    # `build_query` already reports conflicts with `variant.needs`; all other bounds are expected at their defaults.
+    defaults = {field.name: field.default for field in dataclasses.fields(query.model.scope)}
     changed = {
         name: value
-        for name, value in asked.chosen.items()
+        for name, value in query.chosen.items()
         if name in defaults and name not in variant.needs and value != defaults[name]
     }
     if changed:
         expected = format_flags({name: defaults[name] for name in changed})
         yield f"{variant.name} is known to show with {expected}, but {format_flags(changed)} was asked for"
-    checked = {name for name, each in result.properties.items() if each.verdict != "not checked"}
+    checked = {name for name, outcome in result.properties.items() if outcome.verdict != "not checked"}
     if checked.isdisjoint(variant.caught_by):
         yield f"{variant.name} is caught by properties that were not checked: {', '.join(variant.caught_by)}"
 
@@ -135,30 +135,30 @@ def validate(
     locks: Iterable[str] = (),
     redact: bool = False,
 ) -> Outcome:
-    """Judge what a real ensemble left behind by the model.
+    """Validate a recording of a real ensemble against the protocol's properties.
 
     Args:
-        paths: folders, files or archives that together are one recording: logs, data directories, packet captures,
-            histories of clients, events of zabcheck itself.
-        release: the release of ZooKeeper that ran; by default the one that the logs name.
-        config: the ``zoo.cfg``, if it does not lie with the rest.
-        limits: seconds and memory; an outcome that reaches one is inconclusive.
-        locks: paths of nodes below which clients stand in line for a lock; transaction logs tell who does so twice.
-        redact: have names such as ``host-1`` in place of what identifies people and machines.
+        paths: the directories, files or archives that make up one recording: logs, data directories, packet captures,
+            client histories, and zabcheck event files.
+        release: the ZooKeeper release that ran. By default it is read from the logs.
+        config: the ``zoo.cfg``, if it is not among ``paths``.
+        limits: time and memory limits. Reaching one makes the outcome inconclusive.
+        locks: paths of lock znodes. The transaction logs are searched for sessions that queue twice under one.
+        redact: replace names that identify people and machines with aliases such as ``host-1``.
 
     Raises:
-        UsageError: a file that cannot be read, an unknown release, or nothing that can be validated.
+        UsageError: an unreadable file, an unknown release, or no input that can be validated.
     """
-    from zabcheck.traces.ingest.recording import open_recording  # noqa: PLC0415 - a check needs none of it
+    from zabcheck.traces.ingest.recording import open_recording  # noqa: PLC0415 - not needed for `check`
     from zabcheck.traces.ingest.redaction import Redactor  # noqa: PLC0415 - as above
     from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - as above
 
     names = [paths] if isinstance(paths, (str, Path)) else paths
-    redaction = Redactor() if redact else None
-    whole = open_recording(
-        map(str, names), release, None if config is None else str(config), locks, redaction
+    redactor = Redactor() if redact else None
+    recording = open_recording(
+        map(str, names), release, None if config is None else str(config), locks, redactor
     )
-    return validate_recording(whole, limits)
+    return validate_recording(recording, limits)
 
 
 def prepare_query(
@@ -167,35 +167,35 @@ def prepare_query(
     options: Options | None = None,
     variant: str | Sequence[str] = (),
 ) -> Query:
-    """The question that `check` answers, for a caller that needs its parts; arguments and errors are the same."""
+    """Build the query that `check` runs, resolving a ``zoo.cfg`` in the scope. Arguments and errors are the same."""
     if not (isinstance(scope, Mapping) and scope.get("quorum") and accepts_zoo_cfg(model)):
-        return plain_question(model, scope, options, variant)
-    from zabcheck.formats.config.zoo_cfg import read_ensemble  # noqa: PLC0415 - as above
-    from zabcheck.reports.commands.quorum import describe_quorum_rule  # noqa: PLC0415 - only where a file is named
+        return build_query(model, scope, options, variant)
+    from zabcheck.formats.config.zoo_cfg import read_ensemble  # noqa: PLC0415 - needed only with a zoo.cfg
+    from zabcheck.reports.commands.quorum import describe_quorum_rule  # noqa: PLC0415 - as above
 
-    given = dict(scope)
-    file = str(given.pop("quorum"))
+    bounds = dict(scope)
+    file = str(bounds.pop("quorum"))
     ensemble = read_ensemble(Path(file))
-    for name, what, members in (
+    for name, noun, members in (
         ("servers", "voters", ensemble.voters),
         ("observers", "observers", ensemble.observers),
     ):
-        if given.setdefault(name, len(members)) != len(members):
+        if bounds.setdefault(name, len(members)) != len(members):
             raise UsageError(
-                f"--{name} {given[name]} contradicts --quorum {file}, which has {len(members)} {what}: "
+                f"--{name} {bounds[name]} contradicts --quorum {file}, which has {len(members)} {noun}: "
                 "leave one of them out"
             )
-    given["quorum_system"] = ensemble.quorums
-    given["observer_numbers"] = tuple(sorted(server.sid for server in ensemble.observers))
-    asked = plain_question(model, given, options, variant)
-    about = (
+    bounds["quorum_system"] = ensemble.quorums
+    bounds["observer_numbers"] = tuple(sorted(server.sid for server in ensemble.observers))
+    query = build_query(model, bounds, options, variant)
+    notes = (
         f"a quorum is {describe_quorum_rule(ensemble)}",
         *(f"warning: {warning}" for warning in ensemble.warnings),
     )
-    remarks = (*asked.remarks, *(f"{file}: {remark}" for remark in about))
-    return dataclasses.replace(asked, remarks=remarks, files={"quorum": file}, given=frozenset(scope))
+    remarks = (*query.remarks, *(f"{file}: {remark}" for remark in notes))
+    return dataclasses.replace(query, remarks=remarks, files={"quorum": file}, given=frozenset(scope))
 
 
 def accepts_zoo_cfg(model: Model[Any]) -> bool:
-    """True if the scope of a model can be that of a ``zoo.cfg``."""
-    return {f.name for f in dataclasses.fields(model.scope)} >= ENSEMBLE_FIELDS
+    """Return whether the model's scope has the fields that a ``zoo.cfg`` determines."""
+    return {field.name for field in dataclasses.fields(model.scope)} >= ENSEMBLE_FIELDS

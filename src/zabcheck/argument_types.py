@@ -1,4 +1,4 @@
-"""Numbers as people type them, checked."""
+"""Argparse types for bounded integers, durations and memory sizes."""
 
 from __future__ import annotations
 
@@ -7,36 +7,35 @@ from argparse import ArgumentTypeError
 from dataclasses import dataclass
 
 _MEMORY_UNITS = {"": 1, "K": 2**10, "M": 2**20, "G": 2**30, "T": 2**40}
-MAX_INTEGER = 2**62
-"""Beyond this, a number of anything is a typing mistake."""
-MEMORY_PATTERN = r"([0-9]{1,18}(?:\.[0-9]{1,6})?) ?([KMGTkmgt]?)(?:[iI]?[bB])?"
-"""An amount of memory: a number and a unit."""
+MAX_INTEGER = 2**62  # a larger value is assumed to be a typo
+MEMORY_PATTERN = r"([0-9]{1,18}(?:\.[0-9]{1,6})?) ?([KMGTkmgt]?)(?:[iI]?[bB])?"  # captures number and unit
 
 
 @dataclass(frozen=True)
-class IntegerParser:  # noqa: N801 - a parser like the others here, which can tell its bounds
-    """A parser of whole numbers between two bounds."""
+class IntegerParser:
+    """An argparse type for integers within inclusive bounds, which the gate's JSON Schema also reads."""
 
     minimum: int
     maximum: int = MAX_INTEGER
 
     def __call__(self, text: str) -> int:
-        """The number that a text is."""
         if re.fullmatch(r"[+-]?[0-9]{1,20}", text) and self.minimum <= (number := int(text)) <= self.maximum:
             return number
-        most = "" if self.maximum == MAX_INTEGER else f" and at most {self.maximum}"
-        raise ArgumentTypeError(f"expected a whole number, at least {self.minimum}{most}, not {text!r}")
+        upper_bound = "" if self.maximum == MAX_INTEGER else f" and at most {self.maximum}"
+        raise ArgumentTypeError(
+            f"expected a whole number, at least {self.minimum}{upper_bound}, not {text!r}"
+        )
 
 
 def parse_seconds(text: str) -> float:
-    """A positive number of seconds."""
+    """Parse a positive decimal number of seconds."""
     if re.fullmatch(r"[0-9]{0,12}(\.[0-9]{0,9})?", text) and text.strip(".") and (number := float(text)) > 0:
         return number
     raise ArgumentTypeError(f"expected a number of seconds, such as 90 or 0.5, not {text!r}")
 
 
 def parse_memory(text: str) -> int:
-    """An amount of memory in bytes, from ``4G``, ``512M`` or ``1.5GiB``."""
+    """Parse a size such as ``4G``, ``512M`` or ``1.5GiB`` into bytes. All units are binary."""
     match = re.fullmatch(MEMORY_PATTERN, text)
     if match and 0 < (number := int(float(match[1]) * _MEMORY_UNITS[match[2].upper()])) <= MAX_INTEGER:
         return number

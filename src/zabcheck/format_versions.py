@@ -52,7 +52,7 @@ EVENT_LOG = FileFormat("recording", 1, key="schema")
 CLIENT_HISTORY = FileFormat("client history", 1)
 GATE_FILE = FileFormat("gate file", 1)
 EVIDENCE_FOLDER = FileFormat("evidence folder", 1)
+# Tests of version 1 state no version, use the fixture `check` and do not request a search.
 GENERATED_TEST = FileFormat("generated test", 2)
-"""Tests of version 1 state no version, use the fixture ``check`` and do not request a search."""
+# Reports and diagrams in third-party formats. The version covers the way zabcheck uses the format.
 EXPORT = FileFormat("export", 1)
-"""Reports and diagrams in third-party formats. The version covers the way zabcheck uses the format."""

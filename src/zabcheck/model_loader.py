@@ -1,4 +1,4 @@
-"""Models by name, path or module: one that comes with zabcheck, or one of a user's own."""
+"""Loads shipped models by name, and users' models from a path, a module or a kazoo client function."""
 
 from __future__ import annotations
 
@@ -24,34 +24,33 @@ if TYPE_CHECKING:
     from types import CodeType
 
 ModelSource = str | Path | ModuleType | Callable[..., object] | Model[Any]
-"""Names that a model can be asked for by."""
 
 
-def is_model_path(word: str) -> bool:
-    """True if ``word`` means a file, or a function in one, rather than a name."""
-    return strip_function_name(word).suffix == ".py" or os.sep in word
+def is_model_path(argument: str) -> bool:
+    """Return whether ``argument`` is a path, optionally with ``:function``, as opposed to a model name."""
+    return strip_function_name(argument).suffix == ".py" or os.sep in argument
 
 
-def strip_function_name(word: str) -> Path:
-    """The file that ``word`` means: ``my_lock.py`` of ``my_lock.py:work``."""
-    return Path(re.sub(r"(?<=\.py):\w+$", "", word))
+def strip_function_name(argument: str) -> Path:
+    """Return the file part of a model argument: ``my_lock.py`` for ``my_lock.py:work``."""
+    return Path(re.sub(r"(?<=\.py):\w+$", "", argument))
 
 
-def resolve_dotted_name(word: str, folder: Path = Path()) -> str:
-    """``word``, or the path that it means if it is a module's dotted name: ``proto/model.py`` for ``proto.model``.
+def resolve_dotted_name(argument: str, directory: Path = Path()) -> str:
+    """Turn a dotted module name into a path, such as ``proto.model`` into ``proto/model.py``.
 
-    The module is in ``folder``, or else installed.
+    The module is looked up in ``directory``, then among installed packages. Other arguments are returned unchanged.
     """
-    name, colon, function = word.partition(":")
-    if not re.fullmatch(r"\w+(\.\w+)+", name) or name.endswith(".py") or (folder / name).exists():
-        return word
-    beside = f"{name.replace('.', '/')}.py"
-    found = beside if (folder / beside).is_file() else _find_installed_source(name)
-    return f"{found}{colon}{function}" if found else word
+    name, colon, function = argument.partition(":")
+    if not re.fullmatch(r"\w+(\.\w+)+", name) or name.endswith(".py") or (directory / name).exists():
+        return argument
+    local_path = f"{name.replace('.', '/')}.py"
+    path = local_path if (directory / local_path).is_file() else _find_installed_source(name)
+    return f"{path}{colon}{function}" if path else argument
 
 
 def _find_installed_source(name: str) -> str | None:
-    """The source file of an installed module, which is found without importing the packages that it is in."""
+    """Return the source file of an installed module, without importing its parent packages."""
     top, *names = name.split(".")
     spec = find_spec(top)
     for part in names:
@@ -59,51 +58,51 @@ def _find_installed_source(name: str) -> str | None:
     return spec.origin if spec and (spec.origin or "").endswith(".py") else None
 
 
-def load_model(asked: ModelSource) -> Model[Any]:
-    """The model that a name, a path, a module or a function ``(client, me)`` means, or the model itself.
+def load_model(source: ModelSource) -> Model[Any]:
+    """Return the model for a name, a path, a module, a kazoo function ``(client, me)``, or a `Model`.
 
     Raises:
-        UsageError: an unknown name, or a file that cannot be read or makes no single model.
+        UsageError: an unknown name, an unreadable file, or a file that does not define exactly one model.
     """
-    if isinstance(asked, Model):
-        return asked
-    if isinstance(asked, ModuleType):
-        return find_model_in_module(asked, asked.__file__ or asked.__name__)
-    if isinstance(asked, FunctionType):
-        return build_client_model(asked)
-    word = resolve_dotted_name(str(asked))
-    if is_model_path(word):
-        return load_model_file(Path(word))
-    if word not in MODEL_NAMES:
-        file = f"; for a file, type its path: ./{word}" if Path(word).exists() else ""
-        guess = (
-            suggest_name("fle" if word.casefold() == "fastleaderelection" else word, MODEL_NAMES)
-            if not file
+    if isinstance(source, Model):
+        return source
+    if isinstance(source, ModuleType):
+        return find_model_in_module(source, source.__file__ or source.__name__)
+    if isinstance(source, FunctionType):
+        return build_client_model(source)
+    argument = resolve_dotted_name(str(source))
+    if is_model_path(argument):
+        return load_model_file(Path(argument))
+    if argument not in MODEL_NAMES:
+        path_hint = f"; for a file, type its path: ./{argument}" if Path(argument).exists() else ""
+        suggestion = (
+            suggest_name("fle" if argument.casefold() == "fastleaderelection" else argument, MODEL_NAMES)
+            if not path_hint
             else ""
         )
         raise UsageError(
-            f"unknown model {word}{guess or file}; known are {', '.join(MODEL_NAMES)}, or the path of a .py file"
+            f"unknown model {argument}{suggestion or path_hint}; known are {', '.join(MODEL_NAMES)}, or the path of a .py file"
         )
-    return shipped(word)
+    return shipped(argument)
 
 
 def load_model_file(path: Path) -> Model[Any]:
-    """The one model that the file at ``path`` makes, or the one it calls ``model``, or that of a function it names."""
+    """Import a Python file and return its model or, for ``FILE:NAME``, the model of that kazoo client function."""
     file = strip_function_name(str(path))
     module = _import_file(file)
     if file == path:
         return find_model_in_module(module, f"{path}:1")
     name = str(path).rpartition(":")[2]
-    known = find_client_functions(module)
-    if name not in known:
+    functions = find_client_functions(module)
+    if name not in functions:
         raise UsageError(
-            f"{file}:1: there is no function {name}(client, me) in this file{suggest_name(name, known)}"
+            f"{file}:1: there is no function {name}(client, me) in this file{suggest_name(name, functions)}"
         )
-    return build_client_model(known[name])
+    return build_client_model(functions[name])
 
 
 def find_client_functions(module: ModuleType) -> dict[str, FunctionType]:
-    """The functions of a module that say what a client of ZooKeeper does: they take ``(client, me)``."""
+    """Return the kazoo client functions that ``module`` defines: those with the parameters ``(client, me)``."""
     functions = {name: value for name, value in vars(module).items() if isinstance(value, FunctionType)}
     return {
         name: function
@@ -117,64 +116,67 @@ def _get_parameter_names(function: FunctionType) -> tuple[str, ...]:
 
 
 def build_client_model(work: FunctionType) -> Model[Any]:
-    """The model of clients that run ``work(client, me)``, with the functions ``before`` and ``after`` of its file."""
+    """Build a model whose clients run ``work(client, me)``, with its module's ``before`` and ``after`` hooks."""
     if _get_parameter_names(work) != ("client", "me"):
         raise UsageError(
             f"{locate_function(work)}: {work.__name__} does not take (client, me), as what a client does must"
         )
     try:
-        from zabcheck.testing.kazoo.model import build_kazoo_model  # noqa: PLC0415 - an extra
+        from zabcheck.testing.kazoo.model import build_kazoo_model  # noqa: PLC0415 - an optional dependency
     except ModuleNotFoundError as error:
         raise UsageError(f"code for kazoo needs {error.name}: pip install kazoo greenlet") from error
     return build_kazoo_model(work, work.__globals__.get("before"), work.__globals__.get("after"))
 
 
-def find_model_in_module(module: ModuleType, where: str) -> Model[Any]:
-    """The one model that a module makes, or the one it calls ``model``; messages begin with ``where``."""
-    found = {id(value): value for value in vars(module).values() if isinstance(value, Model)}
+def find_model_in_module(module: ModuleType, location: str) -> Model[Any]:
+    """Return the module's ``model``, or else its only `Model`, or else the model of its only client function.
+
+    ``location`` prefixes error messages.
+    """
+    models = {id(value): value for value in vars(module).values() if isinstance(value, Model)}
     if isinstance(named := vars(module).get("model"), Model):
         return named
-    if not found:
+    if not models:
         functions = find_client_functions(module)
         if len(functions) == 1:
             return build_client_model(*functions.values())
         if functions:
-            file = where.removesuffix(":1")
+            file = location.removesuffix(":1")
             names = " or ".join(f"{file}:{name}" for name in functions)
-            raise UsageError(f"{where}: several functions take (client, me) in this file: ask for {names}")
+            raise UsageError(f"{location}: several functions take (client, me) in this file: ask for {names}")
         raise UsageError(
-            f"{where}: there is no model in this file: it needs a module-level zabcheck.checker.Model, "
+            f"{location}: there is no model in this file: it needs a module-level zabcheck.checker.Model, "
             "or a function (client, me) that uses kazoo"
         )
-    if len(found) > 1:
+    if len(models) > 1:
         names = ", ".join(name for name, value in vars(module).items() if isinstance(value, Model))
         raise UsageError(
-            f"{where}: there are several models in this file ({names}): call the one to check 'model'"
+            f"{location}: there are several models in this file ({names}): call the one to check 'model'"
         )
-    return next(iter(found.values()))
+    return next(iter(models.values()))
 
 
+# Set on a module once it has executed successfully. Holds its code object, to detect edits between imports.
 _CODE_ATTRIBUTE = "__zabcheck_code__"
-"""The attribute of a module that has the code it was made by, once that has run to the end."""
 
 
 def _import_file(path: Path) -> ModuleType:
-    """The file at ``path``, run as the module of its package, or as one whose own folder can be imported from."""
+    """Execute ``path`` as a module of its package or, if it has none, with its directory on ``sys.path``."""
     code = _compile_file(path)
-    file = Path(os.path.abspath(path))  # noqa: PTH100 - a link stays where it is, and has no .. in it
+    file = Path(os.path.abspath(path))  # noqa: PTH100 - normalizes ".." without resolving symbolic links
     packages = _find_parent_packages(file)
     name = ".".join((*packages, file.stem)) if packages else f"zabcheck_user_model_{file.stem}"
-    folders = [str(file.parents[len(packages)]), str(file.parent)]
-    sys.path[:] = [folders[0], *sys.path, folders[1]]
+    directories = [str(file.parents[len(packages)]), str(file.parent)]
+    sys.path[:] = [directories[0], *sys.path, directories[1]]
     # Python takes bytecode as current after an edit that keeps the size and falls within the same second.
     dont_write_bytecode, sys.dont_write_bytecode = sys.dont_write_bytecode, True
     try:
         if packages:
             _import_parent_package(".".join(packages), file)
-        known = sys.modules.get(name)
-        is_same = known is not None and known.__file__ in (str(path), str(file))
-        if known and is_same and (known.__spec__ or vars(known).get(_CODE_ATTRIBUTE) == code):
-            return known  # as with any import: its classes stay the same ones
+        loaded = sys.modules.get(name)
+        is_same = loaded is not None and loaded.__file__ in (str(path), str(file))
+        if loaded and is_same and (loaded.__spec__ or vars(loaded).get(_CODE_ATTRIBUTE) == code):
+            return loaded  # reuse the module, so that its classes keep their identity
         module = ModuleType(name)
         module.__file__, module.__package__ = str(path), ".".join(packages)
         sys.modules[name] = module  # dataclasses look their module up
@@ -187,37 +189,39 @@ def _import_file(path: Path) -> ModuleType:
         ) from error
     finally:
         sys.dont_write_bytecode = dont_write_bytecode
-        sys.path.remove(folders[0])
-        sys.path.append(
-            folders[0]
-        )  # for imports inside functions, but not in front of anybody else's modules
+        sys.path.remove(directories[0])
+        # Keep the directory for imports inside functions, but last, so that it shadows no other module.
+        sys.path.append(directories[0])
     vars(module)[_CODE_ATTRIBUTE] = code
     return module
 
 
 def _find_parent_packages(file: Path) -> list[str]:
-    """The packages that a file is in, the outermost first.
+    """Return the names of the packages that contain ``file``, outermost first.
 
-    Those are folders with an ``__init__.py``, and as many without one as the relative imports of the file need.
+    These are the directories with an ``__init__.py``, plus as many without one as the file's relative imports need.
     """
     needed = max((level for level, _ in parse_imports(file.read_bytes())), default=0)
     names: list[str] = []
-    for folder in file.parents:
-        if len(names) >= needed and not (folder.name.isidentifier() and (folder / "__init__.py").is_file()):
+    for directory in file.parents:
+        if len(names) >= needed and not (
+            directory.name.isidentifier() and (directory / "__init__.py").is_file()
+        ):
             break
-        names.insert(0, folder.name)
+        names.insert(0, directory.name)
     return names
 
 
 def _import_parent_package(name: str, file: Path) -> None:
-    """Import the package that a file is in, unless another one of this name is there already."""
+    """Import the package that contains ``file``. Raise `UsageError` if its name resolves to a different package."""
     package = import_module(name)
     if str(file.parent) not in getattr(package, "__path__", ()):
-        place = getattr(package, "__file__", None) or "Python itself"
-        raise UsageError(f"{file}:1: its package {name} has the name of another, {place}: rename the folder")
+        origin = getattr(package, "__file__", None) or "Python itself"
+        raise UsageError(f"{file}:1: its package {name} has the name of another, {origin}: rename the folder")
 
 
 def _compile_file(path: Path) -> CodeType:
+    """Compile a model file, reporting read and syntax errors as `UsageError`."""
     try:
         source = path.read_bytes()
     except OSError as error:
@@ -231,10 +235,12 @@ def _compile_file(path: Path) -> CodeType:
 
 
 def _locate_error(error: BaseException, path: Path) -> str:
-    """``file:line`` of the innermost line of the user's file, or of another file that does not parse."""
+    """Return ``file:line`` of a syntax error, or else of the innermost traceback frame in the user's file."""
     if isinstance(error, SyntaxError) and error.filename:
         return f"{error.filename}:{error.lineno}"
-    lines = [f.lineno for f in traceback.extract_tb(error.__traceback__) if f.filename == str(path)]
+    lines = [
+        frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == str(path)
+    ]
     return f"{path}:{lines[-1] if lines else 1}"
 
 

@@ -1,4 +1,4 @@
-"""The options of the command line as words with values: parsed arguments, or the keywords of a fixture of pytest."""
+"""Builds `Options` and `Limits` from named values: parsed command-line arguments, or a pytest fixture's keywords."""
 
 from __future__ import annotations
 
@@ -16,59 +16,59 @@ from zabcheck.checker.suggestions import suggest_name
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
+# Options that select properties and configure the search. Omitted ones take the command line's default.
 SEARCH_OPTIONS = (
     *("property", "all_violations", "workers", "store", "symmetry", "no_liveness", "no_cache"),
     *("max_depth", "max_states", "max_seconds", "max_memory"),
 )
-"""The words that say what is to be decided and how; those that are left out have the default of the command line."""
 
+# Options that control output. The gate and the pytest fixtures set these themselves.
 REPORTING_OPTIONS = {
     *("json", "html", "export", "diagram", "charts", "junit", "sarif", "markdown", "github", "write_test"),
     *("evidence", "quiet", "verbose", "watch", "witness", "checkpoint", "resume"),
 }
-"""The words that say what to do with a result, which a gate and a test decide themselves."""
 
 
-def parse_limits(words: Mapping[str, Any]) -> Limits:
-    """The limits that words give. Memory is in bytes, or a text such as ``"512M"``."""
-    given = {name: words.get(f"max_{name}") for name in ("depth", "states", "seconds", "memory")}
-    if isinstance(given["memory"], str):
+def parse_limits(values: Mapping[str, Any]) -> Limits:
+    """Build `Limits` from the ``max_*`` options. ``max_memory`` is in bytes, or a string such as ``"512M"``."""
+    limits = {name: values.get(f"max_{name}") for name in ("depth", "states", "seconds", "memory")}
+    if isinstance(limits["memory"], str):
         try:
-            given["memory"] = parse_memory(given["memory"])
+            limits["memory"] = parse_memory(limits["memory"])
         except ArgumentTypeError as error:
             raise UsageError(f"max_memory: {error}") from error
-    return Limits(**given)
+    return Limits(**limits)
 
 
-def parse_search_options(words: Mapping[str, Any]) -> Options:
-    """The options of a search that words give."""
-    checkpoint, resume = (words.get(name) for name in ("checkpoint", "resume"))
+def parse_search_options(values: Mapping[str, Any]) -> Options:
+    """Build the `Options` of a search from option values keyed by argparse destination."""
+    checkpoint, resume = (values.get(name) for name in ("checkpoint", "resume"))
     return Options(
-        properties=as_tuple(words.get("property")),
-        all_violations=words.get("all_violations", False),
-        limits=parse_limits(words),
-        workers=words.get("workers") or (1 if MpiWorld.current else count_usable_cpus()),
-        store=words.get("store", "fingerprint"),
-        symmetry=words.get("symmetry", False),
-        liveness=not words.get("no_liveness"),
-        witness=words.get("witness"),
+        properties=as_tuple(values.get("property")),
+        all_violations=values.get("all_violations", False),
+        limits=parse_limits(values),
+        workers=values.get("workers") or (1 if MpiWorld.current else count_usable_cpus()),
+        store=values.get("store", "fingerprint"),
+        symmetry=values.get("symmetry", False),
+        liveness=not values.get("no_liveness"),
+        witness=values.get("witness"),
         checkpoint=Path(checkpoint) if checkpoint else None,
         resume=Path(resume) if resume else None,
-        cache=not words.get("no_cache"),
+        cache=not values.get("no_cache"),
     )
 
 
 def as_tuple(value: Any) -> tuple[str, ...]:
-    """The values of a word that can be given several times."""
+    """Normalize the value of a repeatable option, which may be ``None``, one value or a list, to a tuple."""
     if value is None:
         return ()
     return tuple(value) if isinstance(value, (list, tuple)) else (value,)
 
 
-def require_known_options(words: Iterable[str], known: Iterable[str]) -> None:
-    """Refuse a keyword that is no option, in the words of the command line."""
-    for word in words:
-        if word not in known:
+def require_known_options(names: Iterable[str], known: Iterable[str]) -> None:
+    """Raise `UsageError` for the first of ``names`` that is not ``known``, spelling it as a command-line flag."""
+    for name in names:
+        if name not in known:
             raise UsageError(
-                f"unknown option {format_flag(word)}{suggest_name(format_flag(word), map(format_flag, known))}"
+                f"unknown option {format_flag(name)}{suggest_name(format_flag(name), map(format_flag, known))}"
             )

@@ -1,4 +1,4 @@
-"""The question whether an ensemble can go from one configuration to another, by ``reconfig`` or by restarts."""
+"""Checks whether an ensemble can safely change its configuration, by ``reconfig`` or by a rolling restart."""
 
 from __future__ import annotations
 
@@ -16,20 +16,23 @@ if TYPE_CHECKING:
 def analyse_quorum_change(
     old: EnsembleConfig, new: EnsembleConfig, method: str, seconds: float | None = None
 ) -> QuorumChange:
-    """The answers of z3 about a change ``by`` ``reconfig`` or ``restart``, each within a third of so many seconds.
+    """Analyse the old, the new and the joint quorums with z3, each within a third of ``seconds``.
 
-    A leader sends no proposal to an observer, so one that is to become a voter is of no help in a ``reconfig``.
+    ``method`` is ``reconfig`` or ``restart``. A leader sends no proposals to observers, so during a ``reconfig`` an
+    observer that is being promoted does not count towards the new quorum.
     """
     before, after = old.quorums, new.quorums
-    unheard = {server.sid for server in old.observers if method == "reconfig"}
+    not_counted = {server.sid for server in old.observers if method == "reconfig"}
 
-    def has_both(inside: Mapping[int, Any]) -> Any:
-        heard = {sid: term * int(sid not in unheard) for sid, term in inside.items()}
-        return before.is_quorum(inside) & after.is_quorum(heard)
+    def is_joint_quorum(membership: Mapping[int, Any]) -> Any:
+        counted = {sid: term * int(sid not in not_counted) for sid, term in membership.items()}
+        return before.is_quorum(membership) & after.is_quorum(counted)
 
-    each = seconds and seconds / 3
-    alone = [analyse_quorum_system(quorums.voters, quorums.is_quorum, each) for quorums in (before, after)]
-    both = analyse_quorum_system(
-        before.voters | after.voters, has_both, each, between=(before.is_quorum, after.is_quorum)
+    timeout = seconds and seconds / 3
+    separate = [
+        analyse_quorum_system(quorums.voters, quorums.is_quorum, timeout) for quorums in (before, after)
+    ]
+    joint = analyse_quorum_system(
+        before.voters | after.voters, is_joint_quorum, timeout, between=(before.is_quorum, after.is_quorum)
     )
-    return QuorumChange(old, new, method, alone[0], alone[1], both)
+    return QuorumChange(old, new, method, separate[0], separate[1], joint)

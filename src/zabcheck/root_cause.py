@@ -1,7 +1,8 @@
-"""The step of a violation that is the mistake, why, and what should have happened: found by two comparisons.
+"""Finds the root cause of a counterexample: its first faulty step, the reason, and the expected behaviour.
 
-The protocol that `zabcheck prove` proves safe says which step it does not allow. Where it has no opinion, the step is
-the first that the same model refuses without the bug, or takes otherwise; or else the last, in which the bug shows.
+The faulty step is the first one that the proved abstract protocol (`zabcheck prove`) forbids. If there is none, it is
+the first step that the *baseline*, the same model without its bugs, disables or executes differently. Failing that, it
+is the last step.
 """
 
 from __future__ import annotations
@@ -19,89 +20,92 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import BaselineComparison, CheckResult, KnownBug, Trace
 
 
-def add_root_causes(asked: Query, result: CheckResult) -> CheckResult:
-    """``result`` with the turning points of its counterexamples, as far as it can be found."""
+def add_root_causes(query: Query, result: CheckResult) -> CheckResult:
+    """Return ``result`` with the root cause marked in each counterexample for which one can be found."""
     if result.counterexample is None:
         return result
     return dataclasses.replace(
         result,
-        counterexample=locate_root_cause(asked, result.counterexample, result.known_bugs),
-        other_violations=tuple(locate_root_cause(asked, run, ()) for run in result.other_violations),
+        counterexample=locate_root_cause(query, result.counterexample, result.known_bugs),
+        other_violations=tuple(locate_root_cause(query, trace, ()) for trace in result.other_violations),
     )
 
 
-def locate_root_cause(asked: Query, run: Trace, bugs: tuple[KnownBug, ...]) -> Trace:
-    """A run that shows ``bugs``, with its turning point, and with the same steps without them."""
-    if not run.steps:
-        return run
-    other, wrong = _replay_on_baseline(asked, run), _find_refinement_violation(asked, run)
-    course = run.followed or Lifecycle("", run.lanes, ())
-    number, reason = None, _describe_defect(asked, bugs)
-    if wrong:
-        number = len(wrong.trace.steps)
-        is_told = wrong.plain not in wrong.reasons
-        reason = wrong.plain if is_told or not reason else reason
-    elif other:
+def locate_root_cause(query: Query, trace: Trace, bugs: tuple[KnownBug, ...]) -> Trace:
+    """Return ``trace`` with its root cause and its baseline comparison. ``bugs`` are the known bugs that it matches."""
+    if not trace.steps:
+        return trace
+    baseline, violation = _replay_on_baseline(query, trace), _find_refinement_violation(query, trace)
+    lifecycle = trace.followed or Lifecycle("", trace.lanes, ())
+    number, reason = None, _describe_defect(query, bugs)
+    if violation:
+        number = len(violation.trace.steps)
+        # Prefer the variant's description to a reason that exists only in the abstract protocol's own terms.
+        has_plain_reason = violation.plain not in violation.reasons
+        reason = violation.plain if has_plain_reason or not reason else reason
+    elif baseline:
         number = (
-            len(other.steps) + 1 if other.refused else other.parted or (len(run.steps) if reason else None)
+            len(baseline.steps) + 1
+            if baseline.refused
+            else baseline.parted or (len(trace.steps) if reason else None)
         )
     if number is not None:
-        course = course.with_turning_point(
-            number, run.steps[number - 1].words, reason, _describe_expected_step(other, run, number)
+        lifecycle = lifecycle.with_turning_point(
+            number, trace.steps[number - 1].words, reason, _describe_expected_step(baseline, trace, number)
         )
-    return dataclasses.replace(run, followed=course, compared=other)
+    return dataclasses.replace(trace, followed=lifecycle, compared=baseline)
 
 
-def _describe_defect(asked: Query, bugs: tuple[KnownBug, ...]) -> str:
-    """The mistake that was asked for, or else found, as its variant says it, for the end of a sentence."""
-    flaws = asked.variants or tuple(bug.name for bug in bugs)
-    if len(flaws) != 1:
+def _describe_defect(query: Query, bugs: tuple[KnownBug, ...]) -> str:
+    """Return the description of the one selected or matched bug as a clause; empty unless there is exactly one."""
+    defects = query.variants or tuple(bug.name for bug in bugs)
+    if len(defects) != 1:
         return ""
-    sentence = asked.model.variants[flaws[0]].sentence.removesuffix(".")
+    sentence = query.model.variants[defects[0]].sentence.removesuffix(".")
     return sentence if sentence[1:2].isupper() else sentence[:1].lower() + sentence[1:]
 
 
-def _describe_expected_step(other: BaselineComparison | None, run: Trace, number: int) -> str:
-    """The step ``number`` as it is without the bug, in words; or an earlier one, if the runs part before it."""
-    if other is None:
+def _describe_expected_step(baseline: BaselineComparison | None, trace: Trace, number: int) -> str:
+    """Describe the baseline's step at position ``number``, or at an earlier divergence; empty if it is the same."""
+    if baseline is None:
         return ""
-    first = min(number, other.parted or number)
-    if first > len(other.steps):
-        return other.instead if first == len(other.steps) + 1 else ""
-    words = other.steps[first - 1].words
-    return words if words != run.steps[first - 1].words else ""
+    first = min(number, baseline.parted or number)
+    if first > len(baseline.steps):
+        return baseline.instead if first == len(baseline.steps) + 1 else ""
+    description = baseline.steps[first - 1].words
+    return description if description != trace.steps[first - 1].words else ""
 
 
-def _replay_on_baseline(asked: Query, run: Trace) -> BaselineComparison | None:
-    """The run as the model takes it without its variants and known bugs; nothing if it has none."""
+def _replay_on_baseline(query: Query, trace: Trace) -> BaselineComparison | None:
+    """Replay ``trace`` on the model without variants and known bugs. Return ``None`` if the query has none."""
     from zabcheck.checker.counterexample.baseline import compare_with_baseline  # noqa: PLC0415 - only for a violation
 
-    scope = asked.model.without_bugs(asked.scope)
-    if scope == asked.varied_scope:
+    scope = query.model.without_bugs(query.scope)
+    if scope == query.varied_scope:
         return None
-    return compare_with_baseline(asked.model, scope, run, "with every known bug fixed")
+    return compare_with_baseline(query.model, scope, trace, "with every known bug fixed")
 
 
-def _find_refinement_violation(asked: Query, run: Trace) -> RefinementViolation | None:
-    """The first step that the proved protocol does not allow; nothing where that says nothing of a run.
+def _find_refinement_violation(query: Query, trace: Trace) -> RefinementViolation | None:
+    """Return the first step of ``trace`` that the proved abstract protocol forbids, if any.
 
-    Some models are not mapped to it, and it does not speak of ensembles in which two quorums need not meet.
+    The check does not apply to models without a refinement mapping, or to quorum systems without intersection.
     """
     from zabcheck.model import shipped  # noqa: PLC0415 - as above
     from zabcheck.model.abstract.refinements import REFINEMENTS  # noqa: PLC0415
 
-    name = asked.model.base.name
-    if name not in REFINEMENTS or asked.model.base is not shipped(name):
+    name = query.model.base.name
+    if name not in REFINEMENTS or query.model.base is not shipped(name):
         return None
     from zabcheck.checker.counterexample.replay import replay_trace  # noqa: PLC0415
     from zabcheck.checker.proof.refinement import check_refinement_of_run  # noqa: PLC0415
     from zabcheck.model.abstract import THEORY  # noqa: PLC0415
 
-    again = replay_trace(asked.model, asked.varied_scope, run)
-    problem = Problem(asked.model, asked.varied_scope, Options((run.property,)), asked.variants)
+    replayed = replay_trace(query.model, query.varied_scope, trace)
+    problem = Problem(query.model, query.varied_scope, Options((trace.property,)), query.variants)
     try:
         return check_refinement_of_run(
-            problem, THEORY, REFINEMENTS[name], again.states[0], again.path
+            problem, THEORY, REFINEMENTS[name], replayed.states[0], replayed.path
         ).misstep
     except UsageError:
         return None

@@ -1,4 +1,4 @@
-"""The questions of a page and their answers: plain JSON values, and one question at a time."""
+"""The base class of the explorer's JSON API."""
 
 from __future__ import annotations
 
@@ -14,30 +14,30 @@ if TYPE_CHECKING:
 
 
 class Endpoints:
-    """Answers to the questions of ``page``; ``closing`` is set when the server ends, so that a long search does too."""
+    """The JSON endpoints of one explorer page, by name. Requests are handled one at a time."""
 
-    page: str
+    page: str  # the name of the front end: "model" or "recording"
 
-    def __init__(self, **known: Handler) -> None:
-        self._handlers = known
-        self._lock = threading.Lock()  # the functions of a model speak to one engine at a time
-        self.closing = threading.Event()
+    def __init__(self, **handlers: Handler) -> None:
+        self._handlers = handlers
+        self._lock = threading.Lock()  # model functions can be bound to only one engine at a time
+        self.closing = threading.Event()  # set on shutdown, to cancel a long search
 
-    def dispatch(self, question: str, given: dict[str, Any]) -> dict[str, Any] | None:
-        """The answer to ``question``, or ``None`` if there is no such question.
+    def dispatch(self, endpoint: str, request: dict[str, Any]) -> dict[str, Any] | None:
+        """Return the response of ``endpoint`` to ``request``, or ``None`` if there is no such endpoint.
 
         Raises:
-            CheckerError: what was given makes no sense, or the model broke its contract.
+            CheckerError: the request is invalid, or the model broke its contract.
         """
-        if question not in self._handlers:
+        if endpoint not in self._handlers:
             return None
         with self._lock:
-            return self._handlers[question](given)
+            return self._handlers[endpoint](request)
 
 
-def require_int(given: dict[str, Any], key: str, most: int) -> int:
-    """The whole number from 0 to ``most`` that a question gives; a `UsageError` where it gives something else."""
-    value = given.get(key)
-    if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value <= most:
-        raise UsageError(f"{key} must be a whole number from 0 to {most}")
+def require_int(request: dict[str, Any], key: str, maximum: int) -> int:
+    """Return ``request[key]``. Raise `UsageError` unless it is an integer from 0 to ``maximum``."""
+    value = request.get(key)
+    if not isinstance(value, int) or isinstance(value, bool) or not 0 <= value <= maximum:
+        raise UsageError(f"{key} must be a whole number from 0 to {maximum}")
     return value

@@ -1,4 +1,8 @@
-"""The questions about a model: a place in it, the steps from there, and the runs that lead to a state."""
+"""The explorer's JSON API for stepping through a model.
+
+The server keeps no position. Each request identifies a state by ``root``, the index of an initial state, and ``path``,
+the names of the steps from there.
+"""
 
 from __future__ import annotations
 
@@ -20,14 +24,14 @@ if TYPE_CHECKING:
     from zabcheck.checker.stepping.explorer import Explorer
     from zabcheck.checker.stepping.stepper import PropertyStatus
 
+# Limits per request.
 _MAX_RANDOM_STEPS = 1_000
-"""Random steps that are taken for one question."""
 _MAX_PATH_LENGTH = 100_000
 _MAX_DIAGRAM_STEPS = 1_000
 
 
 class ModelEndpoints(Endpoints):
-    """Answers to the questions about one model."""
+    """The endpoints of the model page: inspect a state, draw a trace, walk randomly, and search."""
 
     page = "model"
 
@@ -40,6 +44,7 @@ class ModelEndpoints(Endpoints):
         seconds: float = 10.0,
         story: dict[str, Any] | None = None,
     ) -> None:
+        """``start`` and ``root`` give the trace to open, ``story`` its summary, and ``seconds`` the search timeout."""
         super().__init__(
             about=self._describe_model,
             place=self._describe_state,
@@ -54,42 +59,50 @@ class ModelEndpoints(Endpoints):
         self._summary = story
 
     def _describe_model(self, _: dict[str, Any]) -> dict[str, Any]:
-        model, walk = self._explorer.model, self._explorer.stepper
+        """Return the model's transitions and properties, and the trace to open first."""
+        model, stepper = self._explorer.model, self._explorer.stepper
         return {
             "model": model.name,
             "title": self._title,
             "sentence": model.sentence,
-            "roots": len(walk.initial),
+            "roots": len(stepper.initial),
             "start": self._start,
             "story": self._summary,
-            "transitions": {t.name: t.sentence for t in model.transitions.values()},
+            "transitions": {
+                transition.name: transition.sentence for transition in model.transitions.values()
+            },
             "properties": {
-                p.name: {"kind": p.kind.value, "sentence": p.sentence, "demand": p.kind in SAFETY_KINDS}
-                for p in walk.evaluator.selection.checked
+                prop.name: {
+                    "kind": prop.kind.value,
+                    "sentence": prop.sentence,
+                    "demand": prop.kind in SAFETY_KINDS,
+                }
+                for prop in stepper.evaluator.selection.checked
             },
         }
 
-    def _describe_state(self, given: dict[str, Any]) -> dict[str, Any]:
-        place = self._explorer.describe_state(*_parse_path(given))
+    def _describe_state(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Return the state at the end of the requested path, with its enabled steps and property values."""
+        state = self._explorer.describe_state(*_parse_path(request))
         return {
-            "taken": list(place.taken),
-            "stopped": place.stopped,
-            "fields": [[sanitize_line(field), sanitize_line(value)] for field, value in place.fields],
-            "changed": _serialize_changes(place.changed),
+            "taken": list(state.taken),
+            "stopped": state.stopped,
+            "fields": [[sanitize_line(field), sanitize_line(value)] for field, value in state.fields],
+            "changed": _serialize_changes(state.changed),
             "enabled": [
                 {
                     "name": step.name,
                     "transition": step.transition,
                     "changes": _serialize_changes(step.changes),
                 }
-                for step in place.enabled
+                for step in state.enabled
             ],
-            "properties": [_serialize_evaluation(judgement) for judgement in place.statuses],
+            "properties": [_serialize_evaluation(status) for status in state.statuses],
         }
 
-    def _render_diagram(self, given: dict[str, Any]) -> dict[str, Any]:
-        """The picture of the run to a place, and the titles of its lanes, as SVG."""
-        root, path = _parse_path(given)
+    def _render_diagram(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Return the sequence diagram of the requested path, and its lane header, as SVG."""
+        root, path = _parse_path(request)
         if len(path) > _MAX_DIAGRAM_STEPS:
             raise UsageError(f"a run of more than {_MAX_DIAGRAM_STEPS:,} steps is not drawn")
         diagram = build_trace_diagram(self._explorer.build_trace(root, path), conclusion="a run")
@@ -98,30 +111,32 @@ class ModelEndpoints(Endpoints):
             "heads": render_lane_header_svg(diagram),
         }
 
-    def _walk_randomly(self, given: dict[str, Any]) -> dict[str, Any]:
-        steps, seed = require_int(given, "steps", _MAX_RANDOM_STEPS), require_int(given, "seed", 2**63)
-        return {"steps": list(self._explorer.walk_randomly(*_parse_path(given), steps, seed))}
+    def _walk_randomly(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Return the names of random steps that extend the requested path."""
+        steps, seed = require_int(request, "steps", _MAX_RANDOM_STEPS), require_int(request, "seed", 2**63)
+        return {"steps": list(self._explorer.walk_randomly(*_parse_path(request), steps, seed))}
 
-    def _search_for_property(self, given: dict[str, Any]) -> dict[str, Any]:
-        name = given.get("property")
+    def _search_for_property(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Return a shortest extension of the path that violates or reaches a property, or why none was found."""
+        name = request.get("property")
         if not isinstance(name, str):
             raise UsageError("property must be the name of one")
-        sought = self._explorer.find_shortest_path(
-            *_parse_path(given), name, self._search_seconds, self.closing.is_set
+        result = self._explorer.find_shortest_path(
+            *_parse_path(request), name, self._search_seconds, self.closing.is_set
         )
-        return {"steps": None if sought.steps is None else list(sought.steps), "reason": sought.reason}
+        return {"steps": None if result.steps is None else list(result.steps), "reason": result.reason}
 
 
-def _parse_path(given: dict[str, Any]) -> tuple[int, list[str]]:
-    """The place that a question is about."""
-    path = given.get("path")
+def _parse_path(request: dict[str, Any]) -> tuple[int, list[str]]:
+    """Validate and return the request's initial state index and step names."""
+    path = request.get("path")
     if (
         not isinstance(path, list)
         or len(path) > _MAX_PATH_LENGTH
-        or not all(isinstance(s, str) for s in path)
+        or not all(isinstance(name, str) for name in path)
     ):
         raise UsageError("path must be a list of the names of steps")
-    return require_int(given, "root", 2**31), path
+    return require_int(request, "root", 2**31), path
 
 
 def _serialize_changes(changes: Iterable[FieldChange]) -> list[dict[str, str]]:
@@ -131,10 +146,10 @@ def _serialize_changes(changes: Iterable[FieldChange]) -> list[dict[str, str]]:
     ]
 
 
-def _serialize_evaluation(judgement: PropertyStatus) -> dict[str, Any]:
+def _serialize_evaluation(status: PropertyStatus) -> dict[str, Any]:
     return {
-        "name": judgement.prop.name,
-        "holds": judgement.holds,
-        "violated": judgement.violated,
-        "said": sanitize_line(str(judgement)) if judgement.violated or judgement.clause else "",
+        "name": status.prop.name,
+        "holds": status.holds,
+        "violated": status.violated,
+        "said": sanitize_line(str(status)) if status.violated or status.clause else "",
     }

@@ -1,7 +1,7 @@
-"""HTTP on loopback for one page: its files, and its questions as JSON.
+"""A loopback HTTP server for one explorer page: static files over GET, and JSON endpoints over POST.
 
-Another page in the same browser must not be able to ask anything: a foreign name for this machine (DNS rebinding) and
-a foreign origin are refused, and a question that is not JSON, which a form could send, is none.
+Other sites in the same browser must not reach the endpoints. The server therefore rejects foreign Host headers (DNS
+rebinding), foreign origins, and content types other than JSON, which an HTML form could send.
 """
 
 from __future__ import annotations
@@ -18,9 +18,7 @@ if TYPE_CHECKING:
 
 LOOPBACK = "127.0.0.1"
 _MAX_BODY_BYTES = 8 * 2**20
-"""Bytes of a question."""
 _IDLE_TIMEOUT_SECONDS = 30.0
-"""Seconds after which a connection that says nothing is closed."""
 _SECURITY_HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
     "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -33,7 +31,7 @@ _SECURITY_HEADERS = {
 
 
 class PageServer(ThreadingHTTPServer):
-    """The explorer's server; `address` is where its page is.
+    """The explorer's HTTP server, bound to the loopback interface.
 
     Raises:
         OSError: the port cannot be used.
@@ -42,40 +40,40 @@ class PageServer(ThreadingHTTPServer):
     daemon_threads = True
     block_on_close = False
 
-    def __init__(self, questions: Endpoints, port: int) -> None:
-        self.endpoints = questions
-        self.files = load_page_files(questions.page)
+    def __init__(self, endpoints: Endpoints, port: int) -> None:
+        self.endpoints = endpoints
+        self.files = load_page_files(endpoints.page)
         super().__init__((LOOPBACK, port), PageHandler)
         self.hosts = {f"{name}:{self.server_port}" for name in (LOOPBACK, "localhost")}
 
     @property
     def address(self) -> str:
-        """The page's address."""
+        """The URL of the page."""
         return f"http://{LOOPBACK}:{self.server_port}/"
 
     def handle_error(self, *_: object) -> None:
-        """Leave it: a browser that went away is no matter."""
+        """Ignore errors, which arise when a browser disconnects."""
 
 
 class PageHandler(BaseHTTPRequestHandler):
-    """One connection of a browser."""
+    """Handles the requests of one browser connection."""
 
     server: PageServer
     protocol_version = "HTTP/1.1"
     server_version = "zabcheck"
     sys_version = ""
     timeout = _IDLE_TIMEOUT_SECONDS
-    disable_nagle_algorithm = True  # else a browser waits 40 ms for what follows the headers
+    disable_nagle_algorithm = True  # otherwise the body arrives 40 ms after the headers
 
     def do_GET(self) -> None:
-        """Send a file of the page."""
+        """Serve a static file of the page."""
         if not self._accept_origin():
             return
-        media, content = self.server.files.get(self.path, ("text/plain", b"not found\n"))
-        self._send(200 if self.path in self.server.files else 404, media, content)
+        media_type, content = self.server.files.get(self.path, ("text/plain", b"not found\n"))
+        self._send(200 if self.path in self.server.files else 404, media_type, content)
 
     def do_POST(self) -> None:
-        """Answer a question."""
+        """Validate a JSON request to ``/api/NAME`` and dispatch it."""
         if not self._accept_origin():
             return
         length = self.headers.get("Content-Length", "")
@@ -87,27 +85,27 @@ class PageHandler(BaseHTTPRequestHandler):
             self._send_error_json(415, "a question is JSON")
             return
         try:
-            given = json.loads(body)
+            request = json.loads(body)
         except (ValueError, RecursionError):
-            given = None
-        if not isinstance(given, dict):
+            request = None
+        if not isinstance(request, dict):
             self._send_error_json(400, "a question is a JSON object")
             return
         try:
-            answer = self.server.endpoints.dispatch(self.path.removeprefix("/api/"), given)
+            response = self.server.endpoints.dispatch(self.path.removeprefix("/api/"), request)
         except CheckerError as error:
             self._send_error_json(400, str(error))
             return
-        except Exception as error:  # noqa: BLE001 - a defect of ours: the page says so, and goes on
+        except Exception as error:  # noqa: BLE001 - report an internal error on the page and keep serving
             self._send_error_json(500, f"internal error: {type(error).__name__}: {error}")
             return
-        if answer is None:
+        if response is None:
             self._send_error_json(404, "there is no such question")
         else:
-            self._send_json(200, answer)
+            self._send_json(200, response)
 
     def _accept_origin(self) -> bool:
-        """True if the page itself asks; anything else is refused."""
+        """Return whether the Host and Origin headers name this server. If not, send a 403 response."""
         origin = self.headers.get("Origin")
         hosts = self.server.hosts
         if self.headers.get("Host") in hosts and (origin is None or origin.removeprefix("http://") in hosts):
@@ -115,19 +113,18 @@ class PageHandler(BaseHTTPRequestHandler):
         self._send_error_json(403, "this is for its own page only")
         return False
 
-    def _send_error_json(self, status: int, why: str) -> None:
-        self.close_connection = True  # what else was sent is not read
-        self._send_json(status, {"error": why})
+    def _send_error_json(self, status: int, message: str) -> None:
+        self.close_connection = True  # the request body may be unread
+        self._send_json(status, {"error": message})
 
     def _send_json(self, status: int, document: object) -> None:
         text = json.dumps(document, ensure_ascii=True)
         self._send(status, "application/json", text.encode("ascii"))
 
-    def _send(self, status: int, media: str, content: bytes) -> None:
+    def _send(self, status: int, media_type: str, content: bytes) -> None:
         self.send_response(status)
-        for name, value in (
-            _SECURITY_HEADERS | {"Content-Type": media, "Content-Length": str(len(content))}
-        ).items():
+        headers = _SECURITY_HEADERS | {"Content-Type": media_type, "Content-Length": str(len(content))}
+        for name, value in headers.items():
             self.send_header(name, value)
         if self.close_connection:
             self.send_header("Connection", "close")
@@ -135,4 +132,4 @@ class PageHandler(BaseHTTPRequestHandler):
         self.wfile.write(content)
 
     def log_message(self, *_: object) -> None:
-        """Say nothing: the terminal is for the address and for mistakes."""
+        """Suppress the access log."""

@@ -1,6 +1,8 @@
-"""A list of checks and validations, each with what is expected of it, for continuous integration.
+"""``zabcheck gate``: runs the checks and validations listed in a TOML file and compares them with expectations.
 
-A check is a command line of ``zabcheck check`` or ``zabcheck validate``: what it means, which options there are and
-which mistakes can be made is said there and nowhere else. Each runs in a process of its own, so that memory and crashes
-of one stay with it.
+Each *table* of the file expands into one or more *checks*. A check is a command line of ``zabcheck check`` or
+``zabcheck validate``, whose parsers alone define the valid options. Every check runs in its own process, which
+isolates its memory use and crashes.
+
+May import ``cli``, ``reports``, ``checker``, ``model`` and the top-level API modules.
 """

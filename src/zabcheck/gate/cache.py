@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from zabcheck.gate.inputs import Input
     from zabcheck.gate.matrix import GateCheck
 
+# The parts of a result that expectations and reports use.
 STORED_KEYS = (
     "vacuous",
     "bounds",
@@ -27,7 +28,6 @@ STORED_KEYS = (
     "answer",
     "evidence",
 )
-"""The parts of a result that expectations and reports use."""
 
 
 def make_result_key(check: GateCheck, folder: Path) -> str | None:

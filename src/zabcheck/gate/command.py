@@ -1,4 +1,4 @@
-"""``zabcheck gate``: ask a list of questions, and see that each comes to what is expected."""
+"""The entry point of ``zabcheck gate``."""
 
 from __future__ import annotations
 
@@ -51,27 +51,26 @@ exit status: 0 every check is as expected, 1 one is not, 2 a check or the file m
 
 
 def build_parser() -> CommandParser:
-    """The options of the command."""
-    made = CommandParser("gate", DESCRIPTION, EPILOG)
+    parser = CommandParser("gate", DESCRIPTION, EPILOG)
     add_option(
-        made, "FILE", f"the checks (default {DEFAULT_GATE_FILE})", nargs="?", default=DEFAULT_GATE_FILE
+        parser, "FILE", f"the checks (default {DEFAULT_GATE_FILE})", nargs="?", default=DEFAULT_GATE_FILE
     )
-    add_option(made, "--init", "write an example to FILE, if there is none")
-    add_option(made, "--list", "print the checks as command lines, and ask nothing")
-    add_option(made, "--schema", "print the JSON Schema of such files")
-    text = "workers of all checks that are asked at a time (default: one per processor)"
-    add_option(made, "--jobs N", text, type=IntegerParser(1, MAX_WORKERS), default=count_usable_cpus())
-    text = "memory of all of them together (default: three quarters of what there is)"
-    add_option(made, "--max-memory SIZE", text, type=parse_memory)
-    add_option(made, "--no-cache", "neither read nor write any cache")
-    add_json_option(made)
-    add_ci_options(made)
-    add_verbose_option(made)
-    return made
+    add_option(parser, "--init", "write an example to FILE, if there is none")
+    add_option(parser, "--list", "print the checks as command lines, and ask nothing")
+    add_option(parser, "--schema", "print the JSON Schema of such files")
+    help_text = "workers of all checks that are asked at a time (default: one per processor)"
+    add_option(parser, "--jobs N", help_text, type=IntegerParser(1, MAX_WORKERS), default=count_usable_cpus())
+    help_text = "memory of all of them together (default: three quarters of what there is)"
+    add_option(parser, "--max-memory SIZE", help_text, type=parse_memory)
+    add_option(parser, "--no-cache", "neither read nor write any cache")
+    add_json_option(parser)
+    add_ci_options(parser)
+    add_verbose_option(parser)
+    return parser
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run the command."""
+    """Run ``zabcheck gate`` with its command-line ``arguments``, and return the exit status."""
     parsed = build_parser().parse(arguments)
     if parsed.schema:
         write_file(OutputFile("-"), encode_verbatim(build_gate_schema()))
@@ -79,48 +78,50 @@ def run(arguments: Sequence[str]) -> int:
     path = Path(parsed.file)
     if parsed.init:
         return _write_example(path)
-    delivery = ReportWriter(parsed)
+    writer = ReportWriter(parsed)
     evidence = OutputDirectory(parsed.evidence or str(path.parent / DEFAULT_EVIDENCE_DIRECTORY))
     pool = ResourcePool(parsed.jobs, parsed.max_memory or compute_default_memory())
     try:
-        content = read_gate_file(path)
-        if content.evidence and not parsed.evidence:
-            evidence = OutputDirectory(str(path.parent / content.evidence))
-        asked = expand_tables(content.tables, pool.memory)
+        gate_file = read_gate_file(path)
+        if gate_file.evidence and not parsed.evidence:
+            evidence = OutputDirectory(str(path.parent / gate_file.evidence))
+        checks = expand_tables(gate_file.tables, pool.memory)
     except UsageError:
-        evidence.remove()  # as all reports of an earlier run
+        evidence.remove()  # stale evidence must not outlive a failed run
         raise
     if parsed.list:
         with open_stdout() as stream:
-            stream.writelines(f"zabcheck {check.title}  # {check.expected}\n" for check in asked)
+            stream.writelines(f"zabcheck {check.title}  # {check.expected}\n" for check in checks)
         return ExitStatus.HOLDS
     require_writable_folder(evidence, "--evidence")
     evidence.remove()
-    lines = [(check.title, str(check.expected)) for check in asked]
-    with InterruptHandler(quiet=parsed.quiet), ProgressBoard(lines, sys.stderr, quiet=parsed.quiet) as board:
-        answers = GateRunner(path.parent, pool, uses_cache=not parsed.no_cache).run(asked, board.update)
-    found: Counter[str] = Counter(answer.status for answer in answers)
-    report = GateReport(path, Path(evidence.name), list(zip(asked, answers, strict=True)))
+    rows = [(check.title, str(check.expected)) for check in checks]
+    with InterruptHandler(quiet=parsed.quiet), ProgressBoard(rows, sys.stderr, quiet=parsed.quiet) as board:
+        results = GateRunner(path.parent, pool, uses_cache=not parsed.no_cache).run(checks, board.update)
+    counts: Counter[str] = Counter(result.status for result in results)
+    report = GateReport(path, Path(evidence.name), list(zip(checks, results, strict=True)))
     suite, files = report.suite, report.evidence_files
-    brief = summarize_gate(found, suite.cases, f"{evidence.name}/{INDEX_NAME}" if files else "")
-    if found["failed"] > 1:
-        brief = replace(
-            brief, next_commands=(*brief.next_commands, ("every story", format_command(parsed, "--verbose")))
+    summary = summarize_gate(counts, suite.cases, f"{evidence.name}/{INDEX_NAME}" if files else "")
+    if counts["failed"] > 1:
+        summary = replace(
+            summary,
+            next_commands=(*summary.next_commands, ("every story", format_command(parsed, "--verbose"))),
         )
     try:
         if files:
             write_folder(evidence, files)
     finally:
-        delivery.write_and_show(
-            serialize_gate(report.serialized_checks, found),
-            lambda console: print_gate(console, brief, suite.cases),
+        writer.write_and_show(
+            serialize_gate(report.serialized_checks, counts),
+            lambda console: print_gate(console, summary, suite.cases),
             [suite],
-            brief=brief,
+            brief=summary,
         )
-    return STATUS_BY_VERDICT[decide_gate_verdict(found)]
+    return STATUS_BY_VERDICT[decide_gate_verdict(counts)]
 
 
 def _write_example(path: Path) -> int:
+    """Create an example gate file (``--init``) without overwriting an existing one."""
     try:
         with path.open("x", encoding="utf-8") as file:
             file.write(EXAMPLE)

@@ -1,4 +1,4 @@
-"""The file of a gate, ``zabcheck.toml``, with the lines at which its tables and keys stand."""
+"""Parses the gate file ``zabcheck.toml``, keeping line numbers for error messages."""
 
 from __future__ import annotations
 
@@ -16,8 +16,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 COMMANDS = ("check", "validate")
-EVIDENCE_KEY = "evidence"
-"""The key before all tables that names the folder for evidence."""
+EVIDENCE_KEY = "evidence"  # the top-level key that names the evidence directory
 TABLE_HEADER_PATTERN = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
 KEY_PATTERN = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
 
@@ -60,34 +59,30 @@ expect = "violated by LeaderLogCompleteness"
 
 @dataclass(frozen=True)
 class GateTable:
-    """One ``[[check]]`` or ``[[validate]]``."""
+    """One ``[[check]]`` or ``[[validate]]`` table of a gate file."""
 
-    path: Path
-    """of the file"""
+    path: Path  # of the gate file
     command: str
     values: dict[str, Any]
     line: int = 1
     key_lines: dict[str, int] = field(default_factory=dict)
-    """the line of each key"""
 
-    def make_error(self, key: str | None, why: str) -> UsageError:
-        """A complaint that names line and key."""
+    def make_error(self, key: str | None, message: str) -> UsageError:
+        """Return an error that points at the line of ``key``, or at the table's header."""
         line = self.key_lines.get(key, self.line) if key else self.line
-        return UsageError(f"{self.path}:{line}: {f'{key}: ' if key else ''}{why}")
+        return UsageError(f"{self.path}:{line}: {f'{key}: ' if key else ''}{message}")
 
 
 @dataclass(frozen=True)
 class GateFile:
-    """The content of a gate file."""
+    """A parsed gate file."""
 
-    tables: list[GateTable]
-    """in their order"""
-    evidence: str | None
-    """the folder for evidence of what fails, if it names one"""
+    tables: list[GateTable]  # in file order
+    evidence: str | None  # the evidence directory, relative to the gate file
 
 
 def read_gate_file(path: Path) -> GateFile:
-    """The content of the file at ``path``; whatever is wrong with it is a `UsageError` that names the line."""
+    """Read and validate a gate file. Every problem raises a `UsageError`, with a line number if the file exists."""
     try:
         text = path.read_text(encoding="utf-8-sig")
         content = tomllib.loads(text)
@@ -108,49 +103,50 @@ def read_gate_file(path: Path) -> GateFile:
         raise UsageError(
             f'{path}:{_find_line(TOOL_KEY, text)}: {TOOL_KEY} must be a string, such as "{__version__}"'
         )
-    places = _locate_tables(text)
+    table_lines = _locate_tables(text)
     evidence = content.pop(EVIDENCE_KEY, None)
     if evidence is not None and not (isinstance(evidence, str) and evidence):
         raise UsageError(
             f"{path}:{_find_line(EVIDENCE_KEY, text)}: {EVIDENCE_KEY}: the name of a folder is expected"
         )
-    found = []
+    gate_tables = []
     for name, tables in content.items():
         if name not in COMMANDS:
-            what = "table" if isinstance(tables, (dict, list)) else "key"
+            kind = "table" if isinstance(tables, (dict, list)) else "key"
             suggestion = suggest_name(name, (*COMMANDS, EVIDENCE_KEY, *GATE_FILE.fields))
             raise UsageError(
-                f"{path}:{_find_line(name, text)}: unknown {what} {name}{suggestion}; "
+                f"{path}:{_find_line(name, text)}: unknown {kind} {name}{suggestion}; "
                 f"there are [[check]] and [[validate]], and before them {EVIDENCE_KEY}"
             )
         if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
             raise UsageError(
                 f"{path}:{_find_line(name, text)}: write [[{name}]], with two brackets, for each question"
             )
-        found += [
-            GateTable(path, name, values, *places.get((name, n), ())) for n, values in enumerate(tables)
+        gate_tables += [
+            GateTable(path, name, values, *table_lines.get((name, occurrence), ()))
+            for occurrence, values in enumerate(tables)
         ]
-    if not found:
+    if not gate_tables:
         raise UsageError(
             f"{path}:1: no [[check]] and no [[validate]]; zabcheck gate --init writes an example"
         )
-    return GateFile(sorted(found, key=lambda table: table.line), evidence)
+    return GateFile(sorted(gate_tables, key=lambda table: table.line), evidence)
 
 
 def _find_line(name: str, text: str) -> int:
-    """The first line that begins with a name, as a key or a table."""
-    named = re.compile(rf"\s*\[*\s*[\"']?{re.escape(name)}\b")
-    return next((number for number, line in enumerate(text.splitlines(), 1) if named.match(line)), 1)
+    """Return the number of the first line that starts with the key or table ``name``, or 1."""
+    pattern = re.compile(rf"\s*\[*\s*[\"']?{re.escape(name)}\b")
+    return next((number for number, line in enumerate(text.splitlines(), 1) if pattern.match(line)), 1)
 
 
 def _locate_tables(text: str) -> dict[tuple[str, int], tuple[int, dict[str, int]]]:
-    """By name and number of each table its line, and those of its keys; `tomllib` does not tell."""
-    found: dict[tuple[str, int], tuple[int, dict[str, int]]] = {}
-    keys: dict[str, int] = {}
+    """Map each table, by name and occurrence, to its line and the lines of its keys. `tomllib` reports neither."""
+    table_lines: dict[tuple[str, int], tuple[int, dict[str, int]]] = {}
+    key_lines: dict[str, int] = {}
     for number, line in enumerate(text.splitlines(), 1):
         if header := TABLE_HEADER_PATTERN.match(line):
-            keys = {}
-            found[header[1], sum(name == header[1] for name, _ in found)] = number, keys
+            key_lines = {}
+            table_lines[header[1], sum(name == header[1] for name, _ in table_lines)] = number, key_lines
         elif key := KEY_PATTERN.match(line):
-            keys.setdefault(key[1], number)
-    return found
+            key_lines.setdefault(key[1], number)
+    return table_lines

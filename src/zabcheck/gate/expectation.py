@@ -1,4 +1,4 @@
-"""The expectation of a check, and its comparison with a result."""
+"""The ``expect`` key of a gate check, and its comparison with the actual result."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from zabcheck.model.properties import MODEL_GLOSSARY
 if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Status
 
+# By command: each form of expectation, as documented, with its regular expression.
 EXPECTATION_PATTERNS = {
     "check": {
         "holds": "holds",
@@ -20,22 +21,21 @@ EXPECTATION_PATTERNS = {
     },
     "validate": {"conforms": "conforms", "violates PROPERTY": r"violates (\S+)"},
 }
-"""The expectations that each command can have: as they are written, and as patterns."""
 
 
 @dataclass(frozen=True)
 class Expectation:
-    """The result that a check must have; ``name`` is of a property or goal, where one is named."""
+    """The result that a gate check must produce."""
 
-    form: str
-    name: str = ""
+    form: str  # a key of `EXPECTATION_PATTERNS[command]`
+    name: str = ""  # the property or goal, if the form has one
 
     def __str__(self) -> str:
         return f"{self.form.rpartition(' ')[0]} {self.name}" if self.name else self.form
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """The options that ask for this alone: the property, and for a goal a run that reaches it."""
+        """The options that restrict a check to the expected property, and request a witness for a goal."""
         if self.form == "violated by PROPERTY":
             return ("--property", self.name)
         if self.form == "reaches GOAL":
@@ -43,27 +43,33 @@ class Expectation:
         return ()
 
     def evaluate(self, result: dict[str, Any]) -> tuple[Status, str]:
-        """Compare with ``result``, the JSON of the command: passed or not, and the result in a few words."""
+        """Compare with the command's JSON report, and return the status with a short description of the result."""
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}
-        properties = {name: found for name, found in result["properties"].items() if name not in aliases}
-        incident, (first, *_) = result.get("incident") or {}, result.get("answer") or ("",)
+        properties = {name: status for name, status in result["properties"].items() if name not in aliases}
+        incident, (headline, *_) = result.get("incident") or {}, result.get("answer") or ("",)
+        # A recording can conform to the protocol and still show data loss, which fails, or an outage, which passes.
         if verdict == self.form == "conforms" and (incident.get("loss") or incident.get("out")):
-            return "failed" if incident["loss"] else "passed", f"{verdict}: {first}"
-        of_name = properties.get(MODEL_GLOSSARY.present(aliases.get(self.name, self.name), properties))
-        if verdict == self.form or (of_name in ("violated", "unreached") and self._expects_violation):
-            return "passed", str(verdict) if verdict == self.form else f"{self.name} is {of_name}"
-        if self.form == "reaches GOAL" and of_name == "reached":
+            return "failed" if incident["loss"] else "passed", f"{verdict}: {headline}"
+        named_status = properties.get(MODEL_GLOSSARY.present(aliases.get(self.name, self.name), properties))
+        if verdict == self.form or (named_status in ("violated", "unreached") and self._expects_violation):
+            return "passed", str(verdict) if verdict == self.form else f"{self.name} is {named_status}"
+        if self.form == "reaches GOAL" and named_status == "reached":
             return "passed", f"{self.name} is reached"
         if verdict in ("incomplete", "inconclusive"):
             return "undecided", result["reason"] or verdict
-        violated = [name for name, found in properties.items() if found == "violated"]
+        violated = [name for name, status in properties.items() if status == "violated"]
         if verdict in ("violated", "violates") and violated:
             return "failed", f"{', '.join(violated)} violated"
-        unreached = [name for name, found in properties.items() if found == "unreached"]
+        unreached = [name for name, status in properties.items() if status == "unreached"]
         if verdict == "violated" and unreached:
             return "failed", f"{', '.join(unreached)} reached in no state"
-        if of_name:
-            return "failed", f"{self.name} {of_name}" if of_name == "holds" else f"{self.name} is {of_name}"
+        if named_status:
+            return (
+                "failed",
+                f"{self.name} {named_status}"
+                if named_status == "holds"
+                else f"{self.name} is {named_status}",
+            )
         return "failed", str(verdict)
 
     @property
@@ -72,9 +78,9 @@ class Expectation:
 
 
 def parse_expectation(command: str, text: object) -> Expectation:
-    """The expectation that ``text`` states for a ``command``."""
+    """Parse the ``expect`` value of a ``check`` or ``validate`` table."""
     for form, pattern in EXPECTATION_PATTERNS[command].items():
-        if isinstance(text, str) and (found := re.fullmatch(pattern, text)):
-            return Expectation(form, *found.groups())
+        if isinstance(text, str) and (match := re.fullmatch(pattern, text)):
+            return Expectation(form, *match.groups())
     forms = ", ".join(f'"{form}"' for form in EXPECTATION_PATTERNS[command])
     raise UsageError(f"expect is one of {forms}, not {text!r}")

@@ -14,11 +14,11 @@ from zabcheck.checker.native_engine.persistence.cache import hash_file
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+# A path, whether its content was read, and the result of `describe_path`.
 Input = tuple[str, bool, str]
-"""A path, whether its content was read, and the result of `describe_path`."""
 
+# Used for memory limits and output. A run that reaches a limit is never cached.
 SYSTEM_PATHS = ("/proc", "/sys", "/dev/fd", "/dev/null")
-"""Used for memory limits and output. A run that reaches a limit is never cached."""
 
 
 def describe_path(name: str, *, with_content: bool) -> str:
@@ -67,6 +67,7 @@ class InputRecorder:
         return self._stat(path, **options)
 
     def _record(self, path: Any, *, with_content: bool) -> None:
+        """Remember the status of ``path`` at its first use, so that `finish` can detect later changes."""
         if self._is_recording and not isinstance(path, int):
             name = os.fsdecode(path or ".")
             if "\0" not in name and not f"{name}/".startswith(self._ignored):
@@ -75,6 +76,7 @@ class InputRecorder:
                 )
 
     def _read_status(self, name: str, *, with_content: bool) -> tuple[int, ...]:
+        """Return the ``stat`` fields that change when the file is replaced or, ``with_content``, modified."""
         try:
             status = self._stat(name)
         except OSError:

@@ -1,4 +1,4 @@
-"""The checks that a gate file describes: its tables, multiplied."""
+"""Expands the tables of a gate file into checks. List values form a matrix, with one check per combination."""
 
 from __future__ import annotations
 
@@ -36,62 +36,58 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class GateCheck:
-    """One question, and what is expected."""
+    """One command line that the gate runs, and its expected result."""
 
-    command: tuple[str, ...]
-    """the arguments of ``zabcheck``, without options that only say how to search"""
+    command: tuple[str, ...]  # the arguments of `zabcheck`, except --workers
     expected: Expectation
-    line: int
-    """of the table in the file"""
+    line: int  # of the table in the gate file
     workers: int = 1
-    memory: int | None = None
-    """its own limit, if it has one"""
-    alias: str = ""
-    """the name of a recording that is not to be told"""
+    memory: int | None = None  # the check's own limit in bytes
+    alias: str = ""  # replaces the path of a redacted recording in reports
 
     @property
     def display_arguments(self) -> tuple[str, ...]:
-        """The arguments, as they may be told."""
+        """The arguments for reports, with a redacted recording's path replaced by its alias."""
         command, subject, *rest = self.command
         return (command, self.alias or subject, *rest)
 
     @property
     def title(self) -> str:
-        """The command in a line."""
         return " ".join(self.display_arguments)
 
-    def format_limit_options(self, part: Allocation) -> tuple[str, ...]:
-        """The options that keep the command within its part of the pool."""
-        workers = ("--workers", str(part.workers)) if self.command[0] == "check" else ()
-        return workers if self.memory else (*workers, "--max-memory", str(part.memory))
+    def format_limit_options(self, allocation: Allocation) -> tuple[str, ...]:
+        """Return the options that limit the command to its allocated workers and memory."""
+        workers = ("--workers", str(allocation.workers)) if self.command[0] == "check" else ()
+        return workers if self.memory else (*workers, "--max-memory", str(allocation.memory))
 
 
 def expand_tables(tables: Iterable[GateTable], memory: int) -> list[GateCheck]:
-    """All checks, in the order of the file; each can be asked, as far as is known, and within so much memory."""
-    found = [check for table in tables for check in _expand_table(table, memory)]
-    redacted = dict.fromkeys(check.command[1] for check in found if "--redact" in check.command)
+    """Return all checks in file order. Raise `UsageError` for invalid options or a limit above ``memory`` bytes."""
+    checks = [check for table in tables for check in _expand_table(table, memory)]
+    redacted = dict.fromkeys(check.command[1] for check in checks if "--redact" in check.command)
     aliases = {recording: f"recording-{number}" for number, recording in enumerate(redacted, 1)}
-    return [replace(check, alias=aliases.get(check.command[1], "")) for check in found]
+    return [replace(check, alias=aliases.get(check.command[1], "")) for check in checks]
 
 
 def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
-    subject = SUBJECT_KEYS[table.command]
-    for key in (subject, "expect"):
+    """Yield a validated check for each combination of the table's subjects and option values."""
+    subject_key = SUBJECT_KEYS[table.command]
+    for key in (subject_key, "expect"):
         if key not in table.values:
             raise _make_missing_key_error(table, key)
     try:
         expected = parse_expectation(table.command, table.values["expect"])
     except UsageError as error:
         raise table.make_error("expect", str(error)) from None
-    keys = [key for key in table.values if key not in (subject, "expect")]
-    for what in _expand_subjects(table, subject):
-        known = _load_options(table, what)
-        choices = [list(_expand_option(table, key, known)) for key in keys]
-        for chosen in itertools.product(*choices):
-            words = dict(zip(keys, chosen, strict=True))
-            how = words.pop("workers", ())
-            command = (table.command, what, *itertools.chain(*words.values()), *expected.arguments)
-            parsed = _parse_command(table, (*command, *how), expected)
+    keys = [key for key in table.values if key not in (subject_key, "expect")]
+    for subject in _expand_subjects(table, subject_key):
+        options = _load_options(table, subject)
+        choices = [list(_expand_option(table, key, options)) for key in keys]
+        for combination in itertools.product(*choices):
+            arguments = dict(zip(keys, combination, strict=True))
+            worker_arguments = arguments.pop("workers", ())
+            command = (table.command, subject, *itertools.chain(*arguments.values()), *expected.arguments)
+            parsed = _parse_command(table, (*command, *worker_arguments), expected)
             if parsed.max_memory and parsed.max_memory > memory:
                 raise table.make_error("max-memory", f"more than the gate may use, which is {memory >> 20}M")
             workers = getattr(parsed, "workers", None) or 1
@@ -99,84 +95,88 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
 
 
 def _make_missing_key_error(table: GateTable, key: str) -> UsageError:
-    """A complaint that a table lacks a key, or about the mistyped one that it has instead."""
+    """Return the error for a missing required key, pointing at a misspelling of that key if there is one."""
     for other in table.values.keys() - collect_options(table.command):
-        if guess := suggest_name(other, [key]):
-            return table.make_error(other, f"unknown key{guess}")
+        if suggestion := suggest_name(other, [key]):
+            return table.make_error(other, f"unknown key{suggestion}")
     return table.make_error(None, f"[[{table.command}]] has no {key}")
 
 
 def _list_values(table: GateTable, key: str) -> list[Any]:
-    """The values that the value of a key multiplies into."""
-    given = table.values[key]
-    if given == []:
+    """Return the matrix values of ``key``: the elements of a list, or else the single value."""
+    value = table.values[key]
+    if value == []:
         raise table.make_error(key, "an empty list asks nothing")
-    return given if isinstance(given, list) else [given]
+    return value if isinstance(value, list) else [value]
 
 
 def _expand_subjects(table: GateTable, key: str) -> Iterator[str]:
-    """The models; or the recordings, which are the paths that patterns match."""
-    for given in _list_values(table, key):
-        if not isinstance(given, str):
-            raise table.make_error(key, f"a text is expected, or a list of them, not {given!r}")
+    """Yield the table's models, or the recordings that its glob patterns match."""
+    for value in _list_values(table, key):
+        if not isinstance(value, str):
+            raise table.make_error(key, f"a text is expected, or a list of them, not {value!r}")
         if key == "model":
-            yield resolve_dotted_name(given, table.path.parent)
+            yield resolve_dotted_name(value, table.path.parent)
             continue
-        matched = sorted(glob.glob(given, root_dir=table.path.parent))  # noqa: PTH207 - it may be absolute
+        matched = sorted(glob.glob(value, root_dir=table.path.parent))  # noqa: PTH207 - it may be absolute
         if not matched:
-            raise table.make_error(key, f"nothing matches {given}")
+            raise table.make_error(key, f"nothing matches {value}")
         yield from matched
 
 
-def _load_options(table: GateTable, what: str) -> dict[str, argparse.Action]:
-    """The options that are known; of a model in a file, which its own process alone loads, not those of its scope."""
+def _load_options(table: GateTable, subject: str) -> dict[str, argparse.Action]:
+    """Return the options that are valid for ``subject``, by key.
+
+    A user's model is loaded only in the check's own process, so its scope options are not included.
+    """
     try:
         return collect_options(
-            table.command, None if table.command == "validate" or is_model_path(what) else load_model(what)
+            table.command,
+            None if table.command == "validate" or is_model_path(subject) else load_model(subject),
         )
     except UsageError as error:
         raise table.make_error("model", str(error)) from None
 
 
 def _expand_option(
-    table: GateTable, key: str, known: dict[str, argparse.Action]
+    table: GateTable, key: str, options: dict[str, argparse.Action]
 ) -> Iterator[tuple[str, ...]]:
-    """The words of a command line for each value of a key; an inner list is an option given several times."""
+    """Yield the command-line arguments for each matrix value of ``key``. A nested list repeats the option."""
     if key.replace("-", "_") in RESERVED_OPTIONS:
-        why = "a gate says what is expected, takes each recording by itself, and writes the reports"
-        raise table.make_error(key, why)
-    option = known.get(key)
+        message = "a gate says what is expected, takes each recording by itself, and writes the reports"
+        raise table.make_error(key, message)
+    option = options.get(key)
     types = (build_value_schema(option)["type"],) if option else tuple(JSON_TYPES)
     for choice in _list_values(table, key):
-        several = isinstance(choice, list) and (option is None or is_repeatable(option))
-        words: list[str] = []
-        for each in choice if several else [choice]:
-            if not any(has_json_type(each, name) for name in types):
-                what = " or ".join(JSON_TYPES[name][1] for name in types)
-                raise table.make_error(key, f"{what} is expected, or a list of such, not {each!r}")
-            if each is not False:
-                words += [f"--{key}"] if each is True else [f"--{key}", str(each)]
-        yield tuple(words)
+        is_repeated = isinstance(choice, list) and (option is None or is_repeatable(option))
+        arguments: list[str] = []
+        for value in choice if is_repeated else [choice]:
+            if not any(has_json_type(value, name) for name in types):
+                expected_types = " or ".join(JSON_TYPES[name][1] for name in types)
+                raise table.make_error(key, f"{expected_types} is expected, or a list of such, not {value!r}")
+            if value is not False:
+                arguments += [f"--{key}"] if value is True else [f"--{key}", str(value)]
+        yield tuple(arguments)
 
 
 def _parse_command(table: GateTable, command: tuple[str, ...], expected: Expectation) -> argparse.Namespace:
-    """The command line, as the command understands it; what it would refuse is a mistake in the file."""
-    words = command[1:]
+    """Parse a check with the command's own parser, and attribute any usage error to a key of the table."""
+    arguments = command[1:]
     try:
         with chdir(table.path.parent):
             if table.command == "validate":
-                return validate.build_parser().parse(words)
-            if is_model_path(words[0]):
-                return check.build_parser().parse_known_args(words)[0]
-            model, parsed = check.build_parser().parse_and_load_model(words)
+                return validate.build_parser().parse(arguments)
+            if is_model_path(arguments[0]):
+                return check.build_parser().parse_known_args(arguments)[0]
+            model, parsed = check.build_parser().parse_and_load_model(arguments)
             build_query(model, parsed)
             return parsed
     except UsageError as error:
-        said = str(error)
-        named = {key: re.search(rf"--{re.escape(key)}(?![\w-])", said) for key in table.values}
-        places = {key: found.start() for key, found in named.items() if found}
-        # the first that is named: what comes later is a guess at what was meant
-        key = min(places, key=places.__getitem__, default=None)
-        if key is None and expected.name and expected.name in said:
+        message = str(error)
+        matches = {key: re.search(rf"--{re.escape(key)}(?![\w-])", message) for key in table.values}
+        positions = {key: match.start() for key, match in matches.items() if match}
+        # Blame the first option in the message; later ones are spelling suggestions.
+        key = min(positions, key=positions.__getitem__, default=None)
+        if key is None and expected.name and expected.name in message:
             key = "expect"
-        raise table.make_error(key, said) from None
+        raise table.make_error(key, message) from None

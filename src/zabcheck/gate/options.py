@@ -1,6 +1,6 @@
-"""The keys of a table, which are options of its command, and their values: read off the declarations of those.
+"""The valid keys and value types of gate tables, derived from the parsers of ``check`` and ``validate``.
 
-Values are described in JSON Schema. The gate itself looks at the type alone: the command says the rest, and better.
+Values are described in JSON Schema. The gate checks only their types and leaves further validation to the parsers.
 """
 
 from __future__ import annotations
@@ -18,48 +18,50 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
 
 PARSERS = {"check": check.build_parser, "validate": validate.build_parser}
-SUBJECT_KEYS = {"check": "model", "validate": "recordings"}
-"""For each command, the key that says what it is asked about."""
+SUBJECT_KEYS = {
+    "check": "model",
+    "validate": "recordings",
+}  # the keys that hold each command's positional argument
 
+# Options that the gate controls and tables may not set, by argparse destination.
 RESERVED_OPTIONS = {*REPORTING_OPTIONS, "help", "each", "follow"}
-"""The options, as they are parsed, that the gate itself decides."""
 
+# Each JSON Schema type with its Python types and its description in error messages.
 JSON_TYPES: dict[str, tuple[type | tuple[type, ...], str]] = {
     "boolean": (bool, "true or false"),
     "integer": (int, "a whole number"),
     "number": ((int, float), "a number"),
     "string": (str, "a text"),
 }
-"""Types of JSON Schema in Python, and in words."""
 
 
 def collect_options(command: str, model: Model[Any] | None = None) -> dict[str, argparse.Action]:
-    """The options of a command by their keys, with those of the scope of a model."""
-    made = PARSERS[command]()
+    """Return the options of ``command`` by table key, including the scope options of ``model``."""
+    parser = PARSERS[command]()
     if model is not None:
-        made.add_scope_options(model)
+        parser.add_scope_options(model)
     return {
         name.removeprefix("--"): action
-        for action in made.option_actions
+        for action in parser.option_actions
         for name in action.option_strings
         if action.dest not in RESERVED_OPTIONS
     }
 
 
 def is_repeatable(option: argparse.Action) -> bool:
-    """True if an option adds to its earlier values."""
+    """Return whether ``option`` accumulates values when it is given several times."""
     return isinstance(option.default, list)
 
 
 def build_value_schema(option: argparse.Action) -> dict[str, Any]:
-    """The type of one value of an option, in JSON Schema."""
+    """Return the JSON Schema of a single value of ``option``."""
     if option.nargs == 0:
         return {"type": "boolean"}
     if option.choices:
         return {"type": "string", "enum": list(option.choices)}
     if isinstance(option.type, IntegerParser):
-        most = {} if option.type.maximum == MAX_INTEGER else {"maximum": option.type.maximum}
-        return {"type": "integer", "minimum": option.type.minimum, **most}
+        maximum = {} if option.type.maximum == MAX_INTEGER else {"maximum": option.type.maximum}
+        return {"type": "integer", "minimum": option.type.minimum, **maximum}
     if option.type is parse_seconds:
         return {"type": "number", "exclusiveMinimum": 0}
     if option.type is parse_memory:
@@ -67,6 +69,6 @@ def build_value_schema(option: argparse.Action) -> dict[str, Any]:
     return {"type": "string"}
 
 
-def has_json_type(given: object, name: str) -> bool:
-    """True if a value has the type of this name; true and false are no numbers."""
-    return isinstance(given, JSON_TYPES[name][0]) and isinstance(given, bool) == (name == "boolean")
+def has_json_type(value: object, name: str) -> bool:
+    """Return whether ``value`` has the JSON Schema type ``name``. Booleans do not count as numbers."""
+    return isinstance(value, JSON_TYPES[name][0]) and isinstance(value, bool) == (name == "boolean")

@@ -29,11 +29,13 @@ def runs_user_code(command: Sequence[str]) -> bool:
 
 
 def _exit_with_gate(pipe: int) -> None:
+    """Block until the gate closes the pipe or dies, then exit immediately."""
     os.read(pipe, 1)
     os._exit(1)
 
 
 def _run_and_record_inputs(command: list[str], listing: Path) -> int:
+    """Run ``command`` and write the files that it read to ``listing``, unless they changed during the run."""
     tempfile.tempdir = str(listing.parent)  # temporary files are not inputs
     package = Path(__file__).parents[1]  # covered by the cache key
     recorder = InputRecorder(ignored=map(str, (listing.parent, find_directory(), package)))

@@ -1,4 +1,4 @@
-"""The answers of a gate as people and CI services see them: a case for each check, and files for each that failed."""
+"""Converts a gate's results to JSON entries, CI test cases, and an evidence directory for the failed checks."""
 
 from __future__ import annotations
 
@@ -20,101 +20,103 @@ if TYPE_CHECKING:
     from zabcheck.reports.commands.gate import GateResult
 
 INDEX_NAME = "index.html"
-"""The page that shows all that failed."""
-MAX_SLUG_LENGTH = 60
-"""Characters of a check's command line in the name of its folder."""
+MAX_SLUG_LENGTH = 60  # characters of a check's command line in the name of its evidence subdirectory
 
 
 class GateReport:
-    """All checks of the file at ``path`` with their answers; what shows why some failed is below ``folder``."""
+    """The checks of the gate file at ``path`` with their results, in the forms that reports need."""
 
-    def __init__(self, path: Path, folder: Path, found: Sequence[tuple[GateCheck, GateResult]]) -> None:
+    def __init__(
+        self, path: Path, evidence_directory: Path, results: Sequence[tuple[GateCheck, GateResult]]
+    ) -> None:
         self._path = path
-        self._evidence_directory = folder
-        self._results = found
+        self._evidence_directory = evidence_directory
+        self._results = results
 
     @property
     def serialized_checks(self) -> list[dict[str, Any]]:
-        """The checks as plain JSON values."""
+        """The ``cells`` of the JSON report, one per check."""
         return [
             {
                 "cell": check.title,
                 "expected": str(check.expected),
-                "status": answer.status,
-                "reason": answer.reason,
-                "evidence": str(self._get_check_directory(number)) if answer.status == "failed" else None,
-                "vacuous": list(answer.vacuous),
-                "bounds": dict(answer.bounds),
+                "status": result.status,
+                "reason": result.reason,
+                "evidence": str(self._get_check_directory(number)) if result.status == "failed" else None,
+                "vacuous": list(result.vacuous),
+                "bounds": dict(result.bounds),
             }
-            for number, (check, answer) in enumerate(self._results, 1)
+            for number, (check, result) in enumerate(self._results, 1)
         ]
 
     @property
     def suite(self) -> Suite:
-        """The checks as cases."""
-        cases = tuple(self._build_case(number, *found) for number, found in enumerate(self._results, 1))
+        """The CI test suite, with one case per check."""
+        cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
         remarks = tuple(case.headline for case in cases if case.vacuous)
         return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path))
 
     @property
     def evidence_files(self) -> dict[str, bytes]:
-        """The files that show why checks failed, by their paths in the folder; none if none failed."""
+        """The contents of the evidence directory by relative path; empty if no check failed."""
         return dict(self._iter_evidence_files())
 
     def _iter_evidence_files(self) -> Iterator[tuple[str, bytes]]:
-        for number, (check, answer) in enumerate(self._results, 1):
-            if answer.status == "failed":
-                others = answer.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)
-                text = f"{_format_expected_and_actual(check, answer)}\n\n{self._describe_failure(check, answer)}{''.join(others[1:])}"
-                shown = {**answer.evidence, README_NAME: f"{text.rstrip()}\n"}
+        for number, (check, result) in enumerate(self._results, 1):
+            if result.status == "failed":
+                _, heading, file_list = result.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)
+                comparison = _format_expected_and_actual(check, result)
+                readme = f"{comparison}\n\n{self._describe_failure(check, result)}{heading}{file_list}"
+                files = {**result.evidence, README_NAME: f"{readme.rstrip()}\n"}
                 name = self._get_check_directory(number).name
-                yield from ((f"{name}/{file}", text.encode()) for file, text in shown.items())
-        if any(answer.status == "failed" for _, answer in self._results):
+                yield from ((f"{name}/{file}", text.encode()) for file, text in files.items())
+        if any(result.status == "failed" for _, result in self._results):
             yield INDEX_NAME, render_index_page(self.suite.name, self._iter_failed_cases())
 
     def _iter_failed_cases(self) -> Iterator[tuple[str, Case]]:
-        """The cases that failed, each with its folder."""
+        """Yield each failed case with the name of its evidence subdirectory."""
         for number, case in enumerate(self.suite.cases, 1):
             if case.status == "failed":
                 yield self._get_check_directory(number).name, case
 
     def _get_check_directory(self, number: int) -> Path:
-        """The folder of a check: its place in the file of the gate, and as much of its command as all systems allow."""
-        words = re.sub(r"[^A-Za-z0-9_.=]+", "-", self._results[number - 1][0].title)
-        return self._evidence_directory / f"{number}-{words[:MAX_SLUG_LENGTH].strip('-.')}"
+        """Return the evidence subdirectory of a check, named by its 1-based number and a portable slug of its title."""
+        slug = re.sub(r"[^A-Za-z0-9_.=]+", "-", self._results[number - 1][0].title)
+        return self._evidence_directory / f"{number}-{slug[:MAX_SLUG_LENGTH].strip('-.')}"
 
-    def _build_case(self, number: int, check: GateCheck, answer: GateResult) -> Case:
-        details, picture = "", ""
-        if answer.status != "passed":
-            details = self._describe_failure(check, answer)
-        elif answer.bounds:
-            details = f"bounds: {format_flags(answer.bounds)}"
-        if answer.status == "failed":
-            place = self._get_check_directory(number)
-            details += f"\n\nevidence: {place}"
-            picture = str(place / DIAGRAM_NAME) if DIAGRAM_NAME in answer.evidence else ""
+    def _build_case(self, number: int, check: GateCheck, result: GateResult) -> Case:
+        """Build the CI test case of a check. Duplicate titles are disambiguated by the expectation."""
+        details, diagram_path = "", ""
+        if result.status != "passed":
+            details = self._describe_failure(check, result)
+        elif result.bounds:
+            details = f"bounds: {format_flags(result.bounds)}"
+        if result.status == "failed":
+            directory = self._get_check_directory(number)
+            details += f"\n\nevidence: {directory}"
+            diagram_path = str(directory / DIAGRAM_NAME) if DIAGRAM_NAME in result.evidence else ""
         titles = [other.title for other, _ in self._results]
         return Case(
             check.title if titles.count(check.title) == 1 else f"{check.title} ({check.expected})",
-            answer.status,
-            _format_expected_and_actual(check, answer),
+            result.status,
+            _format_expected_and_actual(check, result),
             details,
             (Location(str(self._path), check.line),),
-            answer.seconds,
+            result.seconds,
             f"expected: {check.expected}",
-            picture,
-            vacuous=answer.status == "passed" and bool(answer.vacuous),
+            diagram_path,
+            vacuous=result.status == "passed" and bool(result.vacuous),
         )
 
-    def _describe_failure(self, check: GateCheck, answer: GateResult) -> str:
-        """The story of a check that is not as expected, with the command to type here, where the gate was started."""
-        told = answer.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)[0] or join_paragraphs(
+    def _describe_failure(self, check: GateCheck, result: GateResult) -> str:
+        """Return the details of an unsuccessful check, with its reproduce command adapted to the working directory."""
+        details = result.evidence.get(README_NAME, "").partition(FILE_LIST_HEADING)[0] or join_paragraphs(
             command=join(("zabcheck", *check.display_arguments))
         )
-        folder = self._path.parent
-        way = "" if folder.resolve() == Path.cwd() else f"cd {quote(str(folder))} && "
-        return told.replace(REPRODUCE_PREFIX, REPRODUCE_PREFIX + way)
+        directory = self._path.parent
+        cd_prefix = "" if directory.resolve() == Path.cwd() else f"cd {quote(str(directory))} && "
+        return details.replace(REPRODUCE_PREFIX, REPRODUCE_PREFIX + cd_prefix)
 
 
-def _format_expected_and_actual(check: GateCheck, answer: GateResult) -> str:
-    return f"expected: {check.expected}; found: {answer.description}"
+def _format_expected_and_actual(check: GateCheck, result: GateResult) -> str:
+    return f"expected: {check.expected}; found: {result.description}"

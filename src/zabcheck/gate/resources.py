@@ -1,4 +1,4 @@
-"""The cores and the memory that checks share."""
+"""The CPU and memory budget that a gate's concurrent checks share."""
 
 from __future__ import annotations
 
@@ -14,23 +14,22 @@ from zabcheck.checker.errors import UsageError
 if TYPE_CHECKING:
     from zabcheck.gate.matrix import GateCheck
 
-MIN_CHECK_MEMORY = 128 << 20
-"""Bytes with which a check can begin."""
+MIN_CHECK_MEMORY = 128 << 20  # bytes that a check needs to start
 
+# A container's memory limit, under cgroup v2 and v1.
 CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
-"""Files in which Linux has the memory that a container may use."""
 
 
 @dataclass(frozen=True)
 class Allocation:
-    """The share of a check: threads that compute, and bytes of memory."""
+    """A number of worker threads and bytes of memory."""
 
     workers: int
     memory: int
 
 
 class ResourcePool:
-    """``jobs`` workers and ``memory`` bytes; fewer workers where there is not `LEAST` for each."""
+    """A thread-safe budget of workers and memory. Workers are capped so that each has `MIN_CHECK_MEMORY`."""
 
     def __init__(self, jobs: int, memory: int) -> None:
         if memory < MIN_CHECK_MEMORY:
@@ -41,29 +40,33 @@ class ResourcePool:
         self._changed = threading.Condition()
 
     def compute_allocation(self, check: GateCheck) -> Allocation:
-        """The part for a check: the workers and memory that it asks for, or all workers and a share for each."""
+        """Return the check's requested workers, capped by the pool, and its own memory limit or a pro rata share."""
         workers = min(check.workers, self.workers)
         return Allocation(workers, check.memory or self.memory * workers // self.workers)
 
-    def acquire(self, part: Allocation) -> None:
-        """Wait until a part is free, and take it."""
+    def acquire(self, allocation: Allocation) -> None:
+        """Block until ``allocation`` is available, and reserve it."""
         with self._changed:
             self._changed.wait_for(
-                lambda: part.workers <= self._free.workers and part.memory <= self._free.memory
+                lambda: allocation.workers <= self._free.workers and allocation.memory <= self._free.memory
             )
-            self._free = Allocation(self._free.workers - part.workers, self._free.memory - part.memory)
+            self._free = Allocation(
+                self._free.workers - allocation.workers, self._free.memory - allocation.memory
+            )
 
-    def release(self, part: Allocation) -> None:
-        """Free a part for others."""
+    def release(self, allocation: Allocation) -> None:
+        """Return ``allocation`` to the pool."""
         with self._changed:
-            self._free = Allocation(self._free.workers + part.workers, self._free.memory + part.memory)
+            self._free = Allocation(
+                self._free.workers + allocation.workers, self._free.memory + allocation.memory
+            )
             self._changed.notify_all()
 
 
 def compute_default_memory() -> int:
-    """Three quarters of what this machine, or this container, has."""
-    found = [os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")]
+    """Return three quarters of the physical memory or of the container's limit, whichever is smaller."""
+    limits = [os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")]
     for name in CGROUP_LIMIT_FILES:
-        with suppress(OSError, ValueError):  # another system, or "max"
-            found.append(int(Path(name).read_text(encoding="ascii")))
-    return max(min(found) * 3 // 4, MIN_CHECK_MEMORY)
+        with suppress(OSError, ValueError):  # no such cgroup file, or "max"
+            limits.append(int(Path(name).read_text(encoding="ascii")))
+    return max(min(limits) * 3 // 4, MIN_CHECK_MEMORY)

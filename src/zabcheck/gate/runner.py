@@ -1,4 +1,4 @@
-"""Asks the checks, several at a time, each in a process of its own."""
+"""Runs a gate's checks concurrently, each in its own process."""
 
 from __future__ import annotations
 
@@ -25,18 +25,15 @@ if TYPE_CHECKING:
     from zabcheck.gate.matrix import GateCheck
     from zabcheck.gate.resources import Allocation, ResourcePool
 
-CONCLUSIVE_STATUSES = (ExitStatus.HOLDS, ExitStatus.VIOLATED)
-"""Exit statuses of a command that has found out what it was asked."""
-
-
+CONCLUSIVE_STATUSES = (ExitStatus.HOLDS, ExitStatus.VIOLATED)  # only these results are cached
 NOT_RUN = GateResult("undecided", "the gate was interrupted")
 
 
 class GateRunner:
-    """Runs checks, in their order, as soon as the pool has room for the next."""
+    """Starts checks in order, each as soon as the resource pool can accommodate it."""
 
-    def __init__(self, folder: Path, pool: ResourcePool, *, uses_cache: bool) -> None:
-        self._directory = folder
+    def __init__(self, directory: Path, pool: ResourcePool, *, uses_cache: bool) -> None:
+        self._directory = directory
         self._pool = pool
         self._uses_cache = uses_cache
         self._lock = threading.Lock()
@@ -44,57 +41,58 @@ class GateRunner:
         self._stopped = False
 
     def run(
-        self, checks: Sequence[GateCheck], told: Callable[[int, GateResult | None], None]
+        self, checks: Sequence[GateCheck], on_progress: Callable[[int, GateResult | None], None]
     ) -> list[GateResult]:
-        """The answers, in the order of the checks; ``told`` hears of each by its number, first that it begins.
+        """Run ``checks`` and return their results in order. After an interrupt, unfinished checks are undecided.
 
-        After a `KeyboardInterrupt` these are the answers that there are.
+        ``on_progress`` is called with a check's index and ``None`` when it starts, and with its result when it ends.
         """
-        answers = [NOT_RUN] * len(checks)
+        results = [NOT_RUN] * len(checks)
 
-        def one(number: int, part: Allocation) -> None:
+        def run_one(index: int, allocation: Allocation) -> None:
             try:
-                told(number, None)
-                answers[number] = self._run_check(checks[number], part)
-                told(number, answers[number])
+                on_progress(index, None)
+                results[index] = self._run_check(checks[index], allocation)
+                on_progress(index, results[index])
             finally:
-                self._pool.release(part)
+                self._pool.release(allocation)
 
         with ThreadPoolExecutor(self._pool.workers) as threads, _open_liveness_pipe() as self._liveness_fd:
             try:
                 futures = []
-                for number, check in enumerate(checks):
-                    part = self._pool.compute_allocation(check)
-                    self._pool.acquire(part)
-                    futures.append(threads.submit(one, number, part))
+                for index, check in enumerate(checks):
+                    allocation = self._pool.compute_allocation(check)
+                    self._pool.acquire(allocation)
+                    futures.append(threads.submit(run_one, index, allocation))
                 for future in futures:
                     future.result()
             except KeyboardInterrupt:
                 pass
             finally:
                 self._stop()
-        return answers
+        return results
 
     def _stop(self) -> None:
-        """End what still runs; no other begins."""
+        """Kill the running checks and prevent further ones from starting."""
         with self._lock:
             self._stopped = True
             for process in self._running:
                 process.kill()
 
-    def _run_check(self, check: GateCheck, part: Allocation) -> GateResult:
+    def _run_check(self, check: GateCheck, allocation: Allocation) -> GateResult:
+        """Return the cached result of ``check``, or run the check and cache a conclusive result."""
         key = cache.make_result_key(check, self._directory) if self._uses_cache else None
-        if key and (known := cache.load_result(key, self._directory)):
-            return replace(_evaluate_result(check, known), cached=True, evidence=known.get("evidence", {}))
-        begun = time.monotonic()
-        with tempfile.TemporaryFile() as report, tempfile.TemporaryDirectory() as made:
-            evidence, inputs = Path(made, "evidence"), Path(made, "inputs.json")
-            status, complaint = self._run_subprocess(
-                check, part, report.fileno(), evidence, inputs if key else None
+        if key and (cached := cache.load_result(key, self._directory)):
+            return replace(_evaluate_result(check, cached), cached=True, evidence=cached.get("evidence", {}))
+        started = time.monotonic()
+        with tempfile.TemporaryFile() as report, tempfile.TemporaryDirectory() as temporary:
+            evidence, inputs = Path(temporary, "evidence"), Path(temporary, "inputs.json")
+            status, error_line = self._run_subprocess(
+                check, allocation, report.fileno(), evidence, inputs if key else None
             )
-            seconds = time.monotonic() - begun
+            seconds = time.monotonic() - started
             if status == ExitStatus.BAD_INPUT:
-                return GateResult("mistaken", complaint or "it could not be asked", seconds=seconds)
+                return GateResult("mistaken", error_line or "it could not be asked", seconds=seconds)
             report.seek(0)
             try:
                 result = json.loads(report.read())
@@ -104,16 +102,20 @@ class GateRunner:
                     if self._stopped
                     else GateResult("undecided", _describe_exit(status), seconds=seconds)
                 )
-            shown = {file.name: file.read_text(encoding="utf-8") for file in sorted(evidence.glob("[!.]*"))}
+            evidence_files = {
+                file.name: file.read_text(encoding="utf-8") for file in sorted(evidence.glob("[!.]*"))
+            }
             if key and status in CONCLUSIVE_STATUSES and key == cache.make_result_key(check, self._directory):
                 with suppress(OSError, ValueError):  # the check could not list its inputs
-                    cache.store_result(key, result | {"evidence": shown}, json.loads(inputs.read_bytes()))
-        return replace(_evaluate_result(check, result), seconds=seconds, evidence=shown)
+                    cache.store_result(
+                        key, result | {"evidence": evidence_files}, json.loads(inputs.read_bytes())
+                    )
+        return replace(_evaluate_result(check, result), seconds=seconds, evidence=evidence_files)
 
     def _run_subprocess(
-        self, check: GateCheck, part: Allocation, report: int, evidence: Path, inputs: Path | None
+        self, check: GateCheck, allocation: Allocation, report_fd: int, evidence: Path, inputs: Path | None
     ) -> tuple[int, str]:
-        """The exit status, and the last line that was complained of."""
+        """Run ``check`` with its JSON report going to ``report_fd``. Return its exit status and last error line."""
         command = [
             sys.executable,
             "-P",
@@ -125,17 +127,17 @@ class GateRunner:
         command += [
             *check.command,
             *(["--no-cache"] if check.command[0] == "check" and not self._uses_cache else []),
-            *check.format_limit_options(part),
+            *check.format_limit_options(allocation),
             "--quiet",
             "--json",
-            f"/dev/fd/{report}",
+            f"/dev/fd/{report_fd}",
             "--evidence",
             str(evidence),
         ]
         with self._lock:
             if self._stopped:
                 return -1, ""
-            process = subprocess.Popen(  # noqa: S603 - ourselves
+            process = subprocess.Popen(  # noqa: S603 - runs zabcheck itself
                 command,
                 cwd=self._directory,
                 stdin=subprocess.DEVNULL,
@@ -145,31 +147,32 @@ class GateRunner:
                 errors="replace",
                 env={**os.environ, "PYTHONHASHSEED": "0"},
                 start_new_session=True,
-                pass_fds=(self._liveness_fd, report),
+                pass_fds=(self._liveness_fd, report_fd),
             )
             self._running.add(process)
         try:
-            _, said = process.communicate()
+            _, stderr = process.communicate()
         finally:
             with self._lock:
                 self._running.discard(process)
-        return process.returncode, (said.strip().splitlines() or [""])[-1].removeprefix("zabcheck: ")
+        return process.returncode, (stderr.strip().splitlines() or [""])[-1].removeprefix("zabcheck: ")
 
 
 def _evaluate_result(check: GateCheck, result: dict[str, Any]) -> GateResult:
-    status, said = check.expected.evaluate(result)
-    return GateResult(status, said, vacuous=result.get("vacuous", ()), bounds=result.get("bounds", {}))
+    """Compare a check's JSON report with its expectation."""
+    status, reason = check.expected.evaluate(result)
+    return GateResult(status, reason, vacuous=result.get("vacuous", ()), bounds=result.get("bounds", {}))
 
 
 @contextmanager
 def _open_liveness_pipe() -> Iterator[int]:
-    """A pipe that is open for as long as this process is there: the end that checks watch."""
-    watched, ours = os.pipe()
+    """Yield the read end of a pipe that stays open while the gate lives. Checks exit when the pipe closes."""
+    read_end, write_end = os.pipe()
     try:
-        yield watched
+        yield read_end
     finally:
-        os.close(watched)
-        os.close(ours)
+        os.close(read_end)
+        os.close(write_end)
 
 
 def _describe_exit(status: int) -> str:

@@ -1,6 +1,6 @@
-"""The JSON Schema of a gate file, for editors and validators: what the command line declares, said in another language.
+"""Generates the JSON Schema of gate files from the command-line parsers.
 
-Draft 7, which the editors' plugins for TOML read.
+The schema uses draft 7, which TOML editor plugins support.
 """
 
 from __future__ import annotations
@@ -29,12 +29,11 @@ TABLE_DESCRIPTIONS = {
     "check": "a check of a model: options of `zabcheck check`; a list makes a check for each of its values",
     "validate": "recordings, each validated by itself: options of `zabcheck validate`",
 }
-MODEL_PATH_PATTERN = r"\.py$|/"
-"""Of the words that mean a model, those that are paths."""
+MODEL_PATH_PATTERN = r"\.py$|/"  # distinguishes a path from the name of a shipped model
 
 
 def build_gate_schema() -> Schema:
-    """The schema, as ``docs/gate.schema.json`` has it."""
+    """Return the schema of ``zabcheck.toml``, as published in ``docs/gate.schema.json``."""
     tables: dict[str, Schema] = {
         command: {
             "description": TABLE_DESCRIPTIONS[command],
@@ -73,15 +72,16 @@ def build_gate_schema() -> Schema:
                 "additionalProperties": False,
             },
             **{
-                name: part
+                name: definition
                 for model in models().values()
-                for name, part in _build_model_definitions(model).items()
+                for name, definition in _build_model_definitions(model).items()
             },
         },
     }
 
 
 def _build_table_schema(command: str, subject: Schema) -> Schema:
+    """Return the schema of a ``command`` table, given the schema of one model or recording."""
     forms = [
         {"type": "string", "pattern": f"^{pattern}$"} for pattern in EXPECTATION_PATTERNS[command].values()
     ]
@@ -97,10 +97,10 @@ def _build_table_schema(command: str, subject: Schema) -> Schema:
 
 
 def _build_check_schema() -> Schema:
-    """A check; which other options there are depends on its models."""
-    word = {"type": "string", "anyOf": [{"enum": list(MODEL_NAMES)}, {"pattern": MODEL_PATH_PATTERN}]}
-    anything = _allow_repeatable_matrix({"type": ["boolean", "number", "string"]})
-    ruled = [
+    """Return the schema of a ``[[check]]`` table, whose valid scope options depend on its model."""
+    model_schema = {"type": "string", "anyOf": [{"enum": list(MODEL_NAMES)}, {"pattern": MODEL_PATH_PATTERN}]}
+    any_value = _allow_repeatable_matrix({"type": ["boolean", "number", "string"]})
+    model_rules = [
         {
             "if": {
                 "properties": {
@@ -111,25 +111,25 @@ def _build_check_schema() -> Schema:
         }
         for name in ZOOKEEPER_MODELS
     ]
-    others = {"not": {"enum": sorted(name.replace("_", "-") for name in RESERVED_OPTIONS)}}
+    allowed_names = {"not": {"enum": sorted(name.replace("_", "-") for name in RESERVED_OPTIONS)}}
     return {
-        **_build_table_schema("check", word),
-        "propertyNames": others,
-        "additionalProperties": anything,
-        "allOf": ruled,
+        **_build_table_schema("check", model_schema),
+        "propertyNames": allowed_names,
+        "additionalProperties": any_value,
+        "allOf": model_rules,
     }
 
 
 def _build_model_definitions(model: Model[Any]) -> dict[str, Schema]:
-    """Definitions of what a model adds to a check: its scope, and the names of its properties and variants."""
-    common, all_of_it = collect_options("check"), collect_options("check", model)
+    """Return the schema definitions of one model: its scope options, property names and variant names."""
+    common, all_options = collect_options("check"), collect_options("check", model)
     names = {
         "property": [*model.properties, *model.glossary.former],
         "variant": list(model.variants),
     }
     kinds = {"property": "property", "variant": "variant", "bug": "variant"}
     return {
-        **{f"{model.name}-{kind}": {"type": "string", "enum": known} for kind, known in names.items()},
+        **{f"{model.name}-{kind}": {"type": "string", "enum": values} for kind, values in names.items()},
         model.name: {
             "description": model.sentence,
             "properties": {
@@ -139,27 +139,27 @@ def _build_model_definitions(model: Model[Any]) -> dict[str, Schema]:
                 },
                 **{
                     key: _build_option_schema(option)
-                    for key, option in all_of_it.items()
+                    for key, option in all_options.items()
                     if key not in common
                 },
             },
-            "propertyNames": {"enum": ["model", "expect", *all_of_it]},
+            "propertyNames": {"enum": ["model", "expect", *all_options]},
         },
     }
 
 
 def _build_option_schema(option: argparse.Action) -> Schema:
-    one = build_value_schema(option)
-    described = _allow_repeatable_matrix(one) if is_repeatable(option) else _allow_matrix(one)
-    return {"description": (option.help or "").replace("%%", "%"), **described}
+    value_schema = build_value_schema(option)
+    schema = _allow_repeatable_matrix(value_schema) if is_repeatable(option) else _allow_matrix(value_schema)
+    return {"description": (option.help or "").replace("%%", "%"), **schema}
 
 
-def _allow_matrix(one: Schema) -> Schema:
-    """A value, or a list that multiplies."""
-    return {"anyOf": [one, {"type": "array", "items": one, "minItems": 1}]}
+def _allow_matrix(value_schema: Schema) -> Schema:
+    """Return a schema that accepts one value, or a non-empty matrix list of values."""
+    return {"anyOf": [value_schema, {"type": "array", "items": value_schema, "minItems": 1}]}
 
 
-def _allow_repeatable_matrix(one: Schema) -> Schema:
-    """A value of an option that can be given several times: in a list that multiplies, a list is one value."""
-    each = {"anyOf": [one, {"type": "array", "items": one}]}
-    return {"anyOf": [one, {"type": "array", "items": each, "minItems": 1}]}
+def _allow_repeatable_matrix(value_schema: Schema) -> Schema:
+    """Extend `_allow_matrix` for a repeatable option: a matrix entry may itself be a list of values."""
+    entry = {"anyOf": [value_schema, {"type": "array", "items": value_schema}]}
+    return {"anyOf": [value_schema, {"type": "array", "items": entry, "minItems": 1}]}

@@ -76,7 +76,7 @@ def test_refusals(text: str) -> None:
 def test_a_page_reads_them_likewise(page: Page) -> None:
     script = Path("reports/diagram/expression.js").read_text(encoding="utf-8")
     ask = """([text, state]) => {
-        try { return expression(text, Object.keys(state))(new Map(Object.entries(state))); }
+        try { return compileExpression(text, Object.keys(state))(new Map(Object.entries(state))); }
         catch (error) { return error; }
     }"""
     page.tab.add_script_tag(content=script)

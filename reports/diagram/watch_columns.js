@@ -1,0 +1,60 @@
+// Watch columns beside the steps, each with the value of a field or expression after every step.
+function createWatchColumns(diagram, headerContainer, columnContainer) {
+  const columnsByTitle = new Map(),
+    fields = diagram.initial.map(([field]) => field);
+
+  function evaluateAlongTrace(evaluate) {
+    const state = new Map(diagram.initial);
+    let previous = evaluate(state);
+    return diagram.rows.map((row) => {
+      for (const { field, after } of row.changes) state.set(field, after);
+      const value = evaluate(state),
+        hasChanged = value !== previous;
+      previous = value;
+      return [value, hasChanged];
+    });
+  }
+
+  // Adds a column of [value, isHighlighted] cells. Clicking its header removes it.
+  function add(title, cells) {
+    if (columnsByTitle.has(title)) return;
+    const header = document.createElement("button"),
+      column = document.createElement("ol");
+    header.type = "button";
+    header.textContent = header.title = title;
+    header.setAttribute("aria-label", `stop watching ${title}`);
+    header.addEventListener("click", () => {
+      header.remove();
+      column.remove();
+      columnsByTitle.delete(title);
+    });
+    column.setAttribute("aria-label", title);
+    column.append(
+      ...cells.map(([value, hasChanged]) => {
+        const cell = document.createElement("li");
+        cell.textContent = cell.title = value;
+        cell.className = hasChanged ? "new" : "";
+        return cell;
+      }),
+    );
+    columnsByTitle.set(title, column);
+    headerContainer.append(header);
+    columnContainer.append(column);
+  }
+
+  return {
+    add,
+    // Watches every field that is named `text` or ends with it, such as `role` for all servers, or else an expression.
+    watch(text) {
+      const matching = fields.filter((field) => field === text || field.endsWith(`.${text}`));
+      for (const source of matching.length ? matching : [text])
+        add(source, evaluateAlongTrace(compileExpression(source, fields)));
+    },
+    fold(hiddenRows) {
+      for (const column of columnsByTitle.values())
+        [...column.children].forEach((cell, i) => {
+          cell.hidden = hiddenRows.has(i + 1);
+        });
+    },
+  };
+}
