@@ -149,7 +149,7 @@ class _LayeredLayout:
                 self._positions[node] = (x, GAP + row * (self._node_height + LEVEL_SPACING))
 
     def render_elements(self) -> list[str]:
-        """Return the SVG elements, edges first so that nodes cover them. Parallel edges merge; self-loops are omitted."""
+        """Return the edges, then the nodes that cover them. Parallel edges merge; self-loops are omitted."""
         steps: dict[tuple[int, int], list[str]] = {}
         for edge in self._graph.edges:
             steps.setdefault((edge.source, edge.target), []).append(edge.step)

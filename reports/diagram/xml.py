@@ -34,8 +34,8 @@ def render_svg_root(
 ) -> str:
     """Wrap ``content`` in an ``<svg>`` element. Without a ``label``, it is hidden from screen readers."""
     role = f'role="img" aria-label={quoteattr(label)}' if label else 'aria-hidden="true"'
-    outer_width, outer_height = (round(side + 2 * margin, 1) for side in (width, height))
+    width, height = (round(side + 2 * margin, 1) for side in (width, height))
     return (
-        f'<svg xmlns="http://www.w3.org/2000/svg" class="{css_class}" {role} width="{outer_width}" height="{outer_height}" '
-        f'viewBox="{-margin} {-margin} {outer_width} {outer_height}" data-generator="{EXPORT.comment}">{content}</svg>\n'
+        f'<svg xmlns="http://www.w3.org/2000/svg" class="{css_class}" {role} width="{width}" height="{height}" '
+        f'viewBox="{-margin} {-margin} {width} {height}" data-generator="{EXPORT.comment}">{content}</svg>\n'
     )

@@ -2,5 +2,5 @@
 
 Both can be checked for writability before a long search starts, and neither is ever left partially written.
 
-May import only ``zabcheck.format_versions``.
+May import only ``zabcheck.atomic_write`` and ``zabcheck.format_versions``.
 """

@@ -6,10 +6,11 @@ import errno
 import os
 import stat
 import sys
-import tempfile
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, cast
+
+from zabcheck.atomic_write import create_temporary_file, open_replacement
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -44,7 +45,7 @@ class OutputFile:
             return
         with suppress(FileNotFoundError):
             os.close(os.open(target, os.O_WRONLY))
-        descriptor, temporary = _create_temporary_file(target)
+        descriptor, temporary = create_temporary_file(target)
         os.close(descriptor)
         temporary.unlink()
 
@@ -79,17 +80,9 @@ class OutputFile:
             with target.open("ab" if self.name in STANDARD_STREAMS else "wb", buffering=0) as device:
                 yield cast("BinaryIO", device)
             return
-        descriptor, temporary = _create_temporary_file(target)
-        try:
-            with os.fdopen(descriptor, "wb") as file:
-                yield file
-                file.flush()
-                os.fchmod(file.fileno(), _choose_file_mode(target))
-                os.fsync(file.fileno())
-            temporary.replace(target)
-        except BaseException:
-            temporary.unlink(missing_ok=True)
-            raise
+        with open_replacement(target) as file:
+            yield file
+            os.fchmod(file.fileno(), _choose_file_mode(target))
 
     def _resolve_target(self) -> Path:
         """Return the path to write, following symbolic links except under /dev and /proc. Reject directories."""
@@ -106,12 +99,6 @@ def _is_special_file(target: Path) -> bool:
         return target.parts[:2] in (("/", "dev"), ("/", "proc")) or not stat.S_ISREG(target.stat().st_mode)
     except FileNotFoundError:
         return False
-
-
-def _create_temporary_file(target: Path) -> tuple[int, Path]:
-    """Create a hidden file in the directory of ``target``, and return its descriptor and path."""
-    descriptor, name = tempfile.mkstemp(prefix=f".{target.name[:60]}.", suffix=".tmp", dir=target.parent)
-    return descriptor, Path(name)
 
 
 def _choose_file_mode(target: Path) -> int:

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
 
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from zabcheck.model.formatting import join_with_and as join_with_and  # noqa: PLC0414 - models need it too
 
 _BINARY_UNITS = ("bytes", "KiB", "MiB", "GiB", "TiB")
 
@@ -60,9 +58,3 @@ def format_probability_bound(bound: float) -> str:
 
 def _format_three_digits(number: float) -> str:
     return f"{number:.0f}" if number >= 99.95 else f"{number:.1f}" if number >= 9.995 else f"{number:.2f}"
-
-
-def join_with_and(items: Iterable[object]) -> str:
-    """Join one or more items as ``1, 2 and 3``."""
-    *others, last = map(str, items)
-    return f"{', '.join(others)} and {last}" if others else last

@@ -61,13 +61,8 @@ def print_timeline(
             elif format_date(time) != current_date:
                 print_truncated(console, Text(f"-- {format_date(time)}", style="bold"))
             elif time - previous_time >= MIN_GAP_SECONDS:
-                print_truncated(
-                    console,
-                    Text(
-                        f"{format_time_of_day(previous_time)} ┆ {format_duration(time - previous_time)} without an event",
-                        style="dim",
-                    ),
-                )
+                gap = f"{format_time_of_day(previous_time)} ┆ {format_duration(time - previous_time)}"
+                print_truncated(console, Text(f"{gap} without an event", style="dim"))
             current_date, previous_time = format_date(time), time
         is_restart = event.server in seen_servers
         seen_servers |= {event.server} if event.track.endswith("/log") else set()

@@ -81,7 +81,8 @@ def load_model(source: ModelSource) -> Model[Any]:
             else ""
         )
         raise UsageError(
-            f"unknown model {argument}{suggestion or path_hint}; known are {', '.join(MODEL_NAMES)}, or the path of a .py file"
+            f"unknown model {argument}{suggestion or path_hint}; "
+            f"known are {', '.join(MODEL_NAMES)}, or the path of a .py file"
         )
     return shipped(argument)
 
