@@ -115,7 +115,7 @@ def test_a_defect_is_an_answer(server: PageServer, monkeypatch: pytest.MonkeyPat
     def fail(*_: object) -> None:
         raise RuntimeError("broken")
 
-    monkeypatch.setattr(server.endpoints, "answer", fail)
+    monkeypatch.setattr(server.endpoints, "dispatch", fail)
     assert ask(server, "about") == (500, {"error": "internal error: RuntimeError: broken"})
 
 
