@@ -1,4 +1,4 @@
-"""The model's functions on plain objects, one step at a time, as a person would play the protocol."""
+"""The ``ensemble`` fixture, which runs the transitions of the `zab` model one at a time, without the checker."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ HANDLERS = {
 
 @dataclass
 class Ensemble:
-    """A state of the model, and steps from it. Servers are called 1, 2, 3 …"""
+    """A state of the `zab` model, with methods that take steps from it. Servers are numbered from 1."""
 
     state: State
 
@@ -38,24 +38,24 @@ class Ensemble:
         return self.state.servers[self.id(number)]
 
     def id(self, number: int) -> Id:
-        """The id of a server."""
+        """Return the model's id for server ``number``."""
         return list(self.state.servers)[number - 1]
 
     def do(self, transition: str, *servers: int) -> None:
-        """Take a step; raises `NotEnabled` where that cannot be taken."""
+        """Run a transition; raise `NotEnabled` if a guard fails."""
         model.transitions[transition].function(self.state, *map(self.id, servers))
 
     def messages(self, receiver: int, sender: int) -> tuple[object, ...]:
-        """The messages in transit from ``sender`` to ``receiver``."""
+        """Return the messages in transit from ``sender`` to ``receiver``."""
         return self.state.channels[self.id(receiver)][self.id(sender)].value
 
     def deliver(self, receiver: int, sender: int, kind: str) -> None:
-        """Let ``receiver`` process the next message from ``sender``, which is of class ``kind``."""
+        """Deliver the next message from ``sender`` to ``receiver``, asserting that its class is ``kind``."""
         assert type(self.messages(receiver, sender)[0]).__name__ == kind
         self.do(HANDLERS[kind], receiver, sender)
 
-    def settle(self) -> None:
-        """Deliver everything, until nothing is in transit."""
+    def deliver_all(self) -> None:
+        """Deliver messages until none is in transit."""
         servers = range(1, len(self.state.servers) + 1)
         moved = True
         while moved:
@@ -67,7 +67,7 @@ class Ensemble:
                         moved = True
 
     def lead(self, leader: int, *followers: int) -> None:
-        """Make ``leader`` lead, and ``followers`` connect to it, one after the other."""
+        """Elect ``leader``, and connect ``followers`` to it in order."""
         self.do("follow_leader" if self.state.oracle == self.id(leader) else "update_leader", leader)
         for follower in followers:
             self.join(leader, follower)
@@ -80,25 +80,25 @@ class Ensemble:
     def establish(self, leader: int, *followers: int) -> None:
         """Make ``leader`` establish an epoch with ``followers``, and deliver everything."""
         self.lead(leader, *followers)
-        self.settle()
+        self.deliver_all()
 
     def log(self, number: int) -> list[str]:
-        """The log of a server: its transactions."""
+        """Return a server's logged transactions as strings."""
         return [str(txn) for txn in self[number].history.txns]
 
     def holds(self, name: str) -> bool:
-        """True if a property holds in this state, for all servers."""
+        """Return whether every instance of property ``name`` holds in the current state."""
         prop = model.properties[name]
         return all(i.function(self.state, *i.arguments) for i in prop.instantiate(self.state.scope))
 
 
 @pytest.fixture
 def ensemble() -> Callable[..., Ensemble]:
-    """Make an ensemble that has just started; generous bounds, unless others are given."""
+    """Return a factory of freshly started ensembles. The default bounds are too large to be reached."""
 
     def make(servers: int = 3, **bounds: int) -> Ensemble:
-        generous: dict[str, Any] = {"timeouts": 9, "transactions": 9, "epochs": 9, "restarts": 9, "ghosts": 1}
-        generous.update(bounds)
-        return Ensemble(initial(Scope(servers, **generous)))
+        defaults: dict[str, Any] = {"timeouts": 9, "transactions": 9, "epochs": 9, "restarts": 9, "ghosts": 1}
+        defaults.update(bounds)
+        return Ensemble(initial(Scope(servers, **defaults)))
 
     return make

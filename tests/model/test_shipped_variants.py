@@ -17,12 +17,13 @@ needs_core = pytest.mark.skipif(not native_available(), reason="the core was not
 
 HARMLESS = [("zookeeper", "commit-in-any-order"), ("zookeeper", "recency-unchecked")]
 
-# zookeeper/test_bugs.py and recipes/test_recipes.py run the same check for ZooKeeper's bugs and the recipes.
+# zookeeper/catalog/test_bugs.py and recipes/test_recipes.py run the same check for ZooKeeper's bugs and the recipes.
 HARMFUL = [
     *((name, variant) for name in (*EXAMPLES, "zab") for variant in shipped(name).variants),
     *(("zookeeper", mutant.name) for mutant in MUTANTS if mutant.caught_by),
 ]
 
+# Pairs of a `zab` variant and a property that zab/test_variants.py checks with explicit bounds only.
 NEED_OTHER_BOUNDS = {
     # The known counterexample uses two servers and more faults; PublishedAgreement needs three servers.
     ("sync-skips-committed", "InitialHistoryIntegrity"),
@@ -31,7 +32,6 @@ NEED_OTHER_BOUNDS = {
     ("promise-unrecorded", "DeposedLeaderStays"),
     ("promise-unrecorded", "JoinsDuringBroadcast"),
 }
-"""Pairs of a `zab` variant and a property that test_variants.py checks with explicit bounds only."""
 
 ZAB_PAIRS = [
     (variant.name, name)
@@ -80,21 +80,16 @@ def test_zab_variant_violates_the_selected_property_without_bounds(variant: str,
     assert result.properties[name].verdict in ("violated", "unreached")
 
 
-def test_passing_check_names_the_bounds_that_catch_the_variant() -> None:
+def test_passing_check_names_the_bounds_that_catch_the_variant(golden) -> None:
     result = check("zab", {"servers": 2, "timeouts": 0, "restarts": 0}, variant="restart-loses-log")
     assert result.verdict == "holds"
-    assert result.remarks == (
-        "vacuous (its coverage goal LaterEpochDelivers was not reached; try --timeouts 1): P1s",
-        "vacuous (its coverage goal OrphanDiscarded was not reached; try --servers 3 --timeouts 2 --epochs 3): P2",
-        "restart-loses-log is known to show with --restarts 1, but --restarts 0 was asked for",
-        "restart-loses-log is known to show with --servers 3 --timeouts 1, but --servers 2 --timeouts 0 was asked for",
-    )
+    golden("\n".join(result.remarks))
 
 
-def test_passing_check_names_the_properties_that_catch_the_variant() -> None:
+def test_passing_check_names_the_properties_that_catch_the_variant(golden) -> None:
     result = check("two-phase-commit", options=Options(properties=("all_committed",)), variant="hasty")
     assert result.verdict == "holds"
-    assert result.remarks == ("hasty is caught by properties that were not checked: consistent",)
+    golden("\n".join(result.remarks))
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Steps of the protocols are told in words, whatever they are."""
+"""Every transition of the `zab` and `zookeeper` models has a one-line description in traces."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from zabcheck.checker import Model, play
-from zabcheck.checker.counterexample.builder import build_step as told
+from zabcheck.checker.counterexample.builder import build_step
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model import zab, zookeeper
 from zabcheck.model.zookeeper.scenarios import SCENARIOS
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import Step
 
-LONGEST = 76
-"""Characters that leave room for the number of the step on a line of 80."""
+# Leaves room for the step number on an 80-column line.
+MAX_LENGTH = 76
 
 FAULTS: dict[str, Any] = {
     "crashes": 2,
@@ -42,32 +42,34 @@ SCOPES: dict[str, list[Any]] = {
 NEVER_TAKEN = {"filter_nonexistent_message"}
 
 
-def walked(model: Model[Any], scope: Any, steps: int = 700, length: int = 80) -> Iterator[Step]:
-    """The steps of random runs, which take what was taken least."""
-    walk, random, times = Stepper(model, scope), Random(1), defaultdict[str, int](int)
-    state = walk.initial[0]
+def walk_randomly(model: Model[Any], scope: Any, steps: int = 700, length: int = 80) -> Iterator[Step]:
+    """Yield the steps of random walks that prefer the least used transition."""
+    stepper, random, counts = Stepper(model, scope), Random(1), defaultdict[str, int](int)
+    state = stepper.initial[0]
     for number in range(1, steps):
-        moves = walk.list_successors(state)
+        moves = stepper.list_successors(state)
         if not moves or number % length == 0:
-            state = walk.initial[0]
+            state = stepper.initial[0]
             continue
-        move = min(moves, key=lambda move: (times[move.step.instance.name], random.random()))
-        times[move.step.instance.name] += 1
-        yield told(walk.evaluator, move.step, state, move.state)
+        move = min(moves, key=lambda move: (counts[move.step.instance.name], random.random()))
+        counts[move.step.instance.name] += 1
+        yield build_step(stepper.evaluator, move.step, state, move.state)
         state = move.state
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model", [zab.model, zookeeper.model], ids=str)
-def test_every_transition_is_told_on_one_line(model: Model[Any]) -> None:
-    steps = [step for scope in SCOPES[model.name] for step in walked(model, scope)]
+def test_every_transition_has_a_one_line_description(model: Model[Any]) -> None:
+    steps = [step for scope in SCOPES[model.name] for step in walk_randomly(model, scope)]
     if model.name == "zookeeper":
         acts = [act for example in SCENARIOS.values() for act in play(model, example).acts]
         steps += [step for act in acts for step in act.steps]
-    stories = defaultdict[str, set[str]](set)
-    for taken in steps:
-        stories[taken.transition].add(taken.story)
-    assert set(model.transitions) - set(stories) <= NEVER_TAKEN
-    assert [name for name, told in stories.items() if "" in told] == []
-    lines = {story: 1 + ("{" in story) for told in stories.values() for story in told}  # one for members
-    assert [story for story, most in lines.items() if len(story) > most * LONGEST] == []
+    descriptions = defaultdict[str, set[str]](set)
+    for step in steps:
+        descriptions[step.transition].add(step.story)
+    assert set(model.transitions) - set(descriptions) <= NEVER_TAKEN
+    assert [name for name, texts in descriptions.items() if "" in texts] == []
+    lines = {
+        text: 1 + ("{" in text) for texts in descriptions.values() for text in texts
+    }  # a member list gets a second line
+    assert [text for text, max_lines in lines.items() if len(text) > max_lines * MAX_LENGTH] == []

@@ -1,4 +1,4 @@
-"""The protocol step by step, as the paper numbers it: f.1.2 is the second step of a follower in phase 1."""
+"""One test per step of the Zab paper: f.1.2 is the follower's second step in phase 1."""
 
 from __future__ import annotations
 
@@ -26,19 +26,19 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 
-def logged(*txns: tuple[int, int]) -> tuple[LogEntry, ...]:
-    """A log of transactions given by epoch and counter; each has its counter as value."""
+def make_log(*txns: tuple[int, int]) -> tuple[LogEntry, ...]:
+    """Build a log from (epoch, counter) pairs, using each counter as the value."""
     return tuple(LogEntry(Txn(Zxid(epoch, counter), counter), frozenset()) for epoch, counter in txns)
 
 
-def test_f_1_1_a_follower_tells_the_leader_its_last_accepted_epoch(ensemble: Callable[..., Any]) -> None:
+def test_f_1_1_follower_sends_its_accepted_epoch(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
     zab[2].accepted_epoch = 4
     zab.lead(1, 2)
     assert zab.messages(1, 2) == (Cepoch(4),)
 
 
-def test_l_1_1_a_quorum_of_epochs_makes_a_new_one_above_them_all(ensemble: Callable[..., Any]) -> None:
+def test_l_1_1_new_epoch_exceeds_those_of_a_quorum(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(5)
     zab[2].accepted_epoch, zab[3].accepted_epoch = 4, 2
     zab.lead(1, 2, 3)
@@ -52,15 +52,15 @@ def test_l_1_1_a_quorum_of_epochs_makes_a_new_one_above_them_all(ensemble: Calla
 def test_f_1_2_a_follower_accepts_a_later_epoch_and_reports(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
     zab[2].current_epoch = zab[2].accepted_epoch = 3
-    zab[2].history.value = logged((3, 1))
+    zab[2].history.value = make_log((3, 1))
     zab.lead(1, 2)
     zab.deliver(1, 2, "Cepoch")
     zab.deliver(2, 1, "Newepoch")
     assert zab[2].accepted_epoch == 4
-    assert zab.messages(1, 2) == (Ackepoch(3, logged((3, 1))),)
+    assert zab.messages(1, 2) == (Ackepoch(3, make_log((3, 1))),)
 
 
-def test_f_1_2_a_follower_that_knows_a_later_epoch_leaves(ensemble: Callable[..., Any]) -> None:
+def test_f_1_2_follower_with_a_later_accepted_epoch_leaves(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
     zab.lead(1, 2)
     zab.deliver(1, 2, "Cepoch")
@@ -71,7 +71,7 @@ def test_f_1_2_a_follower_that_knows_a_later_epoch_leaves(ensemble: Callable[...
 
 
 @pytest.mark.parametrize(
-    ("mine", "theirs", "chosen"),
+    ("leader_state", "follower_state", "chosen"),
     [
         pytest.param((1, [(1, 1), (1, 2)]), (2, [(1, 1)]), [(1, 1)], id="the later epoch wins"),
         pytest.param((1, [(1, 1)]), (1, [(1, 1), (1, 2)]), [(1, 1), (1, 2)], id="then the higher zxid"),
@@ -79,25 +79,25 @@ def test_f_1_2_a_follower_that_knows_a_later_epoch_leaves(ensemble: Callable[...
     ],
 )
 def test_l_1_2_the_leader_chooses_the_most_recent_history(
-    ensemble: Callable[..., Any], mine: Any, theirs: Any, chosen: Any
+    ensemble: Callable[..., Any], leader_state: Any, follower_state: Any, chosen: Any
 ) -> None:
     zab = ensemble()
-    for number, (epoch, txns) in ((1, mine), (2, theirs)):
+    for number, (epoch, txns) in ((1, leader_state), (2, follower_state)):
         zab[number].accepted_epoch = zab[number].current_epoch = epoch
-        zab[number].history.value = logged(*txns)
+        zab[number].history.value = make_log(*txns)
     zab.lead(1, 2)
     for receiver, sender, kind in ((1, 2, "Cepoch"), (2, 1, "Newepoch"), (1, 2, "Ackepoch")):
         zab.deliver(receiver, sender, kind)
-    assert zab[1].history.txns == tuple(entry.txn for entry in logged(*chosen))
+    assert zab[1].history.txns == tuple(entry.txn for entry in make_log(*chosen))
     assert (zab[1].current_epoch, zab[1].phase) == (
-        3 if 2 in (mine[0], theirs[0]) else 2,
+        3 if 2 in (leader_state[0], follower_state[0]) else 2,
         Phase.SYNCHRONIZATION,
     )
 
 
-def test_l_2_1_the_leader_proposes_the_history_to_those_who_reported(ensemble: Callable[..., Any]) -> None:
+def test_l_2_1_newleader_goes_to_followers_that_sent_ackepoch(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
-    zab[1].history.value = logged((1, 1))
+    zab[1].history.value = make_log((1, 1))
     zab.lead(1, 2, 3)
     for receiver, sender, kind in (
         (1, 2, "Cepoch"),
@@ -115,7 +115,7 @@ def test_l_2_1_the_leader_proposes_the_history_to_those_who_reported(ensemble: C
 def test_f_2_1_a_follower_replaces_its_history_and_acknowledges(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
     for number, txns in ((1, [(2, 1)]), (2, [(1, 1), (1, 2)])):
-        zab[number].history.value = logged(*txns)
+        zab[number].history.value = make_log(*txns)
         zab[number].accepted_epoch = zab[number].current_epoch = txns[0][0]
     zab.lead(1, 2)
     for receiver, sender, kind in ((1, 2, "Cepoch"), (2, 1, "Newepoch"), (1, 2, "Ackepoch")):
@@ -138,7 +138,7 @@ def test_f_2_1_a_follower_that_promised_another_epoch_leaves(ensemble: Callable[
 
 def test_l_2_2_a_quorum_of_acknowledgements_establishes_the_epoch(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(5)
-    zab[1].history.value = logged((1, 1))
+    zab[1].history.value = make_log((1, 1))
     zab.lead(1, 2, 3)
     for number in (2, 3):
         zab.deliver(1, number, "Cepoch")
@@ -156,7 +156,7 @@ def test_l_2_2_a_quorum_of_acknowledgements_establishes_the_epoch(ensemble: Call
 
 def test_f_2_2_a_follower_delivers_the_initial_history(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
-    zab[1].history.value = logged((1, 1), (1, 2))
+    zab[1].history.value = make_log((1, 1), (1, 2))
     zab.establish(1, 2)
     assert (zab[2].phase, zab[2].last_committed.index) == (Phase.BROADCAST, 2)
 
@@ -197,18 +197,18 @@ def test_l_3_2_a_quorum_of_acknowledgements_commits(ensemble: Callable[..., Any]
     assert zab.messages(2, 1) == (Commit(Zxid(1, 1)),)
 
 
-def test_f_3_3_a_follower_delivers_what_is_committed_in_order(ensemble: Callable[..., Any]) -> None:
+def test_f_3_3_follower_delivers_commits_in_order(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
     zab.establish(1, 2)
     for _ in range(2):
         zab.do("leader_process_request", 1)
         zab.do("leader_broadcast_propose", 1)
-    zab.settle()
+    zab.deliver_all()
     assert zab[1].last_committed == zab[2].last_committed
     assert zab[2].last_committed.index == 2
 
 
-def test_l_3_3_a_latecomer_gets_the_epoch_and_the_log_as_it_is_now(ensemble: Callable[..., Any]) -> None:
+def test_l_3_3_late_joiner_gets_the_epoch_and_the_current_log(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
     zab.establish(1, 2)
     zab.do("leader_process_request", 1)
@@ -221,17 +221,17 @@ def test_l_3_3_a_latecomer_gets_the_epoch_and_the_log_as_it_is_now(ensemble: Cal
     assert zab.log(3) == zab.log(1) == ["1.1=0"]
 
 
-def test_l_3_4_a_latecomer_delivers_what_is_committed_and_takes_part(ensemble: Callable[..., Any]) -> None:
+def test_l_3_4_late_joiner_delivers_past_and_future_commits(ensemble: Callable[..., Any]) -> None:
     zab = ensemble()
     zab.establish(1, 2)
     zab.do("leader_process_request", 1)
     zab.do("leader_broadcast_propose", 1)
-    zab.settle()
+    zab.deliver_all()
     zab.join(1, 3)
-    zab.settle()
+    zab.deliver_all()
     assert (zab[3].phase, zab[3].last_committed.index) == (Phase.BROADCAST, 1)
     zab.do("leader_process_request", 1)
     zab.do("leader_broadcast_propose", 1)
-    zab.settle()
+    zab.deliver_all()
     assert zab.log(3) == ["1.1=0", "1.2=1"]
     assert zab[3].last_committed.index == 2

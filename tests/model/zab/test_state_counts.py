@@ -1,6 +1,6 @@
-"""The model has the states of the published specification, level by level, as TLC counts them.
+"""The model has the same number of states at each depth as TLC finds for the published specification.
 
-``tlc.json`` holds what TLC 2 reports for ``Zab.tla`` with ``recorder.pc`` left out of the view.
+``tlc.json`` holds the counts of TLC 2 for ``Zab.tla``, with ``recorder.pc`` excluded from the view.
 """
 
 from __future__ import annotations
@@ -21,74 +21,75 @@ TLC: dict[Bounds, list[int]] = {
     for row in json.loads((Path(__file__).parents[1] / "tlc.json").read_text(encoding="utf-8"))
 }
 
-HAND_WRITTEN: dict[Bounds, tuple[int, int]] = {
+# (states, depth) from a C program written for this one specification, for scopes beyond the reach of TLC.
+LARGE_SCOPE_COUNTS: dict[Bounds, tuple[int, int]] = {
     (3, 1, 2, 2, 1): (1_282_949, 43),
     (3, 2, 2, 2, 0): (5_652_958, 48),
     (3, 2, 2, 2, 1): (26_936_456, 51),
 }
-"""States and levels counted by a C program for this one specification, beyond the reach of TLC."""
 
-GHOSTS: dict[Bounds, int] = {
+# State counts with the history variables, which are enabled by default.
+COUNTS_WITH_GHOSTS: dict[Bounds, int] = {
     (2, 2, 2, 2, 1): 35_332,
     (3, 1, 1, 1, 1): 10_655,
     (3, 1, 1, 2, 0): 46_774,
     (3, 1, 1, 3, 0): 78_517,
 }
-"""States with the past, as by default: it tells few of them apart."""
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
 
-def without_past(bounds: Bounds) -> Scope:
-    """The scope whose states are those of the specification."""
+def without_ghosts(bounds: Bounds) -> Scope:
+    """Return the scope whose states are exactly those of the specification."""
     return replace(Scope(*bounds), ghosts=0)
 
 
-def sized(bounds: Bounds, states: int, limit: int) -> object:
-    """A parameter of a test, marked slow where there are more states than ``limit``."""
+def make_param(bounds: Bounds, states: int, limit: int) -> object:
+    """Return a test parameter, marked slow if ``states`` exceeds ``limit``."""
     name = "-".join(map(str, bounds))
     return pytest.param(bounds, id=name, marks=[pytest.mark.slow] if states > limit else [])
 
 
 @pytest.mark.parametrize(
-    "bounds", [sized(bounds, sum(levels), 1_000) for bounds, levels in TLC.items() if sum(levels) <= 50_000]
+    "bounds",
+    [make_param(bounds, sum(levels), 1_000) for bounds, levels in TLC.items() if sum(levels) <= 50_000],
 )
-def test_interpreted(bounds: Bounds) -> None:
-    result = check(model, without_past(bounds), Options(properties=("MessageLegal",)), engine="interpreted")
+def test_interpreted_engine_matches_tlc(bounds: Bounds) -> None:
+    result = check(model, without_ghosts(bounds), Options(properties=("MessageLegal",)), engine="interpreted")
     assert (result.verdict, list(result.states_by_depth)) == ("holds", TLC[bounds])
 
 
 @pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize("bounds", [sized(bounds, sum(levels), 10**6) for bounds, levels in TLC.items()])
-def test_native_with_every_property(bounds: Bounds) -> None:
-    result = check(model, without_past(bounds), Options(cache=False), engine="native")
+@pytest.mark.parametrize("bounds", [make_param(bounds, sum(levels), 10**6) for bounds, levels in TLC.items()])
+def test_native_engine_matches_tlc_with_all_properties(bounds: Bounds) -> None:
+    result = check(model, without_ghosts(bounds), Options(cache=False), engine="native")
     assert (result.verdict, list(result.states_by_depth)) == ("holds", TLC[bounds])
 
 
 @pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize(
-    "bounds", [sized(bounds, states, 2 * 10**6) for bounds, (states, _) in HAND_WRITTEN.items()]
+    "bounds", [make_param(bounds, states, 2 * 10**6) for bounds, (states, _) in LARGE_SCOPE_COUNTS.items()]
 )
-def test_larger_scopes(bounds: Bounds) -> None:
-    result = check(model, without_past(bounds), Options(cache=False), engine="native")
-    assert (result.verdict, (result.distinct_states, result.depth)) == ("holds", HAND_WRITTEN[bounds])
+def test_large_scopes_match_the_independent_count(bounds: Bounds) -> None:
+    result = check(model, without_ghosts(bounds), Options(cache=False), engine="native")
+    assert (result.verdict, (result.distinct_states, result.depth)) == ("holds", LARGE_SCOPE_COUNTS[bounds])
 
 
 @pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize("bounds", GHOSTS)
+@pytest.mark.parametrize("bounds", COUNTS_WITH_GHOSTS)
 def test_ghosts_add_few_states(bounds: Bounds) -> None:
-    plain = check(model, without_past(bounds), Options(cache=False), engine="native")
+    baseline = check(model, without_ghosts(bounds), Options(cache=False), engine="native")
     ghosts = check(model, Scope(*bounds), Options(cache=False), engine="native")
-    assert (ghosts.verdict, ghosts.distinct_states) == ("holds", GHOSTS[bounds])
-    assert ghosts.distinct_states < 1.12 * plain.distinct_states
+    assert (ghosts.verdict, ghosts.distinct_states) == ("holds", COUNTS_WITH_GHOSTS[bounds])
+    assert ghosts.distinct_states < 1.12 * baseline.distinct_states
 
 
 def test_every_transition_fires_but_the_filter() -> None:
     result = check(
         model, Scope(2, 1, 1, 1, 1, ghosts=0), Options(properties=("MessageLegal",)), engine="interpreted"
     )
-    silent = [name for name, coverage in result.transitions.items() if not coverage.fired]
-    assert silent == ["filter_nonexistent_message"]
+    never_fired = [name for name, coverage in result.transitions.items() if not coverage.fired]
+    assert never_fired == ["filter_nonexistent_message"]

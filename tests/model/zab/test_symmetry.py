@@ -1,4 +1,4 @@
-"""The names of the servers do not matter: permuting them turns reachable states and steps into such."""
+"""The `zab` model is symmetric: permuting server ids maps reachable states and steps to reachable ones."""
 
 from __future__ import annotations
 
@@ -21,23 +21,23 @@ if TYPE_CHECKING:
 TINY = [Scope(2, 1, 1, 1, 1), Scope(3, 0, 1, 1, 0, ghosts=0)]
 
 
-def graph(problem: Problem) -> dict[Any, set[Any]]:
-    """Every reachable state with its successors."""
+def build_state_graph(problem: Problem) -> dict[Any, set[Any]]:
+    """Map every reachable state to its successors."""
     successors: dict[Any, set[Any]] = {}
-    waiting = list(problem.evaluator.initial)
-    while waiting:
-        state = waiting.pop()
+    frontier = list(problem.evaluator.initial)
+    while frontier:
+        state = frontier.pop()
         if state not in successors:
             successors[state] = {
                 after
                 for instance in problem.selection.transitions
                 for _, after in problem.evaluator.successors(state, instance)
             }
-            waiting += successors[state]
+            frontier += successors[state]
     return successors
 
 
-def mappings(scope: Scope) -> Iterator[Mapping[Id, Id]]:
+def list_permutations(scope: Scope) -> Iterator[Mapping[Id, Id]]:
     servers = server_ids(scope)
     for image in permutations(servers):
         yield dict(zip(servers, image, strict=True))
@@ -46,8 +46,8 @@ def mappings(scope: Scope) -> Iterator[Mapping[Id, Id]]:
 @pytest.mark.parametrize("scope", TINY, ids=str)
 def test_permuted_states_are_reachable_and_have_the_permuted_successors(scope: Scope) -> None:
     problem = Problem(model, scope, Options(properties=("MessageLegal",)))
-    successors = graph(problem)
-    for mapping in mappings(scope):
+    successors = build_state_graph(problem)
+    for mapping in list_permutations(scope):
         target = problem.schema.permute_fields(mapping)
 
         def image(state: Any, mapping: Mapping[Id, Id] = mapping, target: list[int] = target) -> Any:
@@ -56,8 +56,8 @@ def test_permuted_states_are_reachable_and_have_the_permuted_successors(scope: S
                 permuted[index] = permute(value, mapping)
             return tuple(permuted)
 
-        for state, afters in successors.items():
-            assert successors[image(state)] == {image(after) for after in afters}
+        for state, targets in successors.items():
+            assert successors[image(state)] == {image(after) for after in targets}
 
 
 @pytest.mark.slow

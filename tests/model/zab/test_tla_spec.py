@@ -1,4 +1,4 @@
-"""Points that the published specification settles where the paper does not, and that are easily got wrong."""
+"""Details that ``Zab.tla`` specifies and the paper does not, and that a port easily gets wrong."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_bounds_are_guards(ensemble: Callable[..., Any]) -> None:
         zab.do("restart", 1)
 
 
-def test_the_bound_on_epochs_blocks_even_a_mere_reply(ensemble: Callable[..., Any]) -> None:
+def test_epoch_bound_also_blocks_a_late_joiner(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(3, epochs=1)
     zab.establish(1, 2)
     zab.join(1, 3)
@@ -44,12 +44,12 @@ def test_a_restart_costs_a_timeout_too(ensemble: Callable[..., Any]) -> None:
         zab.do("restart", 1)
 
 
-def test_a_restart_forgets_deliveries_and_nothing_else(ensemble: Callable[..., Any]) -> None:
+def test_restart_resets_only_the_delivery_position(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(2)
     zab.establish(1, 2)
     zab.do("leader_process_request", 1)
     zab.do("leader_broadcast_propose", 1)
-    zab.settle()
+    zab.deliver_all()
     zab.do("restart", 2)
     assert (zab[2].last_committed, zab.log(2), zab[2].accepted_epoch, zab[2].current_epoch) == (
         NOTHING_COMMITTED,
@@ -69,14 +69,14 @@ def test_the_longest_log_is_measured_only_at_a_request(ensemble: Callable[..., A
     zab.establish(2, 3)
     zab.do("follow_leader", 1)
     zab.do("connect_and_follower_send_cepoch", 2, 1)
-    zab.settle()
+    zab.deliver_all()
     assert all(not zab.log(number) for number in (1, 2, 3))
     assert zab.state.spent.transactions == 2
     with pytest.raises(NotEnabled):
         zab.do("leader_process_request", 2)
 
 
-def test_the_values_of_requests_go_on_where_logs_were_cut(ensemble: Callable[..., Any]) -> None:
+def test_request_values_stay_unique_after_truncation(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(3, transactions=3)
     zab.establish(1, 2)
     zab.do("leader_process_request", 1)
@@ -92,7 +92,7 @@ def test_acknowledgements_travel_with_the_history(ensemble: Callable[..., Any]) 
     zab.establish(1, 2)
     zab.do("leader_process_request", 1)
     zab.do("leader_broadcast_propose", 1)
-    zab.settle()
+    zab.deliver_all()
     zab.join(1, 3)
     for receiver, sender, kind in ((1, 3, "Cepoch"), (3, 1, "Newepoch"), (1, 3, "Ackepoch")):
         zab.deliver(receiver, sender, kind)
@@ -104,18 +104,18 @@ def test_acknowledgements_travel_with_the_history(ensemble: Callable[..., Any]) 
     assert zab[2].history.value[0].acks == frozenset()
 
 
-def test_a_deposed_leader_keeps_what_it_was_answered(ensemble: Callable[..., Any]) -> None:
+def test_deposed_leader_keeps_its_followers_replies(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(2)
     zab.establish(1, 2)
     zab.do("timeout", 1, 2)
-    known = zab[1].peers[zab.id(2)]
-    assert (zab[1].role, known.learner) == (Role.LOOKING, False)
-    assert known.cepoch.connected
-    assert known.acke.connected
-    assert known.ackld.connected
+    peer = zab[1].peers[zab.id(2)]
+    assert (zab[1].role, peer.learner) == (Role.LOOKING, False)
+    assert peer.cepoch.connected
+    assert peer.acke.connected
+    assert peer.ackld.connected
 
 
-def test_the_answer_of_one_who_left_counts_for_the_quorum(ensemble: Callable[..., Any]) -> None:
+def test_reply_of_a_disconnected_follower_counts_toward_the_quorum(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(5)
     zab.lead(1, 2, 3, 4)
     zab.deliver(1, 2, "Cepoch")
@@ -127,7 +127,9 @@ def test_the_answer_of_one_who_left_counts_for_the_quorum(ensemble: Callable[...
     assert len(zab.messages(3, 1)) == 1
 
 
-def test_a_leader_that_loses_its_quorum_takes_its_followers_with_it(ensemble: Callable[..., Any]) -> None:
+def test_losing_the_quorum_sends_leader_and_connected_followers_to_looking(
+    ensemble: Callable[..., Any],
+) -> None:
     zab = ensemble(3)
     zab.lead(1, 2)
     zab.do("follow_leader", 3)
@@ -151,25 +153,25 @@ def test_a_follower_without_a_leader_restarts_alone(ensemble: Callable[..., Any]
     assert [zab[number].role for number in (1, 2, 3)] == [Role.LEADING, Role.FOLLOWING, Role.LOOKING]
 
 
-def test_a_leader_may_restart(ensemble: Callable[..., Any]) -> None:
+def test_leader_restart_sends_all_followers_to_looking(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(3)
     zab.lead(1, 2, 3)
     zab.do("restart", 1)
     assert {zab[number].role for number in (1, 2, 3)} == {Role.LOOKING}
 
 
-def test_a_latecomer_is_proposed_what_it_has_and_drops_it(ensemble: Callable[..., Any]) -> None:
+def test_late_joiner_drops_a_duplicate_proposal(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(3)
     zab.establish(1, 2)
     zab.do("leader_process_request", 1)
     zab.join(1, 3)
-    zab.settle()
+    zab.deliver_all()
     zab.do("leader_broadcast_propose", 1)
     zab.deliver(3, 1, "Propose")
     assert (zab.log(3), zab.messages(1, 3)) == (["1.1=0"], ())
 
 
-def test_commitld_to_a_latecomer_carries_what_is_committed_by_then(ensemble: Callable[..., Any]) -> None:
+def test_commitld_to_a_late_joiner_carries_the_last_committed_zxid(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(3)
     zab.establish(1, 2)
     zab.join(1, 3)
@@ -196,7 +198,7 @@ def test_a_commit_with_nothing_pending_is_ignored(ensemble: Callable[..., Any]) 
     assert zab[2].last_committed == NOTHING_COMMITTED
 
 
-def test_histories_that_tie_are_told_apart_by_contents_not_by_names(ensemble: Callable[..., Any]) -> None:
+def test_history_ties_are_broken_by_content_not_server_id(ensemble: Callable[..., Any]) -> None:
     zab = ensemble(2)
     one, two = zab.id(1), zab.id(2)
     logs = [(LogEntry(Txn(Zxid(1, 1), value), frozenset()),) for value in (5, 6)]
@@ -219,13 +221,15 @@ def test_histories_that_tie_are_told_apart_by_contents_not_by_names(ensemble: Ca
         ([(1, 1), (1, 1)], (1, 1), -1),
     ],
 )
-def test_index_of_a_zxid(zxids: list[tuple[int, int]], sought: tuple[int, int], index: int) -> None:
+def test_index_of_handles_zero_missing_and_duplicate_zxids(
+    zxids: list[tuple[int, int]], sought: tuple[int, int], index: int
+) -> None:
     history = History(tuple(LogEntry(Txn(Zxid(*zxid), 0), frozenset()) for zxid in zxids))
     assert history.index_of(Zxid(*sought)) == index
 
 
 def test_a_leader_never_commits_on_ackld(ensemble: Callable[..., Any]) -> None:
-    """A gap of the specification: everyone has the transaction, and it stays uncommitted (see `final`)."""
+    """A gap in the specification: the transaction has a quorum but stays uncommitted (see `deadlock`)."""
     zab = ensemble(3, epochs=2, timeouts=1, restarts=0, transactions=1)
     zab.establish(1, 2)
     zab.do("leader_process_request", 1)
@@ -236,15 +240,15 @@ def test_a_leader_never_commits_on_ackld(ensemble: Callable[..., Any]) -> None:
     zab.do("timeout", 1, 2)
     zab.deliver(1, 3, "Ackepoch")
     zab.do("update_leader", 2)
-    zab.settle()
+    zab.deliver_all()
     assert zab.log(1) == zab.log(3) == ["1.1=0"]
     assert len(zab[1].history.acks_at(1)) == 2
     assert (zab[1].phase, zab[1].last_committed) == (Phase.BROADCAST, NOTHING_COMMITTED)
     assert zab.holds("Deadlock")
 
 
-class Failures:
-    """A run that notes which assertions fail."""
+class FailureRecorder:
+    """An execution context that records the names of failed assertions."""
 
     def __init__(self) -> None:
         self.names: list[str] = []
@@ -258,13 +262,13 @@ class Failures:
 
 @pytest.fixture
 def failures() -> Any:
-    run = Failures()
+    run = FailureRecorder()
     previous = set_step_context(run)
     yield run.names
     set_step_context(previous)
 
 
-def test_a_message_for_another_role_is_dropped_and_noted(
+def test_message_for_another_role_is_dropped_and_fails_an_assertion(
     ensemble: Callable[..., Any], failures: list[str]
 ) -> None:
     zab = ensemble(2)

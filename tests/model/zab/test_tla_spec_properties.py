@@ -1,4 +1,4 @@
-"""Where the published form of a property is weaker than the full one, it misses what that catches."""
+"""The weaker property forms of ``Zab.tla`` miss violations that the full forms catch."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from zabcheck.checker import CheckResult, Options, check, native_available
 from zabcheck.model.zab import Scope, model
 
 
-def verdicts(variant: str, bounds: tuple[int, ...], *properties: str) -> CheckResult:
+def check_variant(variant: str, bounds: tuple[int, ...], *properties: str) -> CheckResult:
     return check(model, Scope(*bounds), Options(properties=properties, cache=False), variant=variant)
 
 
@@ -43,11 +43,11 @@ def verdicts(variant: str, bounds: tuple[int, ...], *properties: str) -> CheckRe
 def test_the_full_form_fails_where_the_published_one_holds(
     published: str, full: str, variant: str, bounds: tuple[int, ...]
 ) -> None:
-    assert verdicts(variant, bounds, published).verdict == "holds"
-    assert verdicts(variant, bounds, full).verdict == "violated"
+    assert check_variant(variant, bounds, published).verdict == "holds"
+    assert check_variant(variant, bounds, full).verdict == "violated"
 
 
 def test_the_published_total_order_waits_for_a_second_delivery() -> None:
-    result = verdicts("sync-skips-committed", (2, 1, 2, 2, 0), "TotalOrder", "PublishedTotalOrder")
+    result = check_variant("sync-skips-committed", (2, 1, 2, 2, 0), "TotalOrder", "PublishedTotalOrder")
     assert result.properties["TotalOrder"].verdict == "violated"
     assert result.properties["PublishedTotalOrder"].verdict == "incomplete"

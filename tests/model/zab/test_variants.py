@@ -14,16 +14,16 @@ from zabcheck.model.zab import Scope, model
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-INTERPRETED = 4_000
-"""so many states are few enough for plain Python"""
+# The largest search that is fast enough for the interpreted engine.
+MAX_INTERPRETED_STATES = 4_000
 
+# Properties of Zab.tla that cannot be violated.
 VACUOUS = {"PublishedLocalPrimaryOrder"}
-"""published properties that nothing can violate"""
 
 
 @dataclass(frozen=True)
 class Caught:
-    """A variant violates a property in a scope, first on some level, when so many states were found."""
+    """An expected violation: the variant, property and bounds, its depth, and the size of the search."""
 
     variant: str
     property: str
@@ -94,7 +94,7 @@ CAUGHT = [
 
 @dataclass(frozen=True)
 class Goal:
-    """A goal is first reached on some level of a scope, and never by the variants."""
+    """A goal that is first reached at depth ``level``, and that the variants in ``never`` cannot reach."""
 
     name: str
     bounds: tuple[int, ...]
@@ -117,16 +117,16 @@ GOALS = [
 ]
 
 
-def fitting_engine(states: int) -> str:
-    """The native engine, or plain Python where that is quick and the core was not built."""
+def select_engine(states: int) -> str:
+    """Return the native engine if it is built, else the interpreted one; skip the test if that would be slow."""
     if native_available():
         return "native"
-    if states > INTERPRETED:
+    if states > MAX_INTERPRETED_STATES:
         pytest.skip("the core was not built")
     return "interpreted"
 
 
-def scope_of(name: str, bounds: tuple[int, ...]) -> dict[str, Any]:
+def make_bounds(name: str, bounds: tuple[int, ...]) -> dict[str, Any]:
     """Return a mapping, since a variant can raise the fields of a `Scope` that equal their defaults."""
     needs: Mapping[str, Any] = model.properties[name].needs
     return vars(Scope(*bounds, **needs))
@@ -135,8 +135,8 @@ def scope_of(name: str, bounds: tuple[int, ...]) -> dict[str, Any]:
 @pytest.mark.slow
 @pytest.mark.parametrize("row", CAUGHT, ids=lambda row: f"{row.variant}-{row.property}")
 def test_variant_is_caught(row: Caught) -> None:
-    scope, options = scope_of(row.property, row.bounds), Options(properties=(row.property,), cache=False)
-    result = check(model, scope, options, engine=fitting_engine(row.states), variant=row.variant)
+    scope, options = make_bounds(row.property, row.bounds), Options(properties=(row.property,), cache=False)
+    result = check(model, scope, options, engine=select_engine(row.states), variant=row.variant)
     assert (result.verdict, result.properties[row.property].depth) == ("violated", row.level)
     assert result.counterexample is not None
     assert result.counterexample.property == row.property
@@ -145,8 +145,8 @@ def test_variant_is_caught(row: Caught) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("goal", GOALS, ids=lambda goal: goal.name)
 def test_goal_is_reached_but_not_by_the_variants(goal: Goal) -> None:
-    scope, options = scope_of(goal.name, goal.bounds), Options(properties=(goal.name,), cache=False)
-    engine = fitting_engine(goal.states)
+    scope, options = make_bounds(goal.name, goal.bounds), Options(properties=(goal.name,), cache=False)
+    engine = select_engine(goal.states)
     result = check(model, scope, options, engine=engine)
     assert (result.properties[goal.name].verdict, result.properties[goal.name].depth) == (
         "reached",
@@ -157,7 +157,7 @@ def test_goal_is_reached_but_not_by_the_variants(goal: Goal) -> None:
         assert (result.properties[goal.name].verdict, result.reason) == ("unreached", "")
 
 
-def test_every_variant_names_what_catches_it() -> None:
+def test_caught_by_lists_match_the_tables() -> None:
     catchers: dict[str, set[str]] = {name: set() for name in model.variants}
     for row in CAUGHT:
         catchers[row.variant].add(row.property)
@@ -175,6 +175,6 @@ def test_every_property_catches_a_variant() -> None:
     }
 
 
-def test_everything_has_a_sentence() -> None:
+def test_properties_transitions_and_variants_have_descriptions() -> None:
     listed: list[Any] = [*model.properties.values(), *model.transitions.values(), *model.variants.values()]
     assert [item.name for item in listed if not item.sentence.endswith((".", ")"))] == []

@@ -1,8 +1,8 @@
-"""The servers of the model as tasks of their own, with queues between them and nothing that knows the whole.
+"""Runs the model's protocol handlers as independent asyncio tasks that communicate only through queues.
 
-Each peer owns one `Server` and calls the very functions that the checker explores. What the checker keeps in the
-state of the ensemble is here what a process has: an inbox, connections that end, ports that listen, time-outs.
-Time is virtual: it passes when nobody has anything left to do. All chance comes from one seeded generator.
+Each `Peer` owns one `Server` and calls the handlers that the checker explores. There is no global state: a peer has
+an inbox, connections, a listening port and timeouts, like a real process. Time is virtual, and advances when all
+peers are idle. All randomness comes from one seeded generator.
 """
 
 from __future__ import annotations
@@ -26,23 +26,23 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.events import Event
     from zabcheck.model.zookeeper.state.messages import Notification, Packet
 
-PATIENCE = 3
-"""The number of time-outs that a server waits for a quorum, or for its leader (``initLimit``)."""
+# The number of timeouts for which a server waits for a quorum or for its leader (initLimit).
+INIT_LIMIT = 3
 
+# Each peer picks one of these as the maximum number of scheduler turns between two of its steps.
 PACES = (2, 6, 18)
-"""The number of turns of others that a server may let pass between two steps, at most: some are slow."""
 
 
 @dataclass(eq=False)
 class Connection:
-    """A connection between a learner and a leader; when it ends, what is in transit is lost."""
+    """A connection between a learner and a leader. Packets in transit are lost when it closes."""
 
     is_open: bool = True
 
 
 @dataclass(frozen=True)
 class Vote:
-    """A notification arrives."""
+    """Input: an election notification."""
 
     sender: int
     notification: Notification
@@ -50,7 +50,7 @@ class Vote:
 
 @dataclass(frozen=True)
 class Arrival:
-    """The next packet of a connection arrives, or its end."""
+    """Input: the next packet of a connection, or its end."""
 
     sender: int
     connection: Connection
@@ -59,14 +59,14 @@ class Arrival:
 
 @dataclass(frozen=True)
 class Write:
-    """A client asks for a write."""
+    """Input: a client write."""
 
     value: int
 
 
 @dataclass(frozen=True)
 class Timeout:
-    """A while has passed."""
+    """Input: a timer has expired."""
 
 
 Input = Vote | Arrival | Write | Timeout
@@ -74,22 +74,21 @@ Input = Vote | Arrival | Write | Timeout
 
 @dataclass
 class Network:
-    """The network: the inboxes of the servers that run, and which of them accept connections."""
+    """The inboxes of the running servers, and the set of servers that accept connections."""
 
     random: Random
-    steps: int = 0
-    """steps that all servers have taken together"""
+    steps: int = 0  # summed over all servers
     inboxes: dict[int, asyncio.Queue[Input]] = field(default_factory=dict)
     listening: set[int] = field(default_factory=set)
 
-    def put(self, to: int, what: Input) -> None:
-        """Hand an input to a server, if it runs."""
+    def put(self, to: int, event: Input) -> None:
+        """Queue an input for a server, or drop it if the server is down."""
         if to in self.inboxes:
-            self.inboxes[to].put_nowait(what)
+            self.inboxes[to].put_nowait(event)
 
 
 class Peer:
-    """One server as a task: it takes inputs and runs its threads in any order, and is its functions' outbox."""
+    """One server as a task that interleaves inputs and thread steps at random. It is also the server's `Outbox`."""
 
     def __init__(self, scope: Scope, sid: int, network: Network) -> None:
         self.me = new_server(scope, sid)
@@ -103,14 +102,14 @@ class Peer:
         self._task: asyncio.Task[None] | None = None
 
     def start(self) -> None:
-        """Begin to run."""
+        """Start the server's task."""
         self._network.inboxes[self.me.sid] = asyncio.Queue()
         self._is_waiting = False
         self._task = asyncio.create_task(self._run())
         self._task.add_done_callback(lambda task: task.cancelled() or task.exception())  # `is_idle` raises it
 
     def crash(self) -> None:
-        """Stop at once, and lose everything but the disk."""
+        """Cancel the task, and discard all state that is not on disk."""
         assert self._task is not None
         self._task.cancel()
         self._task = None
@@ -121,18 +120,17 @@ class Peer:
         threads.crash(self.me)
 
     def restart(self) -> None:
-        """Start again from what is on disk."""
+        """Restart from the state on disk."""
         threads.start(self.me)
         self.start()
 
     @property
     def is_running(self) -> bool:
-        """True if it has not crashed."""
         return self._task is not None
 
     @property
     def is_idle(self) -> bool:
-        """True if it waits for an input and none has come; raises what ended its task."""
+        """Whether the peer is waiting with an empty inbox. Re-raises an exception that ended its task."""
         if self._task is None:
             return True
         if self._task.done():
@@ -140,40 +138,36 @@ class Peer:
         return self._is_waiting and self._inbox.empty()
 
     @property
-    def is_settled(self) -> bool:
-        """True if it serves, and as leader has a quorum."""
+    def is_serving(self) -> bool:
+        """Whether the peer is serving and, if it leads, has a quorum."""
         if self.me.phase is not Phase.BROADCAST:
             return False
         followers = self.me.list_learners(*set(Stage) - {Stage.ABSENT})
         return self.me.is_learner or self.me.is_quorum(frozenset({self.me.sid, *followers}))
 
-    # The outbox of the server
+    # Outbox
 
     def send(self, to: int, packet: Packet | End) -> None:
-        """Put a packet on the connection with a leader or learner; lost if there is none."""
+        """Send a packet to a leader or learner. It is lost if there is no connection."""
         self.sent.add(type(packet))
         if to in self._connections:
             self._network.put(to, Arrival(self.me.sid, self._connections[to], packet))
 
     def open(self, leader: int) -> None:
-        """Connect to a leader."""
         self._connections[leader] = Connection()
 
     def close(self, peer: int) -> None:
-        """End the connection with a leader or learner, if there is one."""
         if peer in self._connections:
             self.send(peer, End())
             self._connections.pop(peer).is_open = False
 
     def notify(self, to: int, notification: Notification) -> None:
-        """Send a vote."""
         self._network.put(to, Vote(self.me.sid, notification))
 
     def observe(self, event: Event) -> None:
-        """Keep what happened."""
         self.events.append(event)
 
-    # The loop
+    # Event loop
 
     @property
     def _inbox(self) -> asyncio.Queue[Input]:
@@ -183,26 +177,26 @@ class Peer:
         election.ensure_round_started(self.me, self)
         while True:
             for _ in range(self._network.random.randrange(self._pace)):
-                await asyncio.sleep(0)  # others go first
-            if not self._ready():
+                await asyncio.sleep(0)  # yield to the other peers
+            if not self._list_enabled_steps():
                 self._is_waiting = True
-                what = await self._inbox.get()
+                event = await self._inbox.get()
                 self._is_waiting = False
-                self._take(what)
+                self._handle_input(event)
             else:
-                self._network.random.choice(self._ready())()
+                self._network.random.choice(self._list_enabled_steps())()
             election.ensure_round_started(self.me, self)
-            self._listen()
+            self._update_listening()
             self._network.steps += 1
 
-    def _ready(self) -> list[Callable[[], None]]:
-        """The steps that its threads could take now; a learner takes no input in the middle of its answer to one."""
+    def _list_enabled_steps(self) -> list[Callable[[], None]]:
+        """Return the enabled steps. A learner reads no input between the steps of NEWLEADER or UPTODATE."""
         me = self.me
         ready: list[Callable[[], None]] = []
         if me.steps:
             ready.append(partial(learner.continue_sync, me, self))
         elif not self._inbox.empty():
-            ready.append(lambda: self._take(self._inbox.get_nowait()))
+            ready.append(lambda: self._handle_input(self._inbox.get_nowait()))
         if not me.to_log.is_empty:
             ready.append(partial(threads.write_next, me, self))
         if not me.to_apply.is_empty:
@@ -212,27 +206,27 @@ class Peer:
         ready += [partial(leader.send_newleader, me, sid, self) for sid in me.list_learners(Stage.SYNCED)]
         return ready
 
-    def _listen(self) -> None:
+    def _update_listening(self) -> None:
         """Accept connections while leading."""
         ports = self._network.listening
         (ports.add if self.me.is_leading else ports.discard)(self.me.sid)
 
-    def _take(self, what: Input) -> None:
-        match what:
+    def _handle_input(self, event: Input) -> None:
+        match event:
             case Vote(sender, notification):
                 election.on_notification(self.me, sender, notification, self)
             case Arrival(sender, connection, packet):
                 if isinstance(packet, End):
-                    self._end(sender, connection)
+                    self._on_close(sender, connection)
                 else:
-                    self._arrive(sender, connection, packet)
+                    self._on_packet(sender, connection, packet)
             case Write(value):
                 if self.me.is_leading and self.me.phase is Phase.BROADCAST:
                     leader.propose(self.me, value, self)
             case Timeout():
-                self._time_out()
+                self._on_timeout()
 
-    def _arrive(self, sender: int, connection: Connection, packet: Packet) -> None:
+    def _on_packet(self, sender: int, connection: Connection, packet: Packet) -> None:
         if not connection.is_open:
             return
         if self.me.is_leading:
@@ -243,7 +237,7 @@ class Peer:
             connection.is_open = False
             self._network.put(sender, Arrival(self.me.sid, connection, End()))
 
-    def _end(self, sender: int, connection: Connection) -> None:
+    def _on_close(self, sender: int, connection: Connection) -> None:
         if self._connections.get(sender) is not connection:
             return
         if self.me.is_leading:
@@ -251,12 +245,12 @@ class Peer:
         else:
             learner.leave_leader(self.me, self)
 
-    def _time_out(self) -> None:
+    def _on_timeout(self) -> None:
         me = self.me
-        self._waited = 0 if self.is_settled or me.role is Role.LOOKING else self._waited + 1
+        self._waited = 0 if self.is_serving or me.role is Role.LOOKING else self._waited + 1
         if me.role is Role.LOOKING:
             (election.finalize if me.finalizing else election.send_notifications)(me, self)
-        elif self._waited > PATIENCE:
+        elif self._waited > INIT_LIMIT:
             self._waited = 0
             (leader.resign if me.is_leading else learner.leave_leader)(me, self)
         elif me.is_learner and not me.connected and threads.get_leader(me) in self._network.listening:

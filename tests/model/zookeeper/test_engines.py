@@ -1,4 +1,4 @@
-"""Both engines agree on the model, in scopes that are small enough for plain Python."""
+"""Both engines give the same results for the model, in scopes small enough for the interpreted one."""
 
 from __future__ import annotations
 
@@ -27,15 +27,15 @@ SCOPES: list[Any] = [
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", SCOPES, ids=str)
 def test_engines_agree(bounds: dict[str, Any]) -> None:
-    plain, native = (
+    interpreted, native = (
         check(model, Scope(**bounds), Options(workers=2), engine=engine)
         for engine in ("interpreted", "native")
     )
-    assert plain.verdict == native.verdict
-    assert plain.states_by_depth == native.states_by_depth
-    assert plain.generated_states == native.generated_states
-    assert {n: c.fired for n, c in plain.transitions.items()} == {
+    assert interpreted.verdict == native.verdict
+    assert interpreted.states_by_depth == native.states_by_depth
+    assert interpreted.generated_states == native.generated_states
+    assert {n: c.fired for n, c in interpreted.transitions.items()} == {
         n: c.fired for n, c in native.transitions.items()
     }
-    assert plain.properties == native.properties
-    assert plain.counterexample == native.counterexample
+    assert interpreted.properties == native.properties
+    assert interpreted.counterexample == native.counterexample

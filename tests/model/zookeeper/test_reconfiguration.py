@@ -1,4 +1,4 @@
-"""An ensemble that changes: with all bugs fixed every property holds, also within the bounds that show each bug."""
+"""With all bugs fixed, every property holds during membership changes, even in the bounds that expose each bug."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ SMALL |= {"grain": "coarse", "discovery": "coarse"}
     [*({"change": kind} for kind in CHANGE_KINDS), {"change": "remove", "change_by": "restart"}],
     ids=str,
 )
-def test_each_kind_of_change_is_safe_and_happens(bounds: dict[str, Any]) -> None:
+def test_each_kind_of_change_is_safe_and_reachable(bounds: dict[str, Any]) -> None:
     result = check(model, SMALL | bounds, Options(workers=2))
     assert result.verdict == "holds"
     assert result.properties["Reconfigured"].verdict == "reached"
@@ -34,8 +34,8 @@ def test_a_rolling_restart_that_replaces_a_server_can_leave_two_leaders() -> Non
 
 def test_both_engines_agree() -> None:
     scope = SMALL | {"change": "role", "servers": 2, "crashes": 1}
-    native, plain = (check(model, scope, engine=engine) for engine in ("native", "interpreted"))
-    assert (native.verdict, native.states_by_depth) == (plain.verdict, plain.states_by_depth)
+    native, interpreted = (check(model, scope, engine=engine) for engine in ("native", "interpreted"))
+    assert (native.verdict, native.states_by_depth) == (interpreted.verdict, interpreted.states_by_depth)
 
 
 @pytest.mark.slow
@@ -44,6 +44,6 @@ def test_both_engines_agree() -> None:
     [row for row in BUGS + MUTANTS if row.needs.get("change", "replace") != "replace"],
     ids=lambda row: row.name,
 )
-def test_the_mistake_is_the_cause(row: Defect) -> None:
+def test_bounds_of_a_defect_pass_without_the_defect(row: Defect) -> None:
     result = check(model, {"release": "fixed", **row.needs}, Options(row.caught_by, workers=2))
     assert result.verdict == "holds"

@@ -1,6 +1,6 @@
-"""Reductions of the search change nothing that anybody can see, and coarse runs are fine runs.
+"""State-space reductions preserve the visible states, and coarse models are subsets of fine ones.
 
-States are compared by what is visible: roles, phases, disks, trees, epochs, and what was committed.
+The visible part of a state is its roles, phases, disks, trees, epochs and history variables.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.model.zookeeper import Scope, model
 
-ALWAYS = ("accepted_epoch", "current_epoch", "disk", "tree", "role", "phase")
+VISIBLE_FIELDS = ("accepted_epoch", "current_epoch", "disk", "tree", "role", "phase")
 
 
-def visible(scope: Scope, *, without: tuple[str, ...] = ()) -> set[tuple[Any, ...]]:
-    """The visible part of every reachable state, by plain search."""
+def collect_visible_states(scope: Scope, *, without: tuple[str, ...] = ()) -> set[tuple[Any, ...]]:
+    """Return the visible part of every reachable state, found by an interpreted search."""
     selection = build_selection(model, scope, ("StateConsistent",))
     evaluator = Evaluator(model, scope, selection)
-    shown = [
+    indices = [
         index
         for index, field in enumerate(evaluator.schema.fields)
-        if (field.path[0] == "servers" and field.path[2] in ALWAYS and field.path[2] not in without)
+        if (field.path[0] == "servers" and field.path[2] in VISIBLE_FIELDS and field.path[2] not in without)
         or (field.path[0] == "ghosts")
     ]
     seen = set(evaluator.initial)
@@ -36,7 +36,7 @@ def visible(scope: Scope, *, without: tuple[str, ...] = ()) -> set[tuple[Any, ..
                 if after not in seen:
                     seen.add(after)
                     frontier.append(after)
-    return {tuple(state[index] for index in shown) for state in seen}
+    return {tuple(state[index] for index in indices) for state in seen}
 
 
 SMALL: list[dict[str, Any]] = [
@@ -53,12 +53,13 @@ SMALL: list[dict[str, Any]] = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", SMALL, ids=str)
-def test_reduced_and_full_search_see_the_same(bounds: dict[str, Any]) -> None:
+def test_reduced_and_full_search_reach_the_same_visible_states(bounds: dict[str, Any]) -> None:
     reduced, full = Scope(**bounds), Scope(**bounds, reduced=False)
-    assert visible(reduced) == visible(full)
+    assert collect_visible_states(reduced) == collect_visible_states(full)
 
 
-BUGGY = (
+# Checked one at a time on a buggy release, where the first violation would end a combined search.
+VIOLATED_IN_3_8_0 = (
     "AckDurability",
     "AckConsistent",
     "StateConsistent",
@@ -66,22 +67,23 @@ BUGGY = (
     "P1s",
     "ProcessConsistency",
 )
-"""properties that are compared one by one where a violation would end the search of all"""
 
 
-def verdicts(scope: Scope) -> dict[str, str]:
-    found: dict[str, str] = {}
-    questions: list[tuple[str, ...]] = [(name,) for name in BUGGY] if scope.release == "3.8.0" else [()]
-    for names in questions:
+def collect_verdicts(scope: Scope) -> dict[str, str]:
+    verdict_by_name: dict[str, str] = {}
+    selections: list[tuple[str, ...]] = (
+        [(name,) for name in VIOLATED_IN_3_8_0] if scope.release == "3.8.0" else [()]
+    )
+    for names in selections:
         result = check(model, scope, Options(properties=names, workers=2))
-        found |= {name: prop.verdict for name, prop in result.properties.items()}
-    return found
+        verdict_by_name |= {name: prop.verdict for name, prop in result.properties.items()}
+    return verdict_by_name
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bounds", [*SMALL, {"crashes": 0}, {"crashes": 0, "release": "3.8.0"}], ids=str)
 def test_reduced_and_full_search_give_the_same_verdicts(bounds: dict[str, Any]) -> None:
-    assert verdicts(Scope(**bounds)) == verdicts(Scope(**bounds, reduced=False))
+    assert collect_verdicts(Scope(**bounds)) == collect_verdicts(Scope(**bounds, reduced=False))
 
 
 @pytest.mark.parametrize(
@@ -93,8 +95,11 @@ def test_reduced_and_full_search_give_the_same_verdicts(bounds: dict[str, Any]) 
     ],
     ids=str,
 )
-def test_what_is_reachable_with_coarse_threads_is_reachable_with_fine_ones(bounds: dict[str, Any]) -> None:
-    coarse, fine = visible(Scope(**bounds, grain="coarse")), visible(Scope(**bounds, grain="fine"))
+def test_coarse_grain_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]) -> None:
+    coarse, fine = (
+        collect_visible_states(Scope(**bounds, grain="coarse")),
+        collect_visible_states(Scope(**bounds, grain="fine")),
+    )
     assert coarse < fine
 
 
@@ -115,9 +120,9 @@ def test_what_is_reachable_with_coarse_threads_is_reachable_with_fine_ones(bound
     ],
     ids=str,
 )
-def test_what_is_reachable_with_coarse_elections_is_reachable_with_fine_ones(bounds: dict[str, Any]) -> None:
-    coarse = visible(Scope(**bounds, election="coarse"))
-    fine = visible(Scope(**bounds, election="fine", rounds=4))
+def test_coarse_election_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]) -> None:
+    coarse = collect_visible_states(Scope(**bounds, election="coarse"))
+    fine = collect_visible_states(Scope(**bounds, election="fine", rounds=4))
     assert coarse <= fine
 
 
@@ -131,6 +136,9 @@ def test_what_is_reachable_with_coarse_elections_is_reachable_with_fine_ones(bou
     ],
     ids=str,
 )
-def test_what_is_reachable_with_coarse_discovery_is_reachable_with_a_fine_one(bounds: dict[str, Any]) -> None:
-    coarse, fine = visible(Scope(**bounds, discovery="coarse")), visible(Scope(**bounds, discovery="fine"))
+def test_coarse_discovery_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]) -> None:
+    coarse, fine = (
+        collect_visible_states(Scope(**bounds, discovery="coarse")),
+        collect_visible_states(Scope(**bounds, discovery="fine")),
+    )
     assert coarse <= fine

@@ -1,4 +1,4 @@
-"""A connection over which votes are sent breaks: the last one comes twice, or half of it ends who receives them."""
+"""A reset election connection duplicates the last vote, or truncates it and can kill the receiver thread."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ SMALL: dict[str, Any] = {"election": "fine", "phases": "election", "servers": 2,
 
 
 @pytest.mark.parametrize("resets", [0, 1])
-def test_a_budget(resets: int) -> None:
+def test_resets_occur_only_within_their_bound(resets: int) -> None:
     result = check(model, Scope(release="fixed", **SMALL, resets=resets), Options(workers=1))
     assert result.verdict == "holds"
     assert bool(result.transitions["election_connection_reset"].fired) == bool(resets)
 
 
 @pytest.mark.parametrize(("release", "verdict"), [("3.6.0", "violated"), ("3.6.1", "holds")])
-def test_half_a_vote(release: str, verdict: str) -> None:
+def test_truncated_vote_blocks_joining_before_3_6_1(release: str, verdict: str) -> None:
     scope = Scope(release=release, **SMALL, resets=1)
     result = check(model, scope, Options(properties=("Join",), workers=1))
     assert result.properties["Join"].verdict == verdict

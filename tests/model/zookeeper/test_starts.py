@@ -14,8 +14,8 @@ from zabcheck.model.zookeeper.properties.liveness import is_recovered
 from zabcheck.model.zookeeper.starts import list_starts
 
 QUIET = Scope(release="fixed", transactions=0, crashes=0, rounds=1, grain="coarse")
+# The leader's record of which quorum replied first. Steps only test whether it is a quorum.
 FIRST_QUORUM = ("connecting", "electing")
-"""The leader's record of which quorum answered first. No step reads more of it than that it is a quorum."""
 
 
 def make_evaluator(scope):
@@ -35,7 +35,7 @@ def collect_idle_states(scope, walks):
         ids = stepper.intern_state(root)
         for _ in range(300):
             if not (steps := list(stepper.successors(ids))):
-                if is_recovered(evaluator.view(state := stepper.decode_state(ids))):
+                if is_recovered(evaluator.load_proxy(state := stepper.decode_state(ids))):
                     idle.add(state)
                 break
             ids = rng.choice(steps)[1]
@@ -77,7 +77,7 @@ def test_an_empty_ensemble_reaches_all_divergent_disks():
         probe.goal(name=f"disks{number}")(make_goal(start.disks))
     bounds = {"release": "fixed", "history": 0, "epochs": 2, "crashes": 2, "discovery": "coarse"}
     result = check(probe, bounds, Options(tuple(f"disks{n}" for n in range(len(starts))), workers=2))
-    assert [each.verdict for each in result.properties.values()] == ["reached"] * 13
+    assert [goal.verdict for goal in result.properties.values()] == ["reached"] * 13
 
 
 @pytest.mark.parametrize("election", ["fine", "coarse"])

@@ -1,6 +1,6 @@
-"""Each known bug and mutant is caught by the properties it names, and each property catches one.
+"""Each known bug and mutant is caught by the properties that it lists, and each property catches at least one.
 
-Everything is switched on over the latest release with all known bugs fixed, so that nothing else is found.
+Variants are applied to the release ``fixed``, so that no other bug interferes.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from zabcheck.model.zookeeper.catalog.switches import SWITCH_SETTINGS
 
 @dataclass(frozen=True)
 class Caught:
-    """A variant violates a property in a scope, first on some level, when so many states were found."""
+    """An expected violation: the variant, property and bounds, its depth, and the size of the search."""
 
     variant: str
     property: str
@@ -143,39 +143,38 @@ CAUGHT = [
 ]
 
 
-def once() -> set[tuple[str, str]]:
-    """The rows with the fewest states that have every variant and every property once, except the largest."""
+def select_quick_rows() -> set[tuple[str, str]]:
+    """Select the cheapest rows that cover each variant and each property, except those over `MAX_QUICK_STATES`."""
     chosen: list[Caught] = []
     for row in sorted(CAUGHT, key=lambda row: row.states):
         if row.variant not in {c.variant for c in chosen} or row.property not in {c.property for c in chosen}:
             chosen.append(row)
-    return {(row.variant, row.property) for row in chosen if row.states < MANY}
+    return {(row.variant, row.property) for row in chosen if row.states < MAX_QUICK_STATES}
 
 
-MANY = 10_000
-"""more states than this take long"""
-QUICK = once()
+MAX_QUICK_STATES = 10_000
+QUICK = select_quick_rows()
 
 
-def marked(row: Caught) -> Any:
+def make_param(row: Caught) -> Any:
     marks = [] if (row.variant, row.property) in QUICK else [pytest.mark.slow]
     return pytest.param(row, id=f"{row.variant}-{row.property}", marks=marks)
 
 
-@pytest.mark.parametrize("row", [marked(row) for row in CAUGHT])
+@pytest.mark.parametrize("row", [make_param(row) for row in CAUGHT])
 def test_variant_is_caught(row: Caught) -> None:
     scope = {"release": "fixed", **row.bounds}
     result = check(model, scope, Options(properties=(row.property,), workers=2), variant=row.variant)
-    found = result.properties[row.property]
-    assert (result.verdict, found.verdict) == ("violated", "violated")
-    assert (found.depth, result.distinct_states) == (row.level, row.states)
+    outcome = result.properties[row.property]
+    assert (result.verdict, outcome.verdict) == ("violated", "violated")
+    assert (outcome.depth, result.distinct_states) == (row.level, row.states)
     assert result.counterexample is not None
     assert result.counterexample.property == row.property
 
 
 def test_every_bug_and_mutant_is_in_the_table() -> None:
-    named = {(v.name, p) for v in model.variants.values() for p in v.caught_by}
-    assert named == {(row.variant, row.property) for row in CAUGHT}
+    declared = {(v.name, p) for v in model.variants.values() for p in v.caught_by}
+    assert declared == {(row.variant, row.property) for row in CAUGHT}
 
 
 def test_every_property_catches_something() -> None:

@@ -1,4 +1,4 @@
-"""The command that ``zabcheck bugs`` prints for a bug finds it, as it stands there."""
+"""Each known bug is found by the command that ``zabcheck bugs`` prints for it."""
 
 from __future__ import annotations
 
@@ -40,6 +40,6 @@ def test_the_printed_command_finds_the_bug(
     assert result["counterexample"]["property"] == model.variants[name].caught_by[0]
 
 
-def test_each_bug_says_what_it_does() -> None:
+def test_each_bug_has_a_harm_and_a_trigger() -> None:
     assert [bug.name for bug in BUGS if bug.harm not in HARMS or not bug.trigger] == []
     assert {bug.harm for bug in BUGS} == set(HARMS)

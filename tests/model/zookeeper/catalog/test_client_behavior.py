@@ -1,4 +1,4 @@
-"""The answers of releases, by examples that were seen at real servers, and as a table without idle rows."""
+"""Client-visible differences between releases, including examples observed on real servers."""
 
 from __future__ import annotations
 
@@ -18,11 +18,13 @@ def test_exists_needs_permission_to_read_since_zookeeper_2590(release: str, refu
     assert get_client_behavior(release).exists_needs_read is refuses
 
 
-def test_every_row_tells_releases_apart() -> None:
-    known = [get_client_behavior(release) for release in RELEASE_SWITCHES]
+def test_every_flag_differs_between_releases() -> None:
+    behaviors = [get_client_behavior(release) for release in RELEASE_SWITCHES]
     assert [
-        field.name for field in fields(known[0]) if len({getattr(a, field.name) for a in known}) < 2
+        field.name
+        for field in fields(behaviors[0])
+        if len({getattr(behavior, field.name) for behavior in behaviors}) < 2
     ] == []
     assert get_client_behavior(FIXED) == get_client_behavior(MASTER)
     assert not get_client_behavior(MASTER).unknown
-    assert get_client_behavior("3.4.14").unknown == frozenset(" ".join(REQUEST_RELEASES).split())
+    assert get_client_behavior("3.4.14").unknown == frozenset(REQUEST_RELEASES)

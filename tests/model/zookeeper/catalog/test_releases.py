@@ -1,4 +1,4 @@
-"""Releases find their own bugs without being told which, and are clean of those they have fixed."""
+"""Checking a release finds and names its own bugs, and none that it has fixed."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, describe_releases
 
+# The six bugs of the Remix paper: the property that catches each, and the non-default bounds that it needs.
 REMIX = {
     "ZOOKEEPER-3023": ("StateConsistent", {}),
     "ZOOKEEPER-4394": ("CommitConsistent", {}),
@@ -21,7 +22,6 @@ REMIX = {
     "ZOOKEEPER-4685": ("AckConsistent", {}),
     "ZOOKEEPER-4712": ("ProcessConsistency", {}),
 }
-"""The six bugs of the Remix paper: the property that catches each, and the bounds beyond the default ones."""
 
 SAFETY = tuple(
     p.name
@@ -34,71 +34,68 @@ SAFETY = tuple(
 TABLE = Path(__file__).with_name("releases.txt")
 
 
-def run(release: str, properties: tuple[str, ...], **bounds: Any) -> Any:
+def check_release(release: str, properties: tuple[str, ...], **bounds: Any) -> Any:
     options = Options(properties=properties, workers=2, limits=Limits(seconds=300))
     return check(model, Scope(release=release, **bounds), options)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", REMIX)
-def test_3_8_0_has_the_six(name: str) -> None:
+def test_3_8_0_has_each_remix_bug(name: str) -> None:
     prop, bounds = REMIX[name]
-    result = run("3.8.0", (prop,), **bounds)
+    result = check_release("3.8.0", (prop,), **bounds)
     assert result.properties[prop].verdict == "violated"
     assert result.counterexample.property == prop
-    shortest = (
-        "ZOOKEEPER-4646" if name == "ZOOKEEPER-4643" else name
-    )  # both lose what was committed, one sooner
-    (found,) = result.known_bugs
-    assert found.name == shortest
-    assert found.url.endswith(f"/{shortest}")
-    assert result.remarks[0] == f"known bug {shortest}: {found.history}"
+    # Both bugs lose a committed transaction, and ZOOKEEPER-4646 has the shorter counterexample.
+    shortest = "ZOOKEEPER-4646" if name == "ZOOKEEPER-4643" else name
+    (known_bug,) = result.known_bugs
+    assert known_bug.name == shortest
+    assert known_bug.url.endswith(f"/{shortest}")
+    assert result.remarks[0] == f"known bug {shortest}: {known_bug.history}"
 
 
-def test_a_bug_that_is_switched_on_is_named_whatever_it_violates() -> None:
+def test_injected_bug_is_named_whichever_property_fails(golden) -> None:
     result = check(model, {}, Options(workers=2), variant="ZOOKEEPER-4646")
     assert result.counterexample
     assert result.counterexample.property == "AckConsistent"
     assert [bug.name for bug in result.known_bugs] == ["ZOOKEEPER-4646"]
-    assert result.known_bugs[0].history == (
-        "in 3.5.10, 3.6.3 to 3.8.4, 3.9.0 and 3.9.1; fixed in 3.8.5 and 3.9.2"
-    )
+    golden(result.known_bugs[0].history)
 
 
 @pytest.mark.parametrize("bug", ["ZOOKEEPER-3023", "ZOOKEEPER-4394"])
-def test_of_two_reports_of_one_mistake_the_one_that_was_asked_for_is_named(bug: str) -> None:
+def test_requested_bug_is_named_when_two_share_a_switch(bug: str) -> None:
     result = check(model, {}, Options(model.variants[bug].caught_by[:1], workers=2), variant=bug)
-    assert [found.name for found in result.known_bugs] == [bug]
+    assert [known_bug.name for known_bug in result.known_bugs] == [bug]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("release", "bug"), [("3.4.9", "ZOOKEEPER-2355"), ("3.8.6", "ZOOKEEPER-4712")])
-def test_a_bug_is_named_though_something_else_is_false_first(release: str, bug: str) -> None:
-    result = run(release, ("ProposalConsistent",))
+def test_bug_is_named_when_another_property_fails_first(release: str, bug: str) -> None:
+    result = check_release(release, ("ProposalConsistent",))
     assert "ProposalConsistent" not in model.variants[bug].caught_by
-    assert [found.name for found in result.known_bugs] == [bug]
+    assert [known_bug.name for known_bug in result.known_bugs] == [bug]
 
 
-SPARING = (("spares_committed", True),)
-"""Without ``trunc-of-committed``, which every release has."""
+# Fixes trunc-of-committed, which every release has.
+FIX_TRUNC_OF_COMMITTED = (("spares_committed", True),)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.9.4", "master", "fixed"])
 def test_later_releases_have_one_bug_left_in_the_default_bounds(release: str) -> None:
-    assert run(release, SAFETY, changed=SPARING).verdict == "holds"
-    result = run(release, SAFETY)
+    assert check_release(release, SAFETY, changed=FIX_TRUNC_OF_COMMITTED).verdict == "holds"
+    result = check_release(release, SAFETY)
     assert result.verdict == ("holds" if release == "fixed" else "violated")
     assert release == "fixed" or result.counterexample.property == "CommittedLogDurability"
 
 
 @pytest.mark.slow
-def test_nor_with_two_crashes_but_for_what_is_open() -> None:
+def test_two_crashes_expose_only_open_bugs_in_3_9_4() -> None:
     open_bug = model.variants["ZOOKEEPER-5094"].caught_by
     others = tuple(name for name in SAFETY if name not in open_bug)
-    assert run("3.9.4", others, crashes=2, changed=SPARING).verdict == "holds"
-    assert run("3.9.4", open_bug, crashes=2, changed=SPARING).verdict == "violated"
-    assert run("fixed", SAFETY, crashes=2).verdict == "holds"
+    assert check_release("3.9.4", others, crashes=2, changed=FIX_TRUNC_OF_COMMITTED).verdict == "holds"
+    assert check_release("3.9.4", open_bug, crashes=2, changed=FIX_TRUNC_OF_COMMITTED).verdict == "violated"
+    assert check_release("fixed", SAFETY, crashes=2).verdict == "holds"
 
 
 @pytest.mark.slow
@@ -114,13 +111,13 @@ def test_nor_with_two_crashes_but_for_what_is_open() -> None:
         ("3.4.0", "NoVoteCircle"),  # 1419
     ],
 )
-def test_earlier_bugs(release: str, prop: str) -> None:
-    assert run(release, (prop,)).properties[prop].verdict == "violated"
+def test_old_release_violates_the_property_of_its_bug(release: str, prop: str) -> None:
+    assert check_release(release, (prop,)).properties[prop].verdict == "violated"
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("prop", "bounds", "had", "fixed"),
+    ("prop", "bounds", "affected", "fixed"),
     [
         (
             "EpochFiles",
@@ -136,13 +133,14 @@ def test_earlier_bugs(release: str, prop: str) -> None:
         ),  # 1653
     ],
 )
-def test_a_bug_ends_with_the_release_that_mended_it(
-    prop: str, bounds: dict[str, Any], had: tuple[str, ...], fixed: tuple[str, ...]
+def test_bug_disappears_in_the_releases_that_fix_it(
+    prop: str, bounds: dict[str, Any], affected: tuple[str, ...], fixed: tuple[str, ...]
 ) -> None:
     verdicts = {
-        release: run(release, (prop,), **bounds).properties[prop].verdict for release in (*had, *fixed)
+        release: check_release(release, (prop,), **bounds).properties[prop].verdict
+        for release in (*affected, *fixed)
     }
-    assert verdicts == dict.fromkeys(had, "violated") | dict.fromkeys(fixed, "holds")
+    assert verdicts == dict.fromkeys(affected, "violated") | dict.fromkeys(fixed, "holds")
 
 
 @pytest.mark.slow
@@ -158,13 +156,13 @@ def test_a_bug_ends_with_the_release_that_mended_it(
         pytest.param({"storage": "fine", "crashes": 2, "grain": "coarse"}, marks=pytest.mark.slow),
     ],
 )
-def test_the_mended_release_is_clean_with_other_faults(bounds: dict[str, Any]) -> None:
-    assert run("fixed", SAFETY, **bounds).verdict == "holds"
+def test_fixed_release_is_safe_under_other_faults(bounds: dict[str, Any]) -> None:
+    assert check_release("fixed", SAFETY, **bounds).verdict == "holds"
 
 
-def test_what_each_release_does() -> None:
-    """Line by line as the tags of ZooKeeper's repository were read; a release that is not there is as one before it."""
-    read = [line.split(maxsplit=1) for line in TABLE.read_text(encoding="ascii").splitlines()]
+def test_release_switches_match_the_recorded_table() -> None:
+    """``releases.txt`` follows the tags of ZooKeeper's repository, and omits a release that equals an earlier one."""
+    expected = [line.split(maxsplit=1) for line in TABLE.read_text(encoding="ascii").splitlines()]
     distinct = [release for release in describe_releases() if release["same_as"] is None]
     assert [
         [
@@ -172,10 +170,10 @@ def test_what_each_release_does() -> None:
             *([" ".join(f"{k}={v}" for k, v in release["differs"].items())] if release["differs"] else []),
         ]
         for release in distinct
-    ] == read
+    ] == expected
 
 
-def test_a_verdict_names_the_known_bugs_outside_its_bounds() -> None:
+def test_remark_names_the_known_bugs_outside_the_bounds(golden) -> None:
     def remarks(**bounds: Any) -> str:
         return "; ".join(map(str, model.remarks_on(Scope(**bounds))))
 
@@ -192,7 +190,7 @@ def test_a_verdict_names_the_known_bugs_outside_its_bounds() -> None:
         )
         == ""
     )
-    assert "known in 3.9.4, outside these bounds: ZOOKEEPER-5094 (--crashes 2)" in remarks()
+    golden(remarks())
     assert "ZOOKEEPER-5094" not in remarks(crashes=2)
     assert "trunc-of-committed (--crashes 1)" in remarks(crashes=0)
     assert "ZOOKEEPER-5094" not in remarks(changed=(("clears_partial_trunc", True),))

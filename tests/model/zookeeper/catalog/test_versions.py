@@ -1,4 +1,4 @@
-"""Versions as people and logs write them, and ranges of them."""
+"""Parsing of release names and version ranges."""
 
 from __future__ import annotations
 
@@ -14,35 +14,36 @@ from zabcheck.model.zookeeper.catalog.versions import (
 
 
 @pytest.mark.parametrize(
-    ("version", "name", "remark"),
+    ("version", "name"),
     [
-        ("3.8.3", "3.8.3", ""),
-        ("v3.8.3", "3.8.3", ""),
-        ("master", "master", ""),
-        ("mended", "fixed", ""),
-        ("3.9.7", "3.9.5", "3.9.7 is not known yet; treated as 3.9.5"),
-        ("3.8.99", "3.8.6", "3.8.99 is not known yet; treated as 3.8.6"),
-        ("3.10.0", "master", "3.10.0 is not known yet; treated as master"),
-        ("3.8.4-cdh7", "3.8.4", "3.8.4-cdh7 is treated as 3.8.4"),
-        ("v3.8.3-rc1", "3.8.3", "v3.8.3-rc1 is treated as 3.8.3"),
-        ("3.5.3-beta", "3.5.3", "3.5.3-beta is treated as 3.5.3"),
-        ("3.8", "3.8.6", "3.8 is treated as 3.8.6"),
+        ("3.8.3", "3.8.3"),
+        ("v3.8.3", "3.8.3"),
+        ("master", "master"),
+        ("mended", "fixed"),
+        ("3.9.7", "3.9.5"),
+        ("3.8.99", "3.8.6"),
+        ("3.10.0", "master"),
+        ("3.8.4-cdh7", "3.8.4"),
+        ("v3.8.3-rc1", "3.8.3"),
+        ("3.5.3-beta", "3.5.3"),
+        ("3.8", "3.8.6"),
     ],
 )
-def test_a_version_stands_for_a_release(version: str, name: str, remark: str) -> None:
-    assert resolve_release(version) == (name, remark)
+def test_version_resolves_to_a_release(version: str, name: str, golden) -> None:
+    resolved, note = resolve_release(version)
+    assert resolved == name
+    golden(repr(note))
 
 
 @pytest.mark.parametrize("version", ["3.3.6", "4.0", "4", "", "zab"])
-def test_of_other_lines_nothing_is_known(version: str) -> None:
-    with pytest.raises(
-        UsageError, match=r"unknown release .*: known are 3\.4\.0 to 3\.9\.5, master, and fixed"
-    ):
+def test_uncovered_version_is_a_usage_error(version: str, golden) -> None:
+    with pytest.raises(UsageError) as error:
         resolve_release(version)
+    golden(error.value)
 
 
 @pytest.mark.parametrize(
-    ("ranges", "among"),
+    ("ranges", "members"),
     [
         ("3.9.3", ["3.9.3"]),
         ("up to 3.4.1", ["3.4.0", "3.4.1"]),
@@ -51,10 +52,10 @@ def test_of_other_lines_nothing_is_known(version: str) -> None:
         ("up to 3.3.6", []),
     ],
 )
-def test_ranges_of_releases(ranges: str, among: list[str]) -> None:
+def test_range_contains_the_expected_releases(ranges: str, members: list[str]) -> None:
     assert [
         release for release in RELEASE_NAMES if release != "fixed" and is_in_ranges(release, ranges)
-    ] == among
+    ] == members
 
 
 @pytest.mark.parametrize(
@@ -68,5 +69,5 @@ def test_ranges_of_releases(ranges: str, among: list[str]) -> None:
         ("since 3.4.0", ()),
     ],
 )
-def test_a_range_ends_once_in_each_line(ranges: str, first: tuple[str, ...]) -> None:
+def test_fix_releases_have_at_most_one_entry_per_line(ranges: str, first: tuple[str, ...]) -> None:
     assert list_fix_releases(ranges) == first

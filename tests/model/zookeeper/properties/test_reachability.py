@@ -1,4 +1,4 @@
-"""Everything that should happen happens: goals are reached, transitions fire, with other quorums and observers too."""
+"""All goals are reached and all transitions fire, also with observers and hierarchical quorums."""
 
 from __future__ import annotations
 
@@ -25,22 +25,22 @@ SCOPES: list[dict[str, Any]] = [
 ]
 
 
-def run(bounds: dict[str, Any], properties: tuple[str, ...] = ()) -> Any:
+def check_fixed(bounds: dict[str, Any], properties: tuple[str, ...] = ()) -> Any:
     fixed: dict[str, Any] = {"release": "fixed"}
     return check(model, Scope(**(fixed | bounds)), Options(properties=properties, workers=2))
 
 
 @pytest.mark.slow
 def test_the_default_scope_reaches_every_goal_that_it_can() -> None:
-    result = run({})
-    needless = {name for name in GOALS if model.properties[name].is_applicable(Scope())}
-    assert {n for n in needless if result.properties[n].verdict == "reached"} == needless
-    assert GOALS - needless == {"ObserverServes", "Reconfigured"}
+    result = check_fixed({})
+    applicable = {name for name in GOALS if model.properties[name].is_applicable(Scope())}
+    assert {n for n in applicable if result.properties[n].verdict == "reached"} == applicable
+    assert GOALS - applicable == {"ObserverServes", "Reconfigured"}
 
 
 def test_observers_serve() -> None:
     assert (
-        run({"crashes": 0, "observers": 1, "grain": "coarse"}).properties["ObserverServes"].verdict
+        check_fixed({"crashes": 0, "observers": 1, "grain": "coarse"}).properties["ObserverServes"].verdict
         == "reached"
     )
 
@@ -49,7 +49,7 @@ def test_observers_serve() -> None:
 def test_every_transition_fires() -> None:
     fired: set[str] = set()
     for bounds in SCOPES:
-        result = run(bounds, ("P1s",))
+        result = check_fixed(bounds, ("P1s",))
         fired |= {name for name, coverage in result.transitions.items() if coverage.fired}
     assert set(model.transitions) - fired == {"log_write_fail", "orphaned_log_thread_write"} - fired
     result = check(
@@ -76,33 +76,36 @@ def test_every_transition_fires() -> None:
     ],
     ids=["one server outweighs the others", "each server a group"],
 )
-def test_weights_and_groups(system: Hierarchical) -> None:
-    result = run({"quorum_system": system, "grain": "coarse"})
+def test_properties_hold_with_hierarchical_quorums(system: Hierarchical) -> None:
+    result = check_fixed({"quorum_system": system, "grain": "coarse"})
     assert result.verdict == "holds"
     assert result.properties["LeaderInBroadcast"].verdict == "reached"
 
 
-def test_a_full_counter_ends_the_epoch() -> None:
-    result = run({"crashes": 0, "transactions": 2, "counter": 1, "grain": "coarse"})
+def test_counter_rollover_starts_a_new_epoch() -> None:
+    result = check_fixed({"crashes": 0, "transactions": 2, "counter": 1, "grain": "coarse"})
     assert result.verdict == "holds"
     assert result.properties["TwoEpochsEstablished"].verdict == "reached"
 
 
 @pytest.mark.slow
 def test_fine_elections_hold() -> None:
-    result = run({"crashes": 0, "transactions": 1, "election": "fine", "rounds": 1, "grain": "coarse"})
+    result = check_fixed(
+        {"crashes": 0, "transactions": 1, "election": "fine", "rounds": 1, "grain": "coarse"}
+    )
     assert result.verdict == "holds"
     assert result.properties["CommittedEverywhere"].verdict == "reached"
 
 
-def test_too_few_servers_are_refused() -> None:
-    with pytest.raises(UsageError, match="--absent 2 leaves no quorum of 3 servers"):
-        run({"absent": 2})
+def test_too_many_absent_servers_is_a_usage_error(golden) -> None:
+    with pytest.raises(UsageError) as error:
+        check_fixed({"absent": 2})
+    golden(error.value)
 
 
 def test_an_election_ends_without_the_servers_that_are_down() -> None:
-    """Votes for those who do not take them must not keep a server from asking the others again."""
+    """Undelivered votes to stopped servers must not keep a server from resending to the others."""
     bounds = {"servers": 5, "absent": 2, "crashes": 0, "election": "fine", "phases": "election", "rounds": 2}
-    result = run(bounds)
+    result = check_fixed(bounds)
     assert result.verdict == "holds"
     assert result.properties["LeaderElected"].verdict == "reached"

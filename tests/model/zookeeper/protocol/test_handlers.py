@@ -1,6 +1,6 @@
-"""The model's functions run servers that know nothing of each other but what arrives, through crash and return.
+"""The protocol handlers keep independent servers consistent across a leader's crash and return.
 
-The same run fails when one decision of the protocol is broken: it is these functions that make it succeed.
+Breaking any one protocol decision makes the same run fail, which shows that the run depends on the handlers.
 """
 
 from __future__ import annotations
@@ -27,47 +27,45 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Outbox, Server
 
 SEEDS = range(24)
-MANY = range(150)
-"""enough seeds for what happens rarely, such as a TRUNC"""
-MOST_STEPS = 2_000
-"""twice what the longest run takes"""
+MANY_SEEDS = range(150)  # enough for rare events, such as a TRUNC
+MAX_STEPS = 2_000  # twice the length of the longest run
 
 
 class Ensemble:
-    """A number of peers, and what a test does to them."""
+    """A set of peers, and the operations that a test performs on them."""
 
-    def __init__(self, scope: Scope, seed: int, impatience: float) -> None:
+    def __init__(self, scope: Scope, seed: int, timeout_rate: float) -> None:
         self.random = Random(seed)
-        self.impatience = impatience
+        self.timeout_rate = timeout_rate
         self.network = Network(self.random)
         self.peers = {sid: Peer(scope, sid, self.network) for sid in scope.sids}
         self.leader = 0
         self.written = 0
 
-    async def settle(self) -> None:
-        """Let time pass until one server leads, all that run follow it, and nothing is left to do."""
+    async def run_until_stable(self) -> None:
+        """Advance time until one server leads, all running servers follow it, and all are idle."""
         while True:
             running = [peer.me for peer in self.peers.values() if peer.is_running]
             while not all(peer.is_idle for peer in self.peers.values()):
                 await asyncio.sleep(0)
-                assert self.network.steps < MOST_STEPS, "the servers get somewhere"
-                if self.random.random() < self.impatience:
+                assert self.network.steps < MAX_STEPS, STUCK
+                if self.random.random() < self.timeout_rate:
                     self.network.put(self.random.choice(running).sid, Timeout())
             leaders = [me.sid for me in running if me.is_leading]
-            if len(leaders) == 1 and all(peer.is_settled for peer in self.peers.values() if peer.is_running):
+            if len(leaders) == 1 and all(peer.is_serving for peer in self.peers.values() if peer.is_running):
                 self.leader = leaders[0]
                 return
             for me in running:
                 self.network.put(me.sid, Timeout())
 
     def write(self, count: int) -> None:
-        """Ask the leader for writes."""
+        """Send ``count`` client writes to the leader."""
         for _ in range(count):
             self.written += 1
             self.network.put(self.leader, Write(self.written))
 
-    async def crash_leader_at_work(self) -> int:
-        """Crash the leader a moment after it was asked for writes."""
+    async def crash_busy_leader(self) -> int:
+        """Crash the leader shortly after sending it writes, and return its id."""
         self.write(4)
         for _ in range(self.random.randrange(2, 50)):
             await asyncio.sleep(0)
@@ -77,50 +75,50 @@ class Ensemble:
 
     @property
     def events(self) -> list[Any]:
-        """The observations of all servers."""
+        """The events that all servers have reported."""
         return [event for peer in self.peers.values() for event in peer.events]
 
     def committed(self) -> set[Txn]:
-        """The writes that a client may have been told are done."""
+        """Return the transactions that a leader committed, and so may have acknowledged to a client."""
         return {event.txn for event in self.events if isinstance(event, TxnCommitted)}
 
 
 async def lose_leader_and_return(ensemble: Ensemble) -> None:
-    """Elect, write, lose the leader at work, elect another, write, and take the old one back."""
+    """Elect and write, crash the busy leader, elect another and write, then restart the old leader."""
     for peer in ensemble.peers.values():
         peer.start()
-    await ensemble.settle()
+    await ensemble.run_until_stable()
     ensemble.write(3)
-    await ensemble.settle()
+    await ensemble.run_until_stable()
     assert len(ensemble.committed()) == 3, "writes to a leader that serves are committed"
-    old = await ensemble.crash_leader_at_work()
-    await ensemble.settle()
+    old = await ensemble.crash_busy_leader()
+    await ensemble.run_until_stable()
     assert ensemble.leader != old
     ensemble.write(ensemble.random.choice((0, 2)))
-    await ensemble.settle()
+    await ensemble.run_until_stable()
     ensemble.peers[old].restart()
-    await ensemble.settle()
+    await ensemble.run_until_stable()
     ensemble.write(2)
-    await ensemble.settle()
+    await ensemble.run_until_stable()
 
 
-def drive(scope: Scope, seed: int, impatience: float = 0.0) -> Ensemble:
-    """The run for one seed, checked at its end; ``impatience`` is how likely time-outs come too early."""
-    ensemble = Ensemble(scope, seed, impatience)
+def run_scenario(scope: Scope, seed: int, timeout_rate: float = 0.0) -> Ensemble:
+    """Run the scenario for one seed and check the result. ``timeout_rate`` is the chance of a spurious timeout."""
+    ensemble = Ensemble(scope, seed, timeout_rate)
     asyncio.run(lose_leader_and_return(ensemble))
     events, servers = ensemble.events, [peer.me for peer in ensemble.peers.values()]
     led = [event.epoch for event in events if isinstance(event, EpochLed)]
-    assert len(led) == len(set(led)), "no epoch is begun twice"
+    assert len(led) == len(set(led)), "two leaders of one epoch"
     txns = {event.txn for event in events if isinstance(event, TxnProposed)}
-    assert len({txn.zxid for txn in txns}) == len(txns), "a zxid stands for one transaction"
+    assert len({txn.zxid for txn in txns}) == len(txns), "two transactions with one zxid"
     logs = {log for me in servers for log in (me.tree.log, me.disk.log)}
-    assert len(logs) == 1, "all servers have the same in their trees and on their disks"
-    assert ensemble.committed() <= set(logs.pop()), "what was committed is there"
+    assert len(logs) == 1, DIVERGED
+    assert ensemble.committed() <= set(logs.pop()), LOST
     return ensemble
 
 
-def generous(servers: int, **changed: Any) -> Scope:
-    """Bounds that no run reaches, and a window so small that some learner needs a SNAP."""
+def make_unbounded_scope(servers: int, **changed: Any) -> Scope:
+    """Return bounds that no run reaches, with a committedLog so small that some learner needs a SNAP."""
     return Scope(
         servers,
         epochs=10_000,
@@ -132,42 +130,47 @@ def generous(servers: int, **changed: Any) -> Scope:
     )
 
 
-@pytest.mark.parametrize("impatience", [0.0, 0.03], ids=["patient", "impatient"])
+@pytest.mark.parametrize("timeout_rate", [0.0, 0.03])
 @pytest.mark.parametrize("servers", [3, 5])
 @pytest.mark.parametrize("seed", SEEDS)
-def test_servers_agree_after_a_leader_is_lost_and_returns(seed: int, servers: int, impatience: float) -> None:
-    ensemble = drive(generous(servers), seed, impatience)
+def test_servers_agree_after_a_leader_is_lost_and_returns(
+    seed: int, servers: int, timeout_rate: float
+) -> None:
+    ensemble = run_scenario(make_unbounded_scope(servers), seed, timeout_rate)
     assert len(ensemble.committed()) >= 3 + 2
     assert len([event for event in ensemble.events if isinstance(event, EpochEstablished)]) >= 2
 
 
-def test_the_same_seed_is_the_same_run() -> None:
-    assert drive(generous(5), 1).events == drive(generous(5), 1).events
+def test_runs_are_deterministic() -> None:
+    assert run_scenario(make_unbounded_scope(5), 1).events == run_scenario(make_unbounded_scope(5), 1).events
 
 
 @pytest.mark.slow
-def test_all_ways_of_synchronizing_occur() -> None:
-    sent = {kind for seed in MANY for peer in drive(generous(3), seed).peers.values() for kind in peer.sent}
+def test_diff_trunc_and_snap_all_occur() -> None:
+    sent = {
+        kind
+        for seed in MANY_SEEDS
+        for peer in run_scenario(make_unbounded_scope(3), seed).peers.values()
+        for kind in peer.sent
+    }
     assert sent >= {Diff, Trunc, Snap}
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """A decision of the protocol, broken: switches of the scope, or a function replaced."""
+    """A broken protocol decision, injected through switches or by replacing a function."""
 
     name: str
-    failure: str
-    """the way in which runs fail"""
+    failure: str  # part of the expected assertion message
     switches: dict[str, object] = field(default_factory=dict)
-    replaced: tuple[Any, str, object] | None = None
-    """the owner of the function, its name, and what it is replaced by"""
+    replaced: tuple[Any, str, object] | None = None  # arguments of monkeypatch.setattr
 
     def __str__(self) -> str:
         return self.name
 
 
-def _raise_no_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
-    HEAR_EPOCH(me, sid, accepted - 1, out)
+def _reuse_epoch(me: Server, sid: int, accepted: int, out: Outbox) -> None:
+    RECORD_ACCEPTED_EPOCH(me, sid, accepted - 1, out)
 
 
 def _reuse_zxid(me: Server, value: int, out: Outbox) -> None:
@@ -180,38 +183,46 @@ def _drop_next(me: Server, out: Outbox) -> None:
     me.to_apply.remove_first()
 
 
-BEATS, HEAR_EPOCH, PROPOSE = election.is_better_vote, leader.record_accepted_epoch, leader.propose
-LOST = "what was committed is there"
-DIFFERENT = "all servers have the same"
-STUCK = "the servers get somewhere"
+IS_BETTER_VOTE, RECORD_ACCEPTED_EPOCH, PROPOSE = (
+    election.is_better_vote,
+    leader.record_accepted_epoch,
+    leader.propose,
+)
+LOST = "a committed transaction is lost"
+DIVERGED = "trees or disks differ"
+STUCK = "no progress"
 MUTANTS = [
     Mutant(
         "the worst vote wins",
         STUCK,
-        replaced=(election, "beats", lambda scope, new, current, *by: BEATS(scope, current, new, *by)),
+        replaced=(
+            election,
+            "is_better_vote",
+            lambda scope, new, current, *by: IS_BETTER_VOTE(scope, current, new, *by),
+        ),
     ),
     Mutant(
-        "votes by number alone, and nobody who knows more is heard",
+        "votes compare by sid only, without a recency check",
         LOST,
         {"vote_order": VoteOrder.SID, "checks_recency": False},
     ),
     Mutant("every server is a quorum", LOST, replaced=(Majority, "contains_quorum", lambda *_: True)),
-    Mutant("no answer counts", STUCK, replaced=(leader, "counts", lambda *_: False)),
-    Mutant("no new epoch", STUCK, replaced=(leader, "hear_epoch", _raise_no_epoch)),
+    Mutant("no reply counts", STUCK, replaced=(leader, "counts_toward_quorum", lambda *_: False)),
+    Mutant("no new epoch", STUCK, replaced=(leader, "record_accepted_epoch", _reuse_epoch)),
     Mutant(
-        "every learner is taken to have everything",
-        DIFFERENT,
-        replaced=(leader, "plan", lambda _, peer: Plan((Diff(peer),), peer)),
+        "every learner gets an empty DIFF",
+        DIVERGED,
+        replaced=(leader, "plan_sync", lambda _, peer: Plan((Diff(peer),), peer)),
     ),
-    Mutant("TRUNC does not cut", DIFFERENT, replaced=(History, "truncate", lambda *_, **__: None)),
+    Mutant("TRUNC does not truncate", DIVERGED, replaced=(History, "truncate", lambda *_, **__: None)),
     Mutant(
         "NEWLEADER is not acknowledged",
         STUCK,
         {"newleader": (Sync.SNAPSHOT, Sync.LOG_COMMITTED, Sync.EPOCH)},
     ),
     Mutant("a zxid is used twice", "ProposalConsistent", replaced=(leader, "propose", _reuse_zxid)),
-    Mutant("the log thread does not write", DIFFERENT, {"logs_before_ack": False}),
-    Mutant("the commit thread does not apply", DIFFERENT, replaced=(threads, "apply_next", _drop_next)),
+    Mutant("the log thread does not write", DIVERGED, {"logs_before_ack": False}),
+    Mutant("the commit thread does not apply", DIVERGED, replaced=(threads, "apply_next", _drop_next)),
 ]
 
 
@@ -220,14 +231,18 @@ MUTANTS = [
 def test_the_run_fails_when_a_decision_is_broken(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     if mutant.replaced:
         monkeypatch.setattr(*mutant.replaced)
-    failures = (failure(generous(servers, **mutant.switches), seed) for seed in MANY for servers in (3, 5))
-    assert any(mutant.failure in each for each in failures)
+    failures = (
+        get_failure(make_unbounded_scope(servers, **mutant.switches), seed)
+        for seed in MANY_SEEDS
+        for servers in (3, 5)
+    )
+    assert any(mutant.failure in message for message in failures)
 
 
-def failure(scope: Scope, seed: int) -> str:
-    """The failure of the run for a seed, or nothing."""
+def get_failure(scope: Scope, seed: int) -> str:
+    """Return the assertion message of the run for ``seed``, or an empty string if it passes."""
     try:
-        drive(scope, seed)
+        run_scenario(scope, seed)
     except AssertionError as error:
         return str(error)
     return ""

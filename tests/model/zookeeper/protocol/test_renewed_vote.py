@@ -1,4 +1,4 @@
-"""Servers that elected their leader in different epochs answer with one vote once they serve."""
+"""Servers that elected their leader with different peer epochs report equal votes once they serve."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 
 
-def settled(scope: Scope, sid: int, role: Role, epoch: int, round_: int) -> Peer:
-    """A server that has elected 3, in this epoch and round, and now serves in epoch 3."""
+def make_serving_peer(scope: Scope, sid: int, role: Role, epoch: int, round_: int) -> Peer:
+    """Return a server that elected server 3 with this peer epoch and round, and now serves in epoch 3."""
     peer = Peer(scope, sid, Network(Random(0)))
     me = peer.me
     me.role = role
@@ -24,10 +24,10 @@ def settled(scope: Scope, sid: int, role: Role, epoch: int, round_: int) -> Peer
 
 
 @pytest.mark.parametrize(("equality", "joins"), [(VoteEquality.RELAXED, True), (VoteEquality.STRICT, False)])
-def test_who_joins_later_sees_a_quorum(equality: VoteEquality, *, joins: bool) -> None:
+def test_late_server_joins_only_with_relaxed_vote_equality(equality: VoteEquality, *, joins: bool) -> None:
     scope = Scope(election="fine", changed=(("vote_equality", equality),))
-    leader = settled(scope, 3, Role.LEADING, epoch=2, round_=2)
-    follower = settled(scope, 2, Role.FOLLOWING, epoch=1, round_=1)
+    leader = make_serving_peer(scope, 3, Role.LEADING, epoch=2, round_=2)
+    follower = make_serving_peer(scope, 2, Role.FOLLOWING, epoch=1, round_=1)
     joining = Peer(scope, 1, Network(Random(0)))
     joining.me.round = 2
     election.ensure_round_started(joining.me, joining)

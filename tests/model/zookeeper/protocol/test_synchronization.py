@@ -1,4 +1,4 @@
-"""Every row of the decision DIFF, TRUNC or SNAP (``LearnerHandler.syncFollower``)."""
+"""Each case of the choice between DIFF, TRUNC and SNAP (``LearnerHandler.syncFollower``)."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ def zxid(text: str) -> Zxid:
     return Zxid(epoch, counter)
 
 
-def shown(plan: Plan) -> str:
-    """A plan in a line: ``TRUNC 1.1, P 2.1, C 2.1 | 2.1``."""
+def format_plan(plan: Plan) -> str:
+    """Format a plan as ``TRUNC 1.1, P 2.1, C 2.1 | 2.1``: its packets, then the learner's last zxid."""
 
-    def word(packet: Packet) -> str:
+    def format_packet(packet: Packet) -> str:
         match packet:
             case Proposal(txn):
                 return f"P {txn.zxid}"
@@ -41,52 +41,56 @@ def shown(plan: Plan) -> str:
                 return f"{type(packet).__name__.upper()} {zxid}"
         raise AssertionError(packet)
 
-    return f"{', '.join(map(word, plan.packets))} | {plan.last_seen}"
+    return f"{', '.join(map(format_packet, plan.packets))} | {plan.last_seen}"
 
 
 @pytest.mark.parametrize(
     ("window", "last", "peer", "expected"),
     [
-        # the learner has everything
+        # the learner is up to date
         ("1.1 1.2", "1.2", "1.2", "DIFF 1.2 | 1.2"),
         ("", "2.0", "2.0", "DIFF 2.0 | 2.0"),
-        # it has more than is committed
+        # the learner is ahead of the committedLog
         ("1.1 1.2", "1.2", "1.3", "TRUNC 1.2 | 1.2"),
         ("1.1", "2.0", "1.2", "TRUNC 1.1 | 1.1"),
-        # the beginning of an epoch is no place to cut to
+        # a learner at the start of an epoch cannot be truncated
         ("1.1", "1.1", "2.0", "SNAP 1.1 | 1.1"),
-        # it lags behind, within what is kept
+        # the learner is behind, within the committedLog
         ("1.1 1.2 1.3", "1.3", "1.1", "DIFF 1.3, P 1.2, C 1.2, P 1.3, C 1.3 | 1.3"),
         ("1.1 2.1", "2.1", "1.1", "DIFF 2.1, P 2.1, C 2.1 | 2.1"),
         ("1.1 2.1", "2.1", "2.0", "DIFF 2.1, P 2.1, C 2.1 | 2.1"),
-        # it has what nobody else has, and lags behind as well
+        # the learner is behind and also has an orphan proposal
         ("1.1 1.3", "1.3", "1.2", "TRUNC 1.1, P 1.3, C 1.3 | 1.3"),
         ("1.1 2.1", "2.1", "1.2", "SNAP 2.1 | 2.1"),
-        # it lags too far behind
+        # the learner is behind the committedLog
         ("1.2 1.3", "1.3", "1.1", "SNAP 1.3 | 1.3"),
         ("1.1", "1.1", "0.0", "SNAP 1.1 | 1.1"),
         ("", "2.0", "0.0", "SNAP 2.0 | 2.0"),
     ],
 )
-def test_decision(window: str, last: str, peer: str, expected: str) -> None:
-    kept = txns(*window.split())
-    tree = Stored(make_log(*kept), zxid(last))
-    assert shown(plan_from_memory(SWITCHES, tree, kept, zxid(peer))) == expected
+def test_sync_mode_depends_on_the_learners_last_zxid(
+    window: str, last: str, peer: str, expected: str
+) -> None:
+    proposals = txns(*window.split())
+    tree = Stored(make_log(*proposals), zxid(last))
+    assert format_plan(plan_from_memory(SWITCHES, tree, proposals, zxid(peer))) == expected
 
 
 @pytest.mark.parametrize(
     ("release", "window", "last", "peer", "expected"),
     [
-        ("3.4.14", "1.1 2.1", "2.1", "1.2", "TRUNC 1.1, P 2.1, C 2.1 | 2.1"),  # cuts across epochs
-        ("3.4.14", "1.1", "1.1", "2.0", "TRUNC 1.1 | 1.1"),  # even to the beginning of one
+        ("3.4.14", "1.1 2.1", "2.1", "1.2", "TRUNC 1.1, P 2.1, C 2.1 | 2.1"),  # truncates across epochs
+        ("3.4.14", "1.1", "1.1", "2.0", "TRUNC 1.1 | 1.1"),  # even from the start of an epoch
         ("3.4.0", "", "2.0", "2.0", "SNAP 2.0 | 2.0"),  # ZOOKEEPER-1465
         ("3.4.4", "", "2.0", "2.0", "DIFF 2.0 | 2.0"),
     ],
 )
-def test_releases(release: str, window: str, last: str, peer: str, expected: str) -> None:
-    kept = txns(*window.split())
-    tree = Stored(make_log(*kept), zxid(last))
-    assert shown(plan_from_memory(RELEASE_SWITCHES[release], tree, kept, zxid(peer))) == expected
+def test_3_4_releases_choose_their_own_sync_mode(
+    release: str, window: str, last: str, peer: str, expected: str
+) -> None:
+    proposals = txns(*window.split())
+    tree = Stored(make_log(*proposals), zxid(last))
+    assert format_plan(plan_from_memory(RELEASE_SWITCHES[release], tree, proposals, zxid(peer))) == expected
 
 
 @pytest.mark.parametrize(
@@ -102,20 +106,25 @@ def test_releases(release: str, window: str, last: str, peer: str, expected: str
         ),  # 1156
     ],
 )
-def test_bugs(switches: Switches, expected: str) -> None:
-    kept = txns("1.1", "2.1")
+def test_truncation_bugs_change_the_plan(switches: Switches, expected: str) -> None:
+    proposals = txns("1.1", "2.1")
     assert (
-        shown(plan_from_memory(switches, Stored(make_log(*kept), zxid("2.1")), kept, zxid("1.2"))) == expected
+        format_plan(
+            plan_from_memory(switches, Stored(make_log(*proposals), zxid("2.1")), proposals, zxid("1.2"))
+        )
+        == expected
     )
 
 
-def from_disk(switches: Switches, all_txns: str, records: str, window: str, peer: str) -> str | None:
-    """The packets that a leader with these transactions sends from its log; with an empty window it is at 3.0."""
+def format_txn_log_plan(
+    switches: Switches, all_txns: str, records: str, window: str, peer: str
+) -> str | None:
+    """Format the plan that a leader makes from its txn log. With an empty ``window``, its last zxid is 3.0."""
     log = make_log(*txns(*all_txns.split()))
     tree = Stored(log, log.zxid if window else zxid("3.0"))
     disk = History(Files(make_log(*txns(*records.split()))).restore())
     plan = plan_from_txn_log(switches, disk, tree, txns(*window.split()), zxid(peer))
-    return shown(plan) if plan else None
+    return format_plan(plan) if plan else None
 
 
 @pytest.mark.parametrize(
@@ -128,18 +137,20 @@ def from_disk(switches: Switches, all_txns: str, records: str, window: str, peer
         ("", "1.3", "1.1", None),
         ("1.1", "1.3", "1.1", None),
         ("1.1 1.2 1.3", "", "1.1", None),
-        # the learner has what nobody else has
+        # the learner's last zxid is unknown to the leader
         ("1.1 1.2 1.3", "1.3", "0.9", None),
     ],
 )
-def test_log_on_disk(records: str, window: str, peer: str, expected: str | None) -> None:
-    assert from_disk(SWITCHES, "1.1 1.2 1.3", records, window, peer) == expected
+def test_txn_log_is_sent_only_if_it_covers_the_gap(
+    records: str, window: str, peer: str, expected: str | None
+) -> None:
+    assert format_txn_log_plan(SWITCHES, "1.1 1.2 1.3", records, window, peer) == expected
 
 
 @pytest.mark.parametrize(
     ("release", "records", "peer", "expected"),
     [
-        ("3.4.14", "1.1 1.2 1.3", "1.1", None),  # knows no such thing
+        ("3.4.14", "1.1 1.2 1.3", "1.1", None),  # never syncs from the txn log
         ("3.5.10", "1.1", "1.1", "DIFF 1.3, P 1.3, C 1.3 | 1.3"),  # ZOOKEEPER-2418
         ("3.5.10", "1.1", "1.2", "TRUNC 0.0, P 1.3, C 1.3 | 1.3"),
         ("3.6.0", "1.1", "1.1", None),
@@ -148,5 +159,7 @@ def test_log_on_disk(records: str, window: str, peer: str, expected: str | None)
         ("fixed", "1.1 1.3", "1.1", None),
     ],
 )
-def test_log_on_disk_of_releases(release: str, records: str, peer: str, expected: str | None) -> None:
-    assert from_disk(RELEASE_SWITCHES[release], "1.1 1.2 1.3", records, "1.3", peer) == expected
+def test_releases_send_an_incomplete_txn_log(
+    release: str, records: str, peer: str, expected: str | None
+) -> None:
+    assert format_txn_log_plan(RELEASE_SWITCHES[release], "1.1 1.2 1.3", records, "1.3", peer) == expected

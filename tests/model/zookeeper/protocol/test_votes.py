@@ -1,4 +1,4 @@
-"""The order of votes is strict and total, but not in releases that compare sids whatever the epochs; how they count."""
+"""The ordering and counting of election votes."""
 
 from __future__ import annotations
 
@@ -33,11 +33,11 @@ def is_strict_total_order(scope: Scope) -> bool:
 
 
 @pytest.mark.parametrize("release", ["3.4.4", "3.8.0", "3.9.4"])
-def test_order(release: str) -> None:
+def test_votes_have_a_strict_total_order(release: str) -> None:
     assert is_strict_total_order(Scope(release=release))
 
 
-def test_circle_of_zookeeper_1419() -> None:
+def test_zookeeper_1419_breaks_the_total_order() -> None:
     assert not is_strict_total_order(Scope(release="3.4.0"))
 
 
@@ -49,7 +49,7 @@ def test_circle_of_zookeeper_1419() -> None:
         (Vote(3, Zxid(1, 1), 1), Vote(2, Zxid(1, 1), 1)),  # then the sid
     ],
 )
-def test_what_decides(better: Vote, worse: Vote) -> None:
+def test_votes_compare_by_epoch_then_zxid_then_sid(better: Vote, worse: Vote) -> None:
     assert is_better_vote(Scope(), better, worse)
     assert not is_better_vote(Scope(), worse, better)
 
@@ -63,35 +63,39 @@ def test_a_server_without_weight_never_wins() -> None:
     assert is_better_vote(scope, Vote(2, Zxid(1, 1), 1), Vote(1, Zxid(1, 1), 1))
 
 
-def candidate() -> tuple[Peer, Vote, Vote]:
-    """Server 3 in its first round, which votes for itself, with its vote and one for 2."""
+def make_looking_peer() -> tuple[Peer, Vote, Vote]:
+    """Return server 3 in its first round, its vote for itself, and an otherwise equal vote for server 2."""
     peer = Peer(Scope(election="fine"), 3, Network(Random(0)))
     election.ensure_round_started(peer.me, peer)
-    mine = election.get_proposed_vote(peer.me)
-    return peer, mine, Vote(2, mine.zxid, mine.epoch)
+    own = election.get_proposed_vote(peer.me)
+    return peer, own, Vote(2, own.zxid, own.epoch)
 
 
-def test_a_vote_for_another_counts_once_that_one_leads() -> None:
-    peer, _, other = candidate()
+def test_earlier_vote_counts_once_its_candidate_leads() -> None:
+    peer, _, other = make_looking_peer()
     election.on_notification(peer.me, 1, Notification(other, 1, Role.LOOKING), peer)
     assert peer.me.role is Role.LOOKING
     election.on_notification(peer.me, 2, Notification(other, 1, Role.LEADING), peer)
     assert peer.me.leader == 2
 
 
-def test_who_hears_of_a_leader_that_few_follow_still_has_its_own_quorum() -> None:
-    peer, mine, _ = candidate()
-    election.on_notification(peer.me, 1, Notification(mine, 1, Role.LOOKING), peer)
+def test_leader_without_a_quorum_does_not_interrupt_finalizing() -> None:
+    peer, own, _ = make_looking_peer()
+    election.on_notification(peer.me, 1, Notification(own, 1, Role.LOOKING), peer)
     assert peer.me.finalizing
     better = Vote(2, Zxid(1, 9), 1)
     election.on_notification(peer.me, 2, Notification(better, 2, Role.LEADING), peer)
     assert (peer.me.role, peer.me.finalizing) == (Role.LOOKING, True)
 
 
-def test_a_vote_is_lost_with_both_its_sender_and_whom_it_was_for() -> None:
+def test_vote_is_lost_when_both_sender_and_receiver_crash() -> None:
     scope = Scope(election="fine", crashes=2)
     evaluator = Evaluator(model, scope, build_selection(model, scope, ("P1s",)))
-    crashes = {each.arguments[0]: each for each in evaluator.selection.transitions if each.name == "crash"}
+    crashes = {
+        instance.arguments[0]: instance
+        for instance in evaluator.selection.transitions
+        if instance.name == "crash"
+    }
     state = evaluator.initial[0]
     for server in (1, 3):
         assert not evaluator.load_proxy(state).mail[1][3].is_empty

@@ -1,4 +1,4 @@
-"""Snapshot and log as files of their own: what is restored from them."""
+"""Restoring a history from separate snapshot and txn log files."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ def test_an_older_snapshot_does_not_count() -> None:
     assert newer.take_snapshot(Stored(make_log(A), A.zxid)) == newer
 
 
-def test_a_cut_with_and_without_snapshots() -> None:
+def test_truncation_affects_the_snapshot_only_on_request() -> None:
     saved = ALL.take_snapshot(Stored(make_log(A, B, C), C.zxid))
     assert saved.truncate(A.zxid, snapshots=True).restore().log == make_log(A)
     kept = saved.truncate(A.zxid, snapshots=False)
     assert (kept.records, kept.restore().log) == (make_log(A), make_log(A, B, C))
 
 
-def test_a_history_goes_by_its_files() -> None:
+def test_history_updates_its_files() -> None:
     disk = History(Files(make_log(A)).restore())
     disk.append(B)
     assert (disk.log, disk.records) == (make_log(A, B), (A, B))
@@ -45,5 +45,5 @@ def test_a_history_goes_by_its_files() -> None:
     )
 
 
-def test_nothing_is_restored_from_nothing() -> None:
+def test_empty_files_restore_an_empty_log() -> None:
     assert Files().restore().log == EMPTY_LOG
