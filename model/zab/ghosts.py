@@ -36,6 +36,7 @@ def _commit(commitments: Commitments, transactions: tuple[Txn, ...], epoch: int)
 
 
 def _committed_before(commitments: Commitments, epoch: int) -> tuple[Txn, ...]:
+    """Return the transactions committed in epochs before ``epoch``, sorted by zxid."""
     return tuple(sorted(commitment.txn for commitment in commitments if commitment.epoch < epoch))
 
 

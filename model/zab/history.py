@@ -55,6 +55,7 @@ def _txns_before(log: Log, epoch: int) -> tuple[Txn, ...]:
 
 
 def _txn_at(log: Log, index: int) -> Txn | None:
+    """Return the transaction at the 1-based ``index``, or ``None``."""
     return log[index - 1].txn if 1 <= index <= len(log) else None
 
 
@@ -67,10 +68,12 @@ def _index_of(log: Log, zxid: Zxid) -> int:
 
 
 def _last_acked(log: Log, server: Id) -> int:
+    """Return the last index that ``server`` acknowledged, or -1."""
     return max((index for index, entry in enumerate(log, start=1) if server in entry.acks), default=-1)
 
 
 def _acks_at(log: Log, index: int) -> frozenset[Id]:
+    """Return the servers that acknowledged the entry at the 1-based ``index``."""
     return log[index - 1].acks if 1 <= index <= len(log) else frozenset()
 
 
@@ -80,6 +83,7 @@ def _came_late(log: Log, index: int, epoch: int) -> bool:
 
 
 def _ack_count_with(log: Log, index: int, server: Id) -> int:
+    """Count the acknowledgements of entry ``index``, including one from ``server``."""
     return len(log[index - 1].acks | {server})
 
 
@@ -88,11 +92,13 @@ def _append(log: Log, entry: LogEntry) -> Log:
 
 
 def _acknowledge(log: Log, index: int, server: Id) -> Log:
+    """Return the log with ``server`` added to the acknowledgements of entry ``index``."""
     entry = log[index - 1]
     return (*log[: index - 1], LogEntry(entry.txn, entry.acks | {server}), *log[index:])
 
 
 def _acknowledge_up_to(log: Log, zxid: Zxid, server: Id) -> Log:
+    """Return the log with ``server`` added to the acknowledgements of the entries up to ``zxid``."""
     covered = list(takewhile(lambda entry: entry.txn.zxid <= zxid, log))
     return (*(LogEntry(entry.txn, entry.acks | {server}) for entry in covered), *log[len(covered) :])
 
@@ -103,6 +109,7 @@ def make_log_acked_by(transactions: tuple[Txn, ...], server: Id) -> Log:
 
 
 def _is_contiguous(log: Log) -> bool:
+    """Return whether the counters of each epoch run 1, 2, 3, ... without a gap."""
     previous = ZERO_ZXID
     for entry in log:
         zxid = entry.txn.zxid

@@ -59,10 +59,12 @@ class Received(Generic[T]):
 
 
 def _is_present(received: Received[T] | None) -> bool:
+    """Return whether a follower's reply has arrived."""
     return received is not None
 
 
 def _is_connected(received: Received[T] | None) -> bool:
+    """Return whether a follower's reply has arrived and the follower is still connected."""
     return received is not None and received.connected
 
 
@@ -72,6 +74,7 @@ def _disconnected(received: Received[T] | None) -> Received[T] | None:
 
 
 def _content(received: Received[T] | None) -> T | None:
+    """Return the payload of a follower's stored reply, or ``None``."""
     return None if received is None else received.content
 
 
@@ -120,6 +123,7 @@ def _summary(received: Received[Reported] | None) -> tuple[int, Zxid]:
 
 
 def _reported_txns(received: Received[Reported] | None) -> tuple[Txn, ...]:
+    """Return the transactions of the log in a stored ACKEPOCH, if any."""
     return () if received is None else txns(received.content.history)
 
 

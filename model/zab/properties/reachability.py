@@ -125,4 +125,5 @@ def old_leader_commits(state: State, leader: Id, epoch: int) -> bool:
 
 @model.goal(name="TwoEpochsEstablished", needs=NEEDS_GHOSTS)
 def two_epochs_established(state: State) -> bool:
+    """Return whether a quorum has acknowledged NEWLEADER in at least two epochs."""
     return sum(initial is not None for initial in state.ghosts.established.values()) >= 2

@@ -1,6 +1,6 @@
 """Switches: one flag for each protocol behavior that differs between releases, or that a bug or mutant changes.
 
-A release is a set of switch values, and a known bug changes one to three of them. The handlers in `protocol`
+A release is a set of switch values, and a known bug changes a few of them. The handlers in `protocol`
 read a switch exactly where the Java code differs.
 """
 

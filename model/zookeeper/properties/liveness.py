@@ -87,6 +87,7 @@ def election_terminates(state: State) -> bool:
 
 
 def _is_stable_for(state: State, server: int) -> bool:  # noqa: ARG001 - the same for every server
+    """Adapt `is_stable` to a property that ranges over servers."""
     return is_stable(state)
 
 

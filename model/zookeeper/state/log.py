@@ -129,12 +129,14 @@ class Stored:
 
 
 def _append(stored: Stored, txn: Txn) -> Stored:
+    """Return the disk or tree content with ``txn`` appended."""
     if stored.files is not None:
         return stored.files.append(txn).restore()
     return Stored(stored.log.append(txn), txn.zxid, stored.base)
 
 
 def _truncate(stored: Stored, zxid: Zxid, snapshots: bool) -> Stored:  # noqa: FBT001 - `apply` passes it by position
+    """Return the content without transactions above ``zxid``; snapshot files keep them unless ``snapshots``."""
     if stored.files is not None:
         return stored.files.truncate(zxid, snapshots=snapshots).restore()
     log = stored.log.up_to(zxid)
@@ -169,6 +171,7 @@ def _records(stored: Stored) -> tuple[Txn, ...]:
 
 
 def _has(stored: Stored, zxid: Zxid) -> bool:
+    """Return whether the disk or tree contains a transaction with ``zxid``."""
     return stored.log.has(zxid)
 
 
@@ -185,6 +188,7 @@ class History(Cell[Stored]):
 
     @property
     def log(self) -> Log:
+        """The stored transactions, from the snapshot and the txn log together."""
         return self.view(_log)
 
     @property

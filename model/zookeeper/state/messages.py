@@ -167,6 +167,7 @@ CLOSED_LINK: tuple[Packet | End, ...] = (End(),)
 
 
 def _is_open(queue: tuple[Packet | End, ...]) -> bool:
+    """Return whether a link's queue does not end in the `End` marker."""
     return not queue or not isinstance(queue[-1], End)
 
 

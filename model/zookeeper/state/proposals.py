@@ -34,6 +34,7 @@ def _add(proposals: tuple[Outstanding, ...], proposal: Outstanding) -> tuple[Out
 
 
 def _find(proposals: tuple[Outstanding, ...], zxid: Zxid) -> Outstanding | None:
+    """Return the outstanding proposal with ``zxid``, or ``None``."""
     return next((proposal for proposal in proposals if proposal.txn.zxid == zxid), None)
 
 
