@@ -231,3 +231,16 @@ SWITCH_SETTINGS = {
     for f in fields(Switches)
     for value in _list_values(f.default)
 }
+
+
+def parse_switch_settings(text: str) -> dict[str, Any]:
+    """Parse space-separated settings, such as ``checks-round=no truncs=no``, into fields of `Switches`.
+
+    An unreleased way to handle NEWLEADER is written as its `Sync` steps: ``newleader=EPOCH,ACK_NEWLEADER``.
+    """
+    overrides: dict[str, Any] = {}
+    for setting in text.split():
+        name, _, steps = setting.partition("=")
+        switch, value = SWITCH_SETTINGS.get(setting) or (name, tuple(Sync[step] for step in steps.split(",")))
+        overrides[switch] = value
+    return overrides
