@@ -1,4 +1,4 @@
-"""Coverage of the model: the transitions, roles and phases that a recording shows, and those that it does not."""
+"""Measures which transitions, roles and phases of the model a recording exercises."""
 
 from __future__ import annotations
 
@@ -8,8 +8,34 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
-from zabcheck.traces import event as e
+from zabcheck.traces.event import (
+    Activated,
+    Applied,
+    Ballot,
+    Base,
+    Committed,
+    Connected,
+    Counted,
+    LearnerCame,
+    LearnerLost,
+    Left,
+    Logged,
+    NewleaderReceived,
+    Notified,
+    PhaseEntered,
+    Proposed,
+    Record,
+    RoleTaken,
+    Sent,
+    Started,
+    Step,
+    SyncReceived,
+    SyncSent,
+    UptodateReceived,
+    VoteTimeout,
+)
 from zabcheck.traces.results.outcome import ModelCoverage
+from zabcheck.traces.rules.role_tracker import RoleTracker
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -17,26 +43,26 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers
 
 
-TRANSITIONS_BY_EVENT: dict[type[e.Base], tuple[str, ...]] = {
-    e.Started: ("restart",),
-    e.Notified: ("process_notification",),
-    e.Ballot: ("process_notification",),
-    e.VoteTimeout: ("resend_notifications",),
-    e.Connected: ("connect",),
-    e.LearnerCame: ("leader_process_followerinfo",),
-    e.SyncSent: ("leader_process_ackepoch", "leader_send_newleader"),
-    e.NewleaderReceived: ("learner_process_newleader", "learner_continue_sync"),
-    e.Activated: ("leader_process_ack",),
-    e.UptodateReceived: ("learner_process_uptodate",),
-    e.LearnerLost: ("leader_notice_end",),
-    e.Proposed: ("leader_process_request",),
-    e.Logged: ("log_thread_write",),
-    e.Record: ("log_thread_write",),
-    e.Counted: ("leader_process_ack",),
-    e.Committed: ("learner_process_commit",),
-    e.Applied: ("commit_thread_apply",),
+# The model transitions for which an event of each type is evidence.
+TRANSITIONS_BY_EVENT: dict[type[Base], tuple[str, ...]] = {
+    Started: ("restart",),
+    Notified: ("process_notification",),
+    Ballot: ("process_notification",),
+    VoteTimeout: ("resend_notifications",),
+    Connected: ("connect",),
+    LearnerCame: ("leader_process_followerinfo",),
+    SyncSent: ("leader_process_ackepoch", "leader_send_newleader"),
+    NewleaderReceived: ("learner_process_newleader", "learner_continue_sync"),
+    Activated: ("leader_process_ack",),
+    UptodateReceived: ("learner_process_uptodate",),
+    LearnerLost: ("leader_notice_end",),
+    Proposed: ("leader_process_request",),
+    Logged: ("log_thread_write",),
+    Record: ("log_thread_write",),
+    Counted: ("leader_process_ack",),
+    Committed: ("learner_process_commit",),
+    Applied: ("commit_thread_apply",),
 }
-"""The transitions that an event of a kind is the trace of."""
 TRANSITIONS_BY_ROLE = {
     "leading": ("finalize_election", "elect"),
     "following": ("process_notification", "join"),
@@ -62,51 +88,52 @@ TRANSITION_BY_PACKET = {
 
 @dataclass
 class CoverageTracker:
-    """The parts of the model that were seen so far; two of them add up."""
+    """Accumulates the covered transitions and phases, from events or from the coverage of other recordings."""
 
+    roles: RoleTracker = field(
+        default_factory=RoleTracker
+    )  # supplies the role for phase events that lack one
     transitions: set[str] = field(default_factory=set)
     phases: set[tuple[str, str]] = field(default_factory=set)
-    _roles: dict[int, str] = field(default_factory=dict)
 
     def get_handlers(self) -> EventHandlers:
-        """Every kind of event that shows a transition."""
-        shown: dict[type[e.Base], Callable[[Any], None]] = {
-            kind: lambda _, names=names: self.transitions.update(names)  # type: ignore[misc]
-            for kind, names in TRANSITIONS_BY_EVENT.items()
+        """Return a handler for each event type that is evidence of a transition or phase."""
+        handlers: dict[type[Base], Callable[[Any], None]] = {
+            event_type: lambda _, names=names: self.transitions.update(names)  # type: ignore[misc]
+            for event_type, names in TRANSITIONS_BY_EVENT.items()
         }
         return {
-            **shown,
-            e.RoleTaken: self._on_role_taken,
-            e.PhaseEntered: self._on_phase_entered,
-            e.SyncReceived: lambda event: self.transitions.add(TRANSITION_BY_SYNC_MODE[event.mode]),
-            e.Left: self._on_role_left,
-            e.Sent: lambda event: self.transitions.update(
+            **handlers,
+            RoleTaken: self._on_role_taken,
+            PhaseEntered: self._on_phase_entered,
+            SyncReceived: lambda event: self.transitions.add(TRANSITION_BY_SYNC_MODE[event.mode]),
+            Left: self._on_role_left,
+            Sent: lambda event: self.transitions.update(
                 {TRANSITION_BY_PACKET[event.type]} if event.type in TRANSITION_BY_PACKET else ()
             ),
-            e.Step: lambda event: self.transitions.update({event.transition} if event.transition else ()),
+            Step: lambda event: self.transitions.update({event.transition} if event.transition else ()),
         }
 
-    def _on_role_taken(self, event: e.RoleTaken) -> None:
+    def _on_role_taken(self, event: RoleTaken) -> None:
         self.transitions.update(TRANSITIONS_BY_ROLE.get(event.role, ()))
-        self._roles[event.server or 0] = event.role
         self.phases.add((event.role, "discovery"))
 
-    def _on_phase_entered(self, event: e.PhaseEntered) -> None:
-        role = event.role or self._roles.get(event.server or 0)
+    def _on_phase_entered(self, event: PhaseEntered) -> None:
+        role = event.role or self.roles.get(event.server).last_elected_role
         if role:
             self.phases.add((role, event.phase))
 
-    def _on_role_left(self, event: e.Left) -> None:
+    def _on_role_left(self, event: Left) -> None:
         self.transitions.add("leader_lose_quorum" if event.role == "leading" else "learner_notice_end")
         self.phases.add(("looking", "election"))
 
     def merge(self, other: ModelCoverage) -> None:
-        """Count what another recording shows as well."""
+        """Add the coverage of another recording."""
         self.transitions.update(other.seen)
         self.phases.update(other.phases)
 
     def summarize(self) -> ModelCoverage:
-        """The parts of the model that were seen, and those that were not."""
+        """Return the covered and uncovered transitions and phases, in the model's order."""
         return ModelCoverage(
             seen=tuple(name for name in model.transitions if name in self.transitions),
             never=tuple(name for name in model.transitions if name not in self.transitions),
@@ -115,6 +142,7 @@ class CoverageTracker:
         )
 
 
+# Every (role, phase) pair that the protocol has.
 ROLE_PHASES = (
     (Role.LOOKING.value, Phase.ELECTION.value),
     *(
@@ -123,4 +151,3 @@ ROLE_PHASES = (
         for phase in (Phase.DISCOVERY, Phase.SYNCHRONIZATION, Phase.BROADCAST)
     ),
 )
-"""The roles that there are, each with its phases."""

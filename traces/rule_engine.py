@@ -1,15 +1,17 @@
-"""Holding a recording against the model: every event is given to the rules that know its kind, once."""
+"""Runs all rules over a recording in one pass, and combines their results into an outcome."""
 
 from __future__ import annotations
 
 import time
 from collections import Counter
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.traces.coverage import CoverageTracker
-from zabcheck.traces.event import Damaged, Image, Missing, RoleTaken, Started, Unrecognised
+from zabcheck.traces.event import Damaged, Image, Missing, RoleTaken, Started, Unrecognised, get_kind_name
 from zabcheck.traces.readers.logs.patterns import logs_sync_details
+from zabcheck.traces.results.details.doubts import ExternalDoubt, IncompleteLogging, NoServerLog, SequenceGap
+from zabcheck.traces.results.finding import load_renderer
 from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 from zabcheck.traces.rules.ack_tracker import describe_data_loss
 from zabcheck.traces.rules.base import ValidationContext
@@ -36,31 +38,33 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Verdict
-    from zabcheck.traces.rules.base import Rule, TraceProperty
+    from zabcheck.traces.results.trace_property import TraceProperty
+    from zabcheck.traces.rules.base import Rule
+    from zabcheck.traces.rules.role_tracker import RoleTracker
 
 
 def _get_canonical_track(finding: Finding) -> str:
-    """The track of the place of a finding, of any log of its server: other evidence for the same is another finding."""
+    """Return the track of a finding's last event, mapping all logs of one server to its first log."""
     track = finding.events[-1].track if finding.events else ""
     log = parse_log_track(track)
     return track if log is None else format_log_track(log[0], 1)
 
 
 def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
-    """One outcome of several that look at the same thing: whatever one of them found stands."""
+    """Merge the outcomes of several views of one recording, keeping all findings and each property's worst verdict."""
     if len(outcomes) == 1:
         return outcomes[0]
-    order = ("violates", "inconclusive", "conforms")
-    worst = min(outcomes, key=lambda o: order.index(o.verdict))
-    ranks = ("violated", "inconclusive", "holds", "not decidable")
-    judged = tuple(
+    verdict_order = ("violates", "inconclusive", "conforms")
+    worst = min(outcomes, key=lambda outcome: verdict_order.index(outcome.verdict))
+    property_order = ("violated", "inconclusive", "holds", "not decidable")
+    properties = tuple(
         replace(
-            min(same, key=lambda j: ranks.index(j.verdict)),
-            alias_check_counts=tuple(map(max, zip(*(j.alias_check_counts for j in same), strict=True))),
+            min(results, key=lambda result: property_order.index(result.verdict)),
+            alias_checks=tuple(map(max, zip(*(result.alias_checks for result in results), strict=True))),
         )
-        for same in zip(*(o.properties for o in outcomes), strict=True)
+        for results in zip(*(outcome.properties for outcome in outcomes), strict=True)
     )
-    broken = [j.property.name for j in judged if j.verdict == "violated"]
+    violated = [result.property.name for result in properties if result.verdict == "violated"]
     coverage = CoverageTracker()
     for outcome in outcomes:
         coverage.merge(outcome.coverage)
@@ -69,72 +73,87 @@ def merge_outcomes(outcomes: list[Outcome]) -> Outcome:
         kinds |= Counter(outcome.kinds)
     return Outcome(
         verdict=worst.verdict,
-        reason=", ".join(broken) or worst.reason,
-        properties=judged,
+        reason=", ".join(violated) or worst.reason,
+        properties=properties,
         findings=tuple(
             {
-                (f.property, f.server, f.observed, _get_canonical_track(f)): f
-                for o in outcomes
-                for f in o.findings
+                (finding.property, finding.server, finding.observed, _get_canonical_track(finding)): finding
+                for outcome in outcomes
+                for finding in outcome.findings
             }.values()
         ),
-        anomalies=tuple({(a.kind, a.text): a for o in outcomes for a in o.anomalies}.values()),
-        events=sum(o.events for o in outcomes),
+        anomalies=tuple(
+            {
+                (anomaly.kind, anomaly.text): anomaly for outcome in outcomes for anomaly in outcome.anomalies
+            }.values()
+        ),
+        events=sum(outcome.events for outcome in outcomes),
         kinds=dict(kinds),
-        tracks={name: n for o in outcomes for name, n in o.tracks.items()},
+        tracks={name: length for outcome in outcomes for name, length in outcome.tracks.items()},
         coverage=coverage.summarize(),
-        seconds=sum(o.seconds for o in outcomes),
-        remarks=tuple(dict.fromkeys(remark for o in outcomes for remark in o.remarks)),
-        notes=tuple(dict.fromkeys(note for o in outcomes for note in o.notes)),
-        incident=max((o.incident for o in outcomes if o.incident), key=lambda i: i.needs_help, default=None),
+        seconds=sum(outcome.seconds for outcome in outcomes),
+        remarks=tuple(dict.fromkeys(remark for outcome in outcomes for remark in outcome.remarks)),
+        notes=tuple(dict.fromkeys(note for outcome in outcomes for note in outcome.notes)),
+        incident=max(
+            (outcome.incident for outcome in outcomes if outcome.incident),
+            key=lambda incident: incident.needs_help,
+            default=None,
+        ),
     )
 
 
 INPUT_PROBLEM_EVENTS = frozenset({Missing, Damaged, Unrecognised})
+# Events that give the others on their track a meaning: which process, which role, which disk image.
 CONTEXT_EVENTS = frozenset({Started, RoleTaken, Image})
-"""Kinds of events without which others mean nothing: which life, which role, which disk."""
 
 
 @dataclass
 class Validator:
-    """The rules over one recording; feed it events, then ask for the outcome."""
+    """Checks one recording against all rules. Call `feed` with the events, then `build_outcome`."""
 
     members: RecordedEnsemble
     context: ValidationContext = field(init=False)
     notes: list[str] = field(default_factory=list)
-    unknown_membership_reason: str | None = None
-    """the reason why it is known that the ensemble changed while it was recorded"""
-    detect_gaps: bool = True
-    """true if an event that is missing in a track is missed"""
+    unknown_membership_reason: str | None = (
+        None  # set if the inputs already show a changed or conflicting membership
+    )
+    detect_gaps: bool = True  # false when a subset of the events is fed deliberately
 
     def __post_init__(self) -> None:
-        self.context = ledger = ValidationContext(self.members)
-        epochs, histories = EpochRule(ledger), DiskConsistencyRule(ledger)
+        self.context = context = ValidationContext(self.members)
+        epoch_rule, disk_rule = EpochRule(context), DiskConsistencyRule(context)
+        # `finish` runs in this order. DurabilityRule reads the findings of earlier rules, LockQueueRule reads the
+        # discarded zxids, and the two rules appended below revise the findings of all others.
         self._rules: list[Rule] = [
-            ElectionRule(ledger),
-            VoteDeliveryRule(ledger),
-            epochs,
-            SynchronizationRule(ledger),
-            TransactionRule(ledger),
-            PacketOrderRule(ledger),
-            LeaderEpochRule(ledger),
-            histories,
-            DurabilityRule(ledger, epochs, histories),
-            SessionConsistencyRule(ledger),
-            RecipeSafetyRule(ledger),
-            LockQueueRule(ledger),
+            ElectionRule(context),
+            VoteDeliveryRule(context),
+            epoch_rule,
+            SynchronizationRule(context),
+            TransactionRule(context),
+            PacketOrderRule(context),
+            LeaderEpochRule(context),
+            disk_rule,
+            DurabilityRule(context, epoch_rule, disk_rule),
+            SessionConsistencyRule(context),
+            RecipeSafetyRule(context),
+            LockQueueRule(context),
         ]
-        self._membership, self._server_status = (
-            MembershipRule(ledger, self._rules, changed=self.unknown_membership_reason),
-            ServerStatusRule(ledger, histories),
+        self._membership = MembershipRule(
+            context, self._rules, unknown_membership_reason=self.unknown_membership_reason
         )
+        self._server_status = ServerStatusRule(context, disk_rule)
         self._rules += [self._membership, self._server_status]
+        self._coverage = CoverageTracker(context.roles)
         self._handlers: dict[type[Base], list[Callable[[Any], None]]] = {}
-        self._coverage = CoverageTracker()
-        parts: list[Rule | CoverageTracker] = [*self._rules, self._coverage]
-        for part in parts:
-            for kind, handler in part.get_handlers().items():
-                self._handlers.setdefault(kind, []).append(handler)
+        # The role tracker comes last, so that the other handlers see each server's state before the event.
+        subscribers: list[Rule | CoverageTracker | RoleTracker] = [
+            *self._rules,
+            self._coverage,
+            context.roles,
+        ]
+        for subscriber in subscribers:
+            for event_type, handler in subscriber.get_handlers().items():
+                self._handlers.setdefault(event_type, []).append(handler)
         self._start_time = time.monotonic()
         self._event_counts: Counter[type[Base]] = Counter()
         self.track_lengths: dict[str, int] = {}
@@ -144,136 +163,142 @@ class Validator:
 
     @property
     def discovered_members(self) -> RecordedEnsemble:
-        """The members by all configurations that have come; where these are others, the events are to be fed again."""
-        succession = self._membership.config_history
-        return self.members.with_config_history(succession) if succession else self.members
+        """The membership with all configurations seen so far. If it differs from `members`, validate again with it."""
+        history = self._membership.config_history
+        return self.members.with_config_history(history) if history else self.members
 
     def feed(self, events: Iterable[Base]) -> None:
-        """Take events, in the order of their tracks."""
-        handlers, kinds, tracks, latest = (
-            self._handlers,
-            self._event_counts,
-            self.track_lengths,
-            self.context.last_events,
-        )
-        nothing: list[Callable[[Any], None]] = []
+        """Dispatch events to the rules. The events of each track must arrive in order."""
+        # Locals, because the loop runs once per event.
+        handlers, event_counts = self._handlers, self._event_counts
+        track_lengths, last_events = self.track_lengths, self.context.last_events
         for event in events:
-            kind = type(event)
-            kinds[kind] += 1
+            event_type = type(event)
+            event_counts[event_type] += 1
             track = event.track
-            expected = tracks.get(track, 0)
-            tracks[track] = event.seq + 1
-            if not expected:
+            expected_seq = track_lengths.get(track, 0)
+            track_lengths[track] = event.seq + 1
+            if not expected_seq:
                 self.context.first_events.setdefault(track, event)
                 if track.endswith("/log"):
                     self.context.log_tracks[event.server] = track
-            if event.seq != expected and self.detect_gaps:
-                self._record_sequence_gap(event, expected)
-            if kind in INPUT_PROBLEM_EVENTS:
-                self._record_input_problem(event)
-            if kind in CONTEXT_EVENTS:
+            if event.seq != expected_seq and self.detect_gaps:
+                self._record_sequence_gap(event, expected_seq)
+            if event_type in INPUT_PROBLEM_EVENTS:
+                self._record_input_problem(cast("Missing | Unrecognised", event))
+            if event_type in CONTEXT_EVENTS:
                 self.context_events.append(event)
-            for handler in handlers.get(kind, nothing):
+            for handler in handlers.get(event_type, ()):
                 handler(event)
-            latest[track] = event
+            last_events[track] = event
 
-    def _record_sequence_gap(self, event: Base, expected: int) -> None:
-        """Events of a track are missing: what they would have shown is not known."""
-        lost = event.seq - expected
-        evidence = event.track.rpartition("/")[2]
-        why = (
-            f"{event.track}: {lost} events are missing before number {event.seq}"
-            if lost > 0
-            else f"{event.track}: event {event.seq} comes after {expected - 1}"
-        )
-        self.context.evidence_gaps.setdefault((evidence, event.server), why)
-        self.notes.append(why)
-        self._sequence_gaps.append(why)
-        lost_here = Missing(track=event.track, seq=event.seq, server=event.server, what=why)
+    def _record_sequence_gap(self, event: Base, expected_seq: int) -> None:
+        """Record a jump in a track's event numbers, and pass it to the rules as a `Missing` event."""
+        gap = SequenceGap(event.track, event.seq, expected_seq)
+        self.context.evidence_gaps.setdefault((_get_source(event.track), event.server), gap)
+        note = load_renderer().describe_doubt(gap)
+        self.notes.append(note)
+        self._sequence_gaps.append(note)
+        missing = Missing(track=event.track, seq=event.seq, server=event.server, what=note)
         for handler in self._handlers.get(Missing, ()):
-            handler(lost_here)
+            handler(missing)
 
-    def _record_input_problem(self, event: Base) -> None:
-        what = getattr(event, "what", "")
-        evidence = event.track.rpartition("/")[2] if "/" in event.track else event.track
+    def _record_input_problem(self, event: Missing | Unrecognised) -> None:
+        """Add a note or remark for missing, damaged or unparsed input, and record an evidence gap for the first two."""
         if isinstance(event, Missing):
-            self.context.evidence_gaps.setdefault((evidence, event.server), f"{event.at}: {what}")
+            gap = ExternalDoubt(f"{event.at}: {event.what}")
+            self.context.evidence_gaps.setdefault((_get_source(event.track), event.server), gap)
         if isinstance(event, Damaged):
             self._damage_remarks.append(
-                f"{what}; before that is all up to {event.last}" if event.last else what
+                f"{event.what}; before that is all up to {event.last}" if event.last else event.what
             )
         else:
-            self.notes.append(f"{event.at}: {what}" if event.at else what)
+            self.notes.append(f"{event.at}: {event.what}" if event.at else event.what)
 
-    def build_outcome(self, unfinished: str | None = None) -> Outcome:
-        """Decide what is left, and say what was found; ``unfinished`` says why not all events were taken."""
-        heard = {e.server for e in self.context_events if isinstance(e, (Started, RoleTaken))}
+    def _record_incomplete_logs(self) -> None:
+        """Record an evidence gap for each member without a log, and for each release that logs too little."""
+        gaps = self.context.evidence_gaps
+        logged = {event.server for event in self.context_events if isinstance(event, (Started, RoleTaken))}
         for sid in self.members.sids:
-            if sid not in heard:
-                self.context.evidence_gaps.setdefault(("log", sid), f"there is no log of server {sid}")
+            if sid not in logged:
+                gaps.setdefault(("log", sid), NoServerLog(sid))
         for event in self.context_events:
             release = (event.release if isinstance(event, Started) else None) or self.members.release
             if not logs_sync_details(release):
-                lacking = f"release {release} does not log all that it does"
-                self.context.evidence_gaps.setdefault(("log", event.server), lacking)
+                gaps.setdefault(("log", event.server), IncompleteLogging(release))
+
+    def build_outcome(self, unfinished: str | None = None) -> Outcome:
+        """Run the end-of-recording checks and return the outcome.
+
+        Args:
+            unfinished: the reason why only part of the events was fed. The end-of-recording checks are then skipped,
+                and the verdict is at best inconclusive.
+        """
+        self._record_incomplete_logs()
         if unfinished is None:
             for rule in self._rules:
                 rule.finish()
-        ledger = self.context
-        properties: dict[str, TraceProperty] = {}
-        for found in (p for rule in self._rules for p in rule.properties):
-            known = properties.get(found.name)
-            properties[found.name] = known | found if known else found
-        judged = tuple(
-            PropertyOutcome(
-                p,
-                *self._decide_property(p),
-                tuple((alias, ledger.alias_check_counts[alias]) for alias in p.old_names),
-            )
-            for p in properties.values()
-        )
-        verdict, reason = self._decide_verdict(judged, unfinished)
+        properties = self._summarize_properties()
+        verdict, reason = self._decide_verdict(properties, unfinished)
+        membership_doubt = self._membership.doubt
         return Outcome(
             verdict=verdict,
             reason=reason,
-            properties=judged,
-            findings=tuple(ledger.findings),
-            anomalies=tuple(ledger.anomalies),
+            properties=properties,
+            findings=tuple(self.context.findings),
+            anomalies=tuple(self.context.anomalies),
             events=sum(self._event_counts.values()),
-            kinds={kind.__name__: n for kind, n in self._event_counts.items()},
+            kinds={get_kind_name(event_type): count for event_type, count in self._event_counts.items()},
             tracks=dict(self.track_lengths),
             coverage=self._coverage.summarize(),
             seconds=time.monotonic() - self._start_time,
-            remarks=(*self._damage_remarks, *describe_data_loss(ledger)),
+            remarks=(*self._damage_remarks, *describe_data_loss(self.context)),
             notes=tuple(self.notes),
-            incident=self._server_status.summarize_incident(self._membership.unknown_membership_reason),
+            incident=self._server_status.summarize_incident(
+                load_renderer().describe_doubt(membership_doubt) if membership_doubt else None
+            ),
         )
 
-    def _decide_property(self, property_: TraceProperty) -> tuple[Any, int]:
-        name, ledger = property_.name, self.context
-        checked = ledger.check_counts[name]
-        if ledger.violation_counts[name]:
-            return "violated", checked
-        if ledger.inconclusive_counts[name]:
-            return "inconclusive", checked
-        return ("holds" if checked else "not decidable"), checked
+    def _summarize_properties(self) -> tuple[PropertyOutcome, ...]:
+        """Return the outcome of each property, merging the declarations of rules that check the same one."""
+        merged: dict[str, TraceProperty] = {}
+        for rule in self._rules:
+            for declared in rule.properties:
+                merged[declared.name] = (
+                    merged[declared.name] | declared if declared.name in merged else declared
+                )
+        return tuple(
+            PropertyOutcome(
+                declared,
+                self.context.get_verdict(name),
+                self.context.get_check_count(name),
+                tuple((alias, self.context.get_alias_check_count(alias)) for alias in declared.old_names),
+            )
+            for name, declared in merged.items()
+        )
 
     def _decide_verdict(
-        self, judged: tuple[PropertyOutcome, ...], unfinished: str | None
+        self, properties: tuple[PropertyOutcome, ...], unfinished: str | None
     ) -> tuple[Verdict, str]:
-        broken = [j.property.name for j in judged if j.verdict == "violated"]
-        if broken:
-            return "violates", ", ".join(broken)
+        """Return the verdict on the whole recording, with its reason."""
+        violated = [result.property.name for result in properties if result.verdict == "violated"]
+        if violated:
+            return "violates", ", ".join(violated)
         if unfinished is not None:
             return "inconclusive", unfinished
-        doubtful = next((f for f in self.context.findings if f.doubt), None)
-        if doubtful is not None:
-            return "inconclusive", f"{doubtful.property} is not decided: {doubtful.doubt}"
-        if not any(j.checked for j in judged):
+        inconclusive = next((finding for finding in self.context.findings if finding.doubt_reason), None)
+        if inconclusive is not None:
+            return "inconclusive", f"{inconclusive.property} is not decided: {inconclusive.doubt}"
+        if not any(result.checked for result in properties):
             return "inconclusive", "nothing in the recording decides any property"
         if self._sequence_gaps:
             return "inconclusive", self._sequence_gaps[0]
         if self._damage_remarks:
             return "inconclusive", "a file is damaged; what is in the others conforms"
-        decided = sum(j.verdict == "holds" for j in judged)
-        return "conforms", f"{decided} of {len(judged)} properties could be decided, and hold"
+        holding = sum(result.verdict == "holds" for result in properties)
+        return "conforms", f"{holding} of {len(properties)} properties could be decided, and hold"
+
+
+def _get_source(track: str) -> str:
+    """Return the last component of a track name, which keys evidence gaps: ``log`` for ``s1/log``."""
+    return track.rpartition("/")[2]

@@ -1,4 +1,4 @@
-"""The outcome of a validation, on the terminal and as JSON: the verdict first, then findings and anomalies."""
+"""Terminal and JSON output of ``zabcheck validate``: the verdict first, then findings and anomalies."""
 
 from __future__ import annotations
 
@@ -28,8 +28,7 @@ from zabcheck.reports.tty.console import (
     print_wrapped,
 )
 from zabcheck.reports.tty.summary import Summary, print_verdict
-from zabcheck.traces.results.finding import describe_known_bug
-from zabcheck.traces.results.finding import find_consistent_prefix as cut_of
+from zabcheck.traces.results.finding import Anomaly, describe_known_bug, find_consistent_prefix
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -38,38 +37,38 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import ModelCoverage, Outcome
 
-_MAX_LISTED = 8
-"""Findings and anomalies that are shown; the JSON report has all of them."""
-LOCATION_PATTERN = re.compile("(.+?)(:|, frame | at byte )([0-9]+)", re.DOTALL)
+_MAX_LISTED = 8  # notes, findings or anomalies on the terminal; the JSON report has all of them
+LOCATION_PATTERN = re.compile("(.+?)(:|, frame | at byte )([0-9]+)", re.DOTALL)  # the formats of `Base.at`
 UNIT_BY_SEPARATOR = {":": "line", ", frame ": "frame", " at byte ": "byte"}
-"""The name of what a place counts, by what stands before its number."""
 _MAX_EVENTS_PER_FINDING = 12
-"""Events of a finding that are shown."""
 
 
 def summarize_outcome(outcome: Outcome, names: tuple[str, ...]) -> Summary:
-    """The short answer about the recording made of ``names``: is there a leader, is anything lost, and why."""
-    (claim, *said), first = describe_incident(outcome) or (outcome.reason,), outcome.first
-    told = [finding.observed for finding in outcome.findings] if outcome.followed else []
-    said += describe_matching_bug(outcome)
+    """Build the short report on the inputs ``names``: whether there is a leader, whether data was lost, and why."""
+    headline, *details = describe_incident(outcome) or (outcome.reason,)
+    details += describe_matching_bug(outcome)
+    # A lifecycle already shows the findings, so sentences that restate one are omitted.
+    observations = tuple(finding.observed for finding in outcome.findings) if outcome.followed else ()
     reason = outcome.reason
-    if violated := list(dict.fromkeys(found.property for found in outcome.findings if not found.doubt)):
-        reason = f"violated: {join_with_and(violated)}"
+    if violated := dict.fromkeys(
+        finding.property for finding in outcome.findings if not finding.doubt_reason
+    ):
+        reason = f"violated: {join_with_and(list(violated))}"
     return Summary(
         outcome.verdict,
-        sanitize_line(f"{' '.join(names)}: {claim.rstrip('.')}"),
-        details=tuple(each for each in said if not any(each.startswith(known) for known in told)),
-        print_body=partial(_show_first_finding, outcome=outcome, names=names) if first else None,
+        sanitize_line(f"{' '.join(names)}: {headline.rstrip('.')}"),
+        details=tuple(sentence for sentence in details if not sentence.startswith(observations)),
+        print_body=partial(_show_first_finding, outcome=outcome, names=names) if outcome.first else None,
         caveats=(
-            *((reason,) if reason != claim else ()),
-            *(each for each in outcome.remarks if not any(each.startswith(known) for known in told)),
+            *((reason,) if reason != headline else ()),
+            *(remark for remark in outcome.remarks if not remark.startswith(observations)),
         ),
         statistics=f"{format_count(outcome.events, 'event')}, {format_duration(outcome.seconds)}",
     )
 
 
 def _show_first_finding(console: Console, outcome: Outcome, names: tuple[str, ...]) -> None:
-    """Print the course of the transaction that findings are about, or the first of them; and where that is seen."""
+    """Print the lifecycle of the affected transaction, or else the first finding, and the source locations."""
     first = outcome.first
     if first is None:
         return
@@ -84,25 +83,27 @@ def _show_first_finding(console: Console, outcome: Outcome, names: tuple[str, ..
 
 
 def format_finding_locations(finding: Finding, names: tuple[str, ...]) -> list[str]:
-    """The files that show a finding, within the recording made of ``names``, each with its lines, frames or bytes."""
-    places: dict[tuple[str, str], list[str]] = {}
+    """Format the lines, frames or bytes of a finding's events, grouped by file and relative to the inputs ``names``."""
+    numbers_by_file: dict[tuple[str, str], list[str]] = {}
     for event in finding.events:
-        if found := LOCATION_PATTERN.fullmatch(event.at):
-            file, unit, number = found.groups()
-            inside = (file.removeprefix(name.rstrip("/") + "/") for name in names)
-            places.setdefault((min(inside, key=len), UNIT_BY_SEPARATOR[unit]), []).append(number)
+        if match := LOCATION_PATTERN.fullmatch(event.at):
+            file, unit, number = match.groups()
+            relative_paths = (file.removeprefix(name.rstrip("/") + "/") for name in names)
+            numbers_by_file.setdefault((min(relative_paths, key=len), UNIT_BY_SEPARATOR[unit]), []).append(
+                number
+            )
     return [
         f"{file}, {unit}{'s' if len(numbers) > 1 else ''} {join_with_and(numbers)}"
-        for (file, unit), found in places.items()
-        if (numbers := list(dict.fromkeys(found)))
+        for (file, unit), all_numbers in numbers_by_file.items()
+        if (numbers := list(dict.fromkeys(all_numbers)))
     ]
 
 
 def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) -> None:
-    """Print all that was found out about the recording made of ``names``."""
+    """Print the verbose report on the inputs ``names``: verdict, properties, findings, anomalies and coverage."""
     print_verdict(console, summarize_outcome(outcome, names))
-    for sentence_ in (outcome.reason, *describe_incident(outcome)[1:], *outcome.remarks):
-        print_wrapped(console, Text(sentence_), hanging=2)
+    for sentence in (outcome.reason, *describe_incident(outcome)[1:], *outcome.remarks):
+        print_wrapped(console, Text(sentence), hanging=2)
     if outcome.followed:
         _show_first_finding(console, outcome, names)
     print_inline_list(
@@ -128,37 +129,41 @@ def show_validation(console: Console, outcome: Outcome, names: tuple[str, ...]) 
 
 
 def _show_properties(console: Console, outcome: Outcome) -> None:
+    """Print each property with its verdict and its number of checks, or else the evidence that it needs."""
     print_heading(console, "Properties", "and at how many places each was decided")
-    wide = max(len(j.property.name) for j in outcome.properties)
-    for judged in outcome.properties:
-        line = Text(f"{judged.property.name:<{wide}}  ")
-        line.append(f"{judged.verdict:<13}", style=VERDICT_STYLES[judged.verdict])
-        said = Text(f" needs {judged.property.needs}", style="dim")
-        if judged.checked:
-            old = f"  also called {', '.join(judged.property.old_names)}" if judged.property.old_names else ""
-            said = Text(f" {judged.checked:>11,}").append(old, style="dim")
-        print_with_prefix(console, line, said)
+    width = max(len(result.property.name) for result in outcome.properties)
+    for result in outcome.properties:
+        line = Text(f"{result.property.name:<{width}}  ")
+        line.append(f"{result.verdict:<13}", style=VERDICT_STYLES[result.verdict])
+        suffix = Text(f" needs {result.property.needs}", style="dim")
+        if result.checked:
+            aliases = (
+                f"  also called {', '.join(result.property.old_names)}" if result.property.old_names else ""
+            )
+            suffix = Text(f" {result.checked:>11,}").append(aliases, style="dim")
+        print_with_prefix(console, line, suffix)
 
 
 def _show_finding(console: Console, finding: Finding) -> None:
+    """Print a finding with its consistent prefix and its last events."""
     kind = "Not decided" if finding.doubt else "Violation"
     print_heading(console, f"{kind} of {finding.property}")
-    for label, words in list_finding_facts(finding):
-        print_wrapped(console, Text(f"{label:<11}", style="bold").append(words), hanging=11)
+    for label, text in list_finding_facts(finding):
+        print_wrapped(console, Text(f"{label:<11}", style="bold").append(text), hanging=11)
     print_wrapped(
         console, Text(f"{'consistent':<11}{describe_consistent_prefix(finding)}", style="dim"), hanging=11
     )
-    shown = "the smallest set of events that shows it:" if finding.minimal else "what shows it:"
-    print_wrapped(console, Text(shown, style="dim"), indent=4)
+    caption = "the smallest set of events that shows it:" if finding.minimal else "what shows it:"
+    print_wrapped(console, Text(caption, style="dim"), indent=4)
     for event in finding.events[-_MAX_EVENTS_PER_FINDING:]:
         line = Text(f"{event.at or event.track}  ", style="cyan")
         line.append(describe_event(event), style="default")
         print_wrapped(console, line, indent=4, hanging=2)
 
 
-def show_coverage(console: Console, covered: ModelCoverage) -> None:
-    """Print what of the model was shown, and what never was."""
-    seen, never = covered.seen, covered.never
+def show_coverage(console: Console, coverage: ModelCoverage) -> None:
+    """Print the number of covered model transitions, and list the uncovered transitions and phases."""
+    seen, never = coverage.seen, coverage.never
     print_heading(
         console, "Coverage", f"{len(seen)} of {len(seen) + len(never)} transitions of the model are visible"
     )
@@ -166,26 +171,27 @@ def show_coverage(console: Console, covered: ModelCoverage) -> None:
         print_wrapped(
             console, Text(f"not visible in this evidence: {', '.join(never)}", style="dim"), hanging=2
         )
-    if covered.never_in:
-        pairs = ", ".join(f"{role} in {phase}" for role, phase in covered.never_in)
+    if coverage.never_in:
+        pairs = ", ".join(f"{role} in {phase}" for role, phase in coverage.never_in)
         print_wrapped(console, Text(f"nor a server {pairs}", style="dim"), hanging=2)
 
 
-def _show_omitted_count(console: Console, hidden: int, what: str) -> None:
-    if hidden > 0:
-        print_wrapped(console, Text(f"… and {hidden} more {what}, which --json FILE lists", style="dim"))
+def _show_omitted_count(console: Console, count: int, noun: str) -> None:
+    """Print how many items a truncated list omits, if any."""
+    if count > 0:
+        print_wrapped(console, Text(f"… and {count} more {noun}, which --json FILE lists", style="dim"))
 
 
 def build_validation_document(
     outcome: Outcome, recording: Recording, names: tuple[str, ...]
 ) -> dict[str, Any]:
-    """The outcome as plain JSON values. ``rejection`` is the first violation, all are in ``findings``."""
-    violations = [f for f in outcome.findings if not f.doubt]
-    properties = {j.property.name: j for j in outcome.properties}
+    """Build the JSON report of a validation. ``rejection`` is the first violation; ``findings`` has all findings."""
+    violations = [finding for finding in outcome.findings if not finding.doubt]
+    properties = {result.property.name: result for result in outcome.properties}
     aliases = {
         alias: derived
-        for j in outcome.properties
-        for alias, derived in j.derive_aliases().items()
+        for result in outcome.properties
+        for alias, derived in result.derive_aliases().items()
         if alias not in properties
     }
     properties |= aliases
@@ -200,26 +206,23 @@ def build_validation_document(
         "events": outcome.events,
         "kinds": outcome.kinds,
         "tracks": outcome.tracks,
-        "properties": {name: j.verdict for name, j in properties.items()},
-        "property_aliases": {alias: j.property.name for alias, j in aliases.items()},
+        "properties": {name: result.verdict for name, result in properties.items()},
+        "property_aliases": {alias: result.property.name for alias, result in aliases.items()},
         "property_details": {
             name: {
-                "verdict": j.verdict,
-                "checked": j.checked,
-                "sentence": j.property.sentence,
-                "shows": j.property.shows,
-                "needs": j.property.needs,
+                "verdict": result.verdict,
+                "checked": result.checked,
+                "sentence": result.property.sentence,
+                "shows": result.property.shows,
+                "needs": result.property.needs,
             }
-            for name, j in properties.items()
+            for name, result in properties.items()
         },
         "followed": None if outcome.followed is None else serialize(outcome.followed, json_keys.LIFECYCLE),
         "shown": [serialize_event(event) for _, event in outcome.shown],
         "rejection": build_finding_document(violations[0]) if violations else None,
-        "findings": [build_finding_document(f) for f in outcome.findings],
-        "anomalies": [
-            serialize(a, json_keys.ANOMALY) | {"events": [serialize_event(e) for e in a.events]}
-            for a in outcome.anomalies
-        ],
+        "findings": [build_finding_document(finding) for finding in outcome.findings],
+        "anomalies": [_build_anomaly_document(anomaly) for anomaly in outcome.anomalies],
         "coverage": build_coverage_document(outcome.coverage),
         "remarks": list(outcome.remarks),
         "notes": list(outcome.notes),
@@ -227,29 +230,33 @@ def build_validation_document(
     }
 
 
-def build_coverage_document(covered: ModelCoverage) -> dict[str, Any]:
-    """The transitions and phases of the model that a recording shows, and those that it does not."""
+def build_coverage_document(coverage: ModelCoverage) -> dict[str, Any]:
+    """Build the JSON object that lists the covered and uncovered transitions and phases."""
     return {
-        "transitions": {"seen": list(covered.seen), "never": list(covered.never)},
+        "transitions": {"seen": list(coverage.seen), "never": list(coverage.never)},
         "phases": {
-            "seen": [list(pair) for pair in covered.phases],
-            "never": [list(pair) for pair in covered.never_in],
+            "seen": [list(pair) for pair in coverage.phases],
+            "never": [list(pair) for pair in coverage.never_in],
         },
     }
 
 
 def build_finding_document(finding: Finding) -> dict[str, Any]:
-    """A finding as plain JSON values."""
-    events = [serialize_event(event) for event in finding.events]
-    zxid = None if finding.zxid is None else str(finding.zxid)
+    """Build the JSON object for a finding, with its details rendered as sentences."""
     return serialize(finding, json_keys.FINDING) | {
-        "consistent_up_to": cut_of(finding),
-        "events": events,
-        "zxid": zxid,
+        "consistent_up_to": find_consistent_prefix(finding),
+        "events": [serialize_event(event) for event in finding.events],
+        "zxid": None if finding.zxid is None else str(finding.zxid),
     }
 
 
+def _build_anomaly_document(anomaly: Anomaly) -> dict[str, Any]:
+    """Build the JSON object for an anomaly."""
+    events = [serialize_event(event) for event in anomaly.events]
+    return serialize(anomaly, json_keys.ANOMALY) | {"kind": anomaly.kind.value, "events": events}
+
+
 def describe_matching_bug(outcome: Outcome) -> list[str]:
-    """The sentence that names the known bug behind the first finding, if there is one."""
+    """Return the sentence that names the known bug behind the first finding, or an empty list."""
     first = outcome.first
     return [f"it looks like the known bug {describe_known_bug(first)}"] if first and first.known_bug else []

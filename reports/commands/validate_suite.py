@@ -1,4 +1,4 @@
-"""The properties of a recording as cases for CI."""
+"""Converts the outcome of a validation to a suite of test cases for CI formats."""
 
 from __future__ import annotations
 
@@ -33,82 +33,99 @@ _STATUS_BY_VERDICT: dict[str, Status] = {
 
 
 def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str = "") -> Suite:
-    """The properties of a recording. Where none of them says that it is inconclusive, or data lost, another case does.
+    """Build a suite with one case per property.
+
+    An extra case reports an inconclusive verdict or a data loss that no property's case shows.
 
     Args:
         outcome: the outcome of a validation.
-        names: the files and folders of the recording.
-        command: the command line that validates it again.
+        names: the files and directories of the recording.
+        command: the command line that repeats the validation.
     """
     causes = _group_by_cause(outcome.findings)
-    cases = [_build_case(outcome, judged, causes, command) for judged in outcome.properties]
-    found, said = {case.status for case in cases}, describe_incident(outcome)
-    if outcome.verdict == "inconclusive" and "undecided" not in found:
+    cases = [_build_case(outcome, result, causes, command) for result in outcome.properties]
+    statuses, diagnosis = {case.status for case in cases}, describe_incident(outcome)
+    if outcome.verdict == "inconclusive" and "undecided" not in statuses:
         cases.append(Case("recording", "undecided", outcome.reason, join_paragraphs(command=command)))
-    if outcome.has_lost and "failed" not in found:
+    if outcome.has_lost and "failed" not in statuses:
         cases.append(
-            Case("data", "failed", said[0], join_paragraphs(wrap_sentences(said[1:]), command=command))
+            Case(
+                "data",
+                "failed",
+                diagnosis[0],
+                join_paragraphs(wrap_sentences(diagnosis[1:]), command=command),
+            )
         )
-    remarks = outcome.remarks if "failed" in found else (*said[:1], *outcome.remarks)
+    remarks = outcome.remarks if "failed" in statuses else (*diagnosis[:1], *outcome.remarks)
     return Suite(" ".join(names), distribute_time(cases, outcome.seconds), remarks, names[0])
 
 
 def _group_by_cause(findings: Iterable[Finding]) -> list[list[Finding]]:
-    """The findings, those together that have one cause, as far as one can tell; the first of them tells of all.
+    """Group findings that probably have one cause: the same known bug, transaction or last event.
 
-    They look like one known bug, are about one transaction, or one event shows them.
+    Violations and inconclusive findings are never grouped together. The first finding represents its group.
     """
-    causes: list[tuple[set[object], list[Finding]]] = []
+    groups: list[tuple[set[object], list[Finding]]] = []
     for finding in findings:
-        places = [(event.track, event.seq) for event in finding.events[-1:]]
-        signs: set[object] = {sign for sign in (finding.known_bug, finding.zxid, *places) if sign is not None}
-        for known, cause in causes:
-            if known & signs and bool(cause[0].doubt) == bool(finding.doubt):
-                known.update(signs)
-                cause.append(finding)
+        last_events = [(event.track, event.seq) for event in finding.events[-1:]]
+        keys: set[object] = {
+            key for key in (finding.known_bug, finding.zxid, *last_events) if key is not None
+        }
+        for group_keys, group in groups:
+            if group_keys & keys and bool(group[0].doubt) == bool(finding.doubt):
+                group_keys.update(keys)
+                group.append(finding)
                 break
         else:
-            causes.append((signs, [finding]))
-    return [cause for _, cause in causes]
+            groups.append((keys, [finding]))
+    return [group for _, group in groups]
 
 
 def _build_case(
-    outcome: Outcome, judged: PropertyOutcome, causes: Sequence[list[Finding]], command: str
+    outcome: Outcome, result: PropertyOutcome, groups: Sequence[list[Finding]], command: str
 ) -> Case:
-    name, status, about = judged.property.name, _STATUS_BY_VERDICT[judged.verdict], judged.property.sentence
+    """Build the case for one property. It is skipped if another property's case reports the same cause."""
+    name, status, description = (
+        result.property.name,
+        _STATUS_BY_VERDICT[result.verdict],
+        result.property.sentence,
+    )
     if status == "passed":
-        return Case(name, status, description=about)
+        return Case(name, status, description=description)
     if status == "skipped":
-        return Case(name, status, f"needs {judged.property.needs}")
-    own = [cause for cause in causes if any(finding.property == name for finding in cause)]
-    if not own:
+        return Case(name, status, f"needs {result.property.needs}")
+    own_groups = [group for group in groups if any(finding.property == name for finding in group)]
+    if not own_groups:
         return Case(name, "skipped", f"not decided: {outcome.reason}")
-    for cause in own:
-        if cause[0].property == name:
-            first = cause[0]
-            places = tuple(
-                at for event in reversed(first.events) for at in parse_location(event.at) if at.file_exists
+    for group in own_groups:
+        if group[0].property == name:
+            first = group[0]
+            locations = tuple(
+                location
+                for event in reversed(first.events)
+                for location in parse_location(event.at)
+                if location.file_exists
             )
-            details = _format_failure_details(outcome, cause, command)
-            return Case(name, status, first.observed, details, places, description=about)
-    return Case(name, "skipped", f"{judged.verdict} for the same reason as {own[0][0].property}")
+            details = _format_failure_details(outcome, group, command)
+            return Case(name, status, first.observed, details, locations, description=description)
+    return Case(name, "skipped", f"{result.verdict} for the same reason as {own_groups[0][0].property}")
 
 
-def _format_failure_details(outcome: Outcome, cause: list[Finding], command: str) -> str:
-    """The incident and its story, with all that was found wrong for one reason, each sentence once."""
-    first, *others = cause
+def _format_failure_details(outcome: Outcome, group: list[Finding], command: str) -> str:
+    """Format a group of findings without repeating a sentence. The main group also gets the incident and lifecycle."""
+    first, *others = group
     is_main = first is outcome.first
-    story = outcome.followed if is_main else None
-    said = {first.observed, *((story.reason, story.expected) if story else ())}
+    lifecycle = outcome.followed if is_main else None
+    shown = {first.observed, *((lifecycle.reason, lifecycle.expected) if lifecycle else ())}
     facts = [
-        f"{label}: {words}" for label, words in list_finding_facts(first) if not (story and words in said)
+        f"{label}: {text}" for label, text in list_finding_facts(first) if not (lifecycle and text in shown)
     ]
-    also = [f"{other.property}: {other.observed}" for other in others if other.observed not in said]
+    related = [f"{other.property}: {other.observed}" for other in others if other.observed not in shown]
     return join_paragraphs(
         wrap_sentences(describe_incident(outcome)) if is_main else (),
-        format_lifecycle(story, DETAILS_WIDTH) if story else (),
+        format_lifecycle(lifecycle, DETAILS_WIDTH) if lifecycle else (),
         wrap_sentences(facts),
-        wrap_sentences(["violated by it as well:", *dict.fromkeys(also)]) if also else (),
+        wrap_sentences(["violated by it as well:", *dict.fromkeys(related)]) if related else (),
         ["what shows it:", *dict.fromkeys(event.at for event in first.events if event.at)],
         command=command,
     )

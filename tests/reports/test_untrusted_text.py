@@ -41,6 +41,8 @@ from zabcheck.reports.tty.summary import print_summary
 from zabcheck.reports.tty.timeline import print_timeline
 from zabcheck.traces.event import Alarm, Operation
 from zabcheck.traces.readers import itf as itf_reader
+from zabcheck.traces.results.details.doubts import ExternalDoubt
+from zabcheck.traces.results.details.steps import StepRejected
 from zabcheck.traces.results.finding import Finding
 
 if TYPE_CHECKING:
@@ -116,7 +118,9 @@ def states(text: str) -> StateGraph:
 
 def recorded(text: str) -> Diagram:
     event = Alarm(track="s1/log", seq=1, server=1, at=text, what="failed check", text=text)
-    return build_outcome_diagram(rejected(Finding(text, 1, text, text, text, (event,), doubt=text), (event,)))
+    detail = StepRejected(text, 0, text, alternatives=(text,), reasons=(text,))
+    finding = Finding(text, 1, detail, (event,), doubt_reason=ExternalDoubt(text))
+    return build_outcome_diagram(rejected(finding, (event,)))
 
 
 def table(text: str) -> page.Table:

@@ -1,9 +1,11 @@
-"""Findings and anomalies of a recording: plain data, for whoever shows it."""
+"""Findings and anomalies of a recording, as typed data whose text is rendered on demand."""
 
 from __future__ import annotations
 
+import builtins
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from functools import cache
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.traces.track import parse_log_track
@@ -12,46 +14,103 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from zabcheck.traces.event import Base, Hex
+    from zabcheck.traces.results.details.anomalies import AnomalyDetail, AnomalyKind
+    from zabcheck.traces.results.details.doubts import Doubt
+    from zabcheck.traces.results.details.kinds import FindingDetail, FindingKind
+
+
+class FindingText(NamedTuple):
+    """The three sentences of a finding: the observation, the permitted behaviour, and the false condition."""
+
+    observed: str
+    allowed: str
+    guard: str
+
+
+class DetailRenderer(Protocol):
+    """The functions that turn typed details into sentences; see `load_renderer`."""
+
+    def describe_finding(self, detail: FindingDetail, /) -> FindingText: ...
+
+    def describe_anomaly(self, detail: AnomalyDetail, /) -> str: ...
+
+    def describe_doubt(self, doubt: Doubt, /) -> str: ...
+
+    def describe_under_replication(
+        self, detail: FindingDetail, /, *, is_lost: bool, has_other_violations: bool
+    ) -> str: ...
+
+
+@cache
+def load_renderer() -> DetailRenderer:
+    """Import and return the module that renders details as sentences.
+
+    This is the only place where `zabcheck.traces` imports `zabcheck.reports`. The public results have text attributes,
+    such as `Finding.observed` and `Outcome.remarks`, that must work without a report. The import is lazy because
+    `zabcheck.reports` imports this module.
+    """
+    from zabcheck.reports.text.findings import render  # noqa: PLC0415
+
+    return render
 
 
 @dataclass(frozen=True)
 class Finding:
-    """A property that the recording violates, and what shows it.
-
-    ``events`` are what shows it, the last one being the place: without any of them there would be no finding.
-    """
+    """A failed check of a property, with the events that prove the failure."""
 
     property: str
     server: int | None
-    observed: str
-    """the observation, one sentence"""
-    allowed: str
-    """the behaviour that the model would have allowed there"""
-    guard: str
-    """the condition that was false, with both values"""
+    detail: FindingDetail
+    """the compared values; the class depends on `kind`"""
     events: tuple[Base, ...]
+    """the evidence; the check failed at the last event"""
     known_bug: str | None = None
-    """the JIRA id of a bug that leaves such a trace"""
-    doubt: str | None = None
-    """a gap in the recording that could explain it; then it is no violation, and not conforming either"""
+    """the JIRA id or catalog name of a bug that produces such a trace"""
+    doubt_reason: Doubt | None = None
+    """a gap in the recording that could explain the finding, which is then inconclusive rather than a violation"""
     minimal: bool = False
-    """the events show it by themselves, and none of them can be left out"""
+    """true if the events reproduce the finding on their own, and none of them can be removed"""
     zxid: Hex | None = None
-    """the transaction that it is about, if it is about one"""
+    """the affected transaction, if there is one"""
     cause: Base | None = None
-    """the one of its events at which it went wrong, if later ones only show that"""
+    """the event that caused the failure, if the later events only reveal it"""
+
+    # The field `property` shadows the builtin in this class.
+    @builtins.property
+    def kind(self) -> FindingKind:
+        return self.detail.kind
+
+    @builtins.property
+    def observed(self) -> str:
+        """The observed behaviour, in one sentence."""
+        return load_renderer().describe_finding(self.detail).observed
+
+    @builtins.property
+    def allowed(self) -> str:
+        """The behaviour that the model allows at that point."""
+        return load_renderer().describe_finding(self.detail).allowed
+
+    @builtins.property
+    def guard(self) -> str:
+        """The condition that was false, with the values of both sides."""
+        return load_renderer().describe_finding(self.detail).guard
+
+    @builtins.property
+    def doubt(self) -> str | None:
+        """The text of `doubt_reason`, or ``None`` for a definite violation."""
+        return None if self.doubt_reason is None else load_renderer().describe_doubt(self.doubt_reason)
 
 
 def describe_known_bug(finding: Finding) -> str:
-    """The known bug that leaves such a trace, with the releases that have it and those that fix it; empty for none."""
+    """Return the finding's known bug with the affected and fixed releases, or an empty string."""
     bug = find_bug(finding.known_bug) if finding.known_bug else None
     return f"{finding.known_bug}, {bug.history}" if bug else finding.known_bug or ""
 
 
 def find_consistent_prefix(finding: Finding) -> dict[str, int]:
-    """The part of each track that is free of contradiction: the number of the last event before a finding.
+    """Return, for each track of a finding, the number of the event just before the finding's last one on it.
 
-    What is up to there on these tracks agrees with the model as far as this property goes.
+    Up to these events, the tracks are consistent with the finding's property.
     """
     last: dict[str, int] = {}
     for event in finding.events:
@@ -60,26 +119,31 @@ def find_consistent_prefix(finding: Finding) -> dict[str, int]:
 
 
 def merge_duplicate_findings(findings: Iterable[Finding]) -> list[Finding]:
-    """The findings; those that say the same by other evidence are one, with the events of all."""
-    made: dict[tuple[str, str], Finding] = {}
+    """Merge the findings that report the same observation on the same property, keeping the events of all."""
+    merged: dict[tuple[str, str], Finding] = {}
     for finding in findings:
         key = finding.property, finding.observed
-        first = made.setdefault(key, finding)
+        first = merged.setdefault(key, finding)
         events = {(event.track, event.seq): event for event in (*first.events, *finding.events)}
-        made[key] = replace(first, events=tuple(events.values()))
-    return list(made.values())
+        merged[key] = replace(first, events=tuple(events.values()))
+    return list(merged.values())
 
 
 def find_view_index(finding: Finding) -> int:
-    """The view of a recording that has the events of a finding (`zabcheck.traces.ingest.recording`)."""
+    """Return the index of the recording view with the finding's events (see `zabcheck.traces.ingest.recording`)."""
     logs = (parse_log_track(event.track) for event in finding.events)
     return max((log[1] - 1 for log in logs if log is not None), default=0)
 
 
 @dataclass(frozen=True)
 class Anomaly:
-    """Something that an operator may want to know, and that breaks no property."""
+    """An observation that an operator may want to know about, but that violates no property."""
 
-    kind: str
-    text: str
+    kind: AnomalyKind
+    detail: AnomalyDetail
     events: tuple[Base, ...]
+
+    @property
+    def text(self) -> str:
+        """The observation, in one sentence."""
+        return load_renderer().describe_anomaly(self.detail)

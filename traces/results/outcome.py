@@ -1,4 +1,4 @@
-"""Outcomes of a validation: plain data, for whoever shows it."""
+"""The outcome of validating a recording: the verdict, the result for each property, and the coverage."""
 
 from __future__ import annotations
 
@@ -12,28 +12,30 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Anomaly, Finding
     from zabcheck.traces.results.incident import Incident
-    from zabcheck.traces.rules.base import TraceProperty
+    from zabcheck.traces.results.trace_property import TraceProperty
 
-LOST = "lost"
-"""The status of a transaction that was committed, and that a later epoch began without."""
-DISCARDED = "discarded"
-"""The status of one that was not committed, and that a later epoch began without."""
+# Final statuses of a transaction that the initial history of a later epoch omits.
+LOST = "lost"  # it had been committed
+DISCARDED = "discarded"  # it had not been committed
+
 Verdict = Literal["conforms", "violates", "inconclusive"]
+PropertyVerdict = Literal["holds", "violated", "inconclusive", "not decidable"]
 
 
 @dataclass(frozen=True)
 class PropertyOutcome:
-    """A property, and what was found out about it."""
+    """The verdict on one property of a recording."""
 
     property: TraceProperty
-    verdict: Literal["holds", "violated", "inconclusive", "not decidable"]
+    verdict: PropertyVerdict
+    """``"not decidable"`` means that the recording has no evidence for the property"""
     checked: int
-    """at how many places it was decided"""
+    """the number of times that the property was evaluated"""
     alias_checks: tuple[tuple[str, int], ...] = ()
     """each former name of the property, with the number of those checks that it covers"""
 
     def derive_aliases(self) -> dict[str, PropertyOutcome]:
-        """Return the result under each former name. One whose kind of evidence is missing does not hold."""
+        """Return the outcome under each former name. An alias without any check of its own does not hold."""
         counts = dict.fromkeys(self.property.old_names, 0) | dict(self.alias_checks)
         return {
             alias: replace(
@@ -47,27 +49,29 @@ class PropertyOutcome:
 
 @dataclass(frozen=True)
 class ModelCoverage:
-    """The part of the model that a recording shows."""
+    """The transitions and phases of the model that a recording exercises."""
 
     seen: tuple[str, ...]
-    """transitions, in the model's order"""
+    """transitions with evidence in the recording, in the model's order"""
     never: tuple[str, ...]
+    """the remaining transitions"""
     phases: tuple[tuple[str, str], ...]
-    """roles, each with a phase in which a server was seen in it"""
+    """the (role, phase) pairs in which some server was observed"""
     never_in: tuple[tuple[str, str], ...]
+    """the remaining (role, phase) pairs"""
 
 
 class RelevantEvent(NamedTuple):
-    """An event that belongs to what went wrong."""
+    """An event that a report shows to explain a finding, with its display time."""
 
     time: float | None
-    """as the logs show it, also for what has another clock than a log"""
+    """on the clock of the server logs, even for an event from a source with another clock"""
     event: Base
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """The verdict on a recording, and its reasons."""
+    """The result of validating a recording."""
 
     verdict: Verdict
     reason: str
@@ -75,41 +79,44 @@ class Outcome:
     findings: tuple[Finding, ...]
     anomalies: tuple[Anomaly, ...]
     events: int
+    """the number of events that were read"""
     kinds: dict[str, int]
+    """the number of events of each type"""
     tracks: dict[str, int]
+    """the length of each track, which is the event stream of one source"""
     coverage: ModelCoverage
     seconds: float
     notes: tuple[str, ...] = ()
-    """parts of the recording that were not understood, or lack something"""
+    """parts of the recording that are incomplete or could not be parsed"""
     remarks: tuple[str, ...] = ()
-    """facts that belong to the verdict, such as that nothing is lost yet, or the servers taken for voters"""
+    """facts that qualify the verdict, such as that nothing is lost yet, or which servers were assumed to vote"""
 
     incident: Incident | None = None
-    """the state that the ensemble is in at the end, if logs tell"""
+    """the state of the ensemble at the end of the logs, if there are logs"""
 
     followed: Lifecycle | None = None
-    """the course of the transaction that the first finding is about, if the recording violates anything; a moment has
-    the number of its event among those `shown`, from 1"""
+    """the lifecycle of the transaction in the first violation; each moment refers to its event by the 1-based position
+    in `shown`"""
     shown: tuple[RelevantEvent, ...] = ()
-    """the events that show findings, and those at which something became of the transaction, in their order"""
+    """the events of the findings and of that lifecycle, in order"""
 
     @property
     def has_lost(self) -> bool:
-        """True if acknowledged data is gone, whoever removed it."""
+        """Whether acknowledged data was lost, through a protocol error or a replaced disk."""
         followed = self.followed is not None and self.followed.moments[-1].status == LOST
         return followed or (self.incident is not None and self.incident.loss is not None)
 
     @property
     def has_returned(self) -> bool:
-        """True if the findings are about a transaction that was discarded, and that some server has all the same."""
+        """Whether the findings concern a discarded transaction that some server nevertheless has."""
         return self.followed is not None and self.followed.moments[-1].status == DISCARDED
 
     @property
     def first(self) -> Finding | None:
-        """The first violation, or else the first finding that is not decided."""
-        return min(self.findings, key=lambda finding: bool(finding.doubt), default=None)
+        """The first violation or, if there is none, the first inconclusive finding."""
+        return min(self.findings, key=lambda finding: bool(finding.doubt_reason), default=None)
 
     def violates(self, name: str) -> bool:
-        """True if the property that is or was called ``name`` is violated, beyond doubt."""
-        found = {finding.property for finding in self.findings if not finding.doubt}
-        return RECORDING_GLOSSARY.present(name, found) in found
+        """Return whether the property with this current or former name has a definite violation."""
+        violated = {finding.property for finding in self.findings if not finding.doubt_reason}
+        return RECORDING_GLOSSARY.present(name, violated) in violated

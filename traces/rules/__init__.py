@@ -1,8 +1,13 @@
-"""The properties of recordings, each module some of them, decided as the events come.
+"""The rules that check a recording's properties in one pass over its events.
 
-The rules over packets (`wire`, `reigns`) are a second reading of the protocol on purpose. Apart from what a quorum is
-they take nothing from the model, so that each would show what the other has wrong. Random runs of the model, given to
-these rules as a capture, keep the two in agreement (``tests/traces/rules/test_model_runs.py``). Rules over logs do
-ask the
-model, where a log shows what a server decided by (`beliefs`, `synchronization`).
+A *rule* (`base.Rule`) subscribes to event types and checks a few related properties. A *check* is one evaluation of a
+property; a failed check becomes a finding. All rules share a `base.ValidationContext`, which collects the results and
+tracks each server's role and restarts (`role_tracker`). An epoch is *activated* once a quorum has acknowledged its
+NEWLEADER. The leader's history at that moment is the epoch's *initial history*.
+
+This package holds the shared parts and the rules over data directories or several sources. `logs`, `packets` and
+`client` hold the rules for one source each. Rules produce typed details (`zabcheck.traces.results.details`), not text.
+
+May import `event`, `membership`, `readers` and `results` of `zabcheck.traces`, `zabcheck.formats`, the model, and
+networkx.
 """

@@ -1,173 +1,228 @@
-"""The ledger of a validation: how often each property was decided, the findings, and the gaps in the evidence."""
+"""The base class of trace rules, and the context in which they record checks, findings and anomalies."""
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, TypeAlias
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
-from zabcheck.model.properties import PROPERTIES, RECORDING_GLOSSARY
+from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Hex
+from zabcheck.traces.results.details.doubts import LogEndsEarlier, LogStartsLater
 from zabcheck.traces.results.finding import Anomaly, Finding
+from zabcheck.traces.results.trace_property import TraceProperty
+from zabcheck.traces.rules.role_tracker import RoleTracker
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Container, Mapping
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.results.details.anomalies import AnomalyDetail, AnomalyKind
+    from zabcheck.traces.results.details.doubts import Doubt
+    from zabcheck.traces.results.details.kinds import FindingDetail
+    from zabcheck.traces.results.outcome import PropertyVerdict
 
 EventHandlers: TypeAlias = "Mapping[type[Base], Callable[[Any], None]]"
-"""The method that takes each kind of event."""
+# Limit on the findings kept per property (further ones are only counted), and on the anomalies kept per kind.
 MAX_FINDINGS = 1000
-"""Findings of one property that are kept, the rest are counted; and anomalies of one kind, each once."""
-
-
-@dataclass(frozen=True)
-class TraceProperty:
-    """A property that is judged on recordings, with the kinds of evidence for it."""
-
-    name: str
-    sentence: str
-    needs: str
-    """the part of a recording that decides it"""
-    shows: str = ""
-    """the form that it takes there"""
-    of_members: bool = True
-    """true if it depends on who is in the ensemble, and so on its configuration"""
-
-    @property
-    def old_names(self) -> list[str]:
-        """Names that it had before."""
-        return [old for old, new in RECORDING_GLOSSARY.former.items() if new == self.name]
-
-    def __or__(self, other: TraceProperty) -> TraceProperty:
-        """The property with another kind of evidence."""
-        shows = f"{self.shows} {other.shows}".strip()
-        return replace(self, needs=f"{self.needs}; or {other.needs}", shows=shows)
 
 
 def declare_property(
     name: str, needs: str, shows: str = "", *, depends_on_membership: bool = True
 ) -> TraceProperty:
-    """One kind of evidence for a property of the catalogue."""
+    """Declare that a rule checks a property of the catalog.
+
+    Args:
+        name: the property's name in the catalog.
+        needs: the evidence that the rule requires, as shown to the user.
+        shows: the form that the property takes in that evidence, as shown to the user.
+        depends_on_membership: whether findings become inconclusive if a configuration is unknown.
+    """
     return TraceProperty(name, PROPERTIES[name].sentence, needs, shows, depends_on_membership)
 
 
-@dataclass
+class Violation(NamedTuple):
+    """A rule's description of a failed check. Recording the check turns it into a `Finding` on the property."""
+
+    detail: FindingDetail
+    events: tuple[Base, ...]  # the evidence; the check failed at the last event
+    server: int | None = None  # defaults to the server of the last event
+    known_bug: str | None = None
+    doubt: Doubt | None = None
+    zxid: int | None = None
+
+    def to_finding(self, property_name: str) -> Finding:
+        server = self.events[-1].server if self.server is None else self.server
+        zxid = None if self.zxid is None else Hex(self.zxid)
+        return Finding(property_name, server, self.detail, self.events, self.known_bug, self.doubt, zxid=zxid)
+
+
 class ValidationContext:
-    """The findings of all rules, and their common knowledge: the ensemble, and the tracks that are incomplete."""
+    """The results of all rules, and the knowledge that they share: membership, roles and gaps in the evidence.
 
-    members: RecordedEnsemble
-    check_counts: Counter[str] = field(default_factory=Counter)
-    """number of places at which each property was decided"""
-    alias_check_counts: Counter[str] = field(default_factory=Counter)
-    """the same by former property name, each of which covers one kind of evidence"""
-    violation_counts: Counter[str] = field(default_factory=Counter)
-    inconclusive_counts: Counter[str] = field(default_factory=Counter)
-    findings: list[Finding] = field(default_factory=list)
-    anomalies: list[Anomaly] = field(default_factory=list)
-    anomaly_keys: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
-    """by kind, the texts of anomalies"""
-    evidence_gaps: dict[tuple[str, int | None], str] = field(default_factory=dict)
-    """kinds of evidence of a server (``log``, ``disk``, ``wire``, ``client``) that lack something, and what"""
+    The counters are private. A check can only be counted by `record_pass`, which takes no condition, or by
+    `record_failure`, which requires a violation. So a failed check cannot be counted without its finding.
+    """
 
-    discarded_ranges: list[range] = field(default_factory=list)
-    """zxids that a later epoch began without"""
-    first_events: dict[str, Base] = field(default_factory=dict)
-    last_events: dict[str, Base] = field(default_factory=dict)
-    """the first and the last event of each track so far"""
-    log_tracks: dict[int | None, str] = field(default_factory=dict)
-    """by server, the track of its log"""
+    def __init__(self, members: RecordedEnsemble) -> None:
+        self.members = members
+        self.roles = RoleTracker()
+        self.findings: list[Finding] = []
+        self.anomalies: list[Anomaly] = []
+        # Keyed by source ("log", "disk", "wire", "client") and sid. The sid None stands for the whole source.
+        self.evidence_gaps: dict[tuple[str, int | None], Doubt] = {}
+        self.discarded_ranges: list[range] = []  # zxids that the initial history of a later epoch omits
+        self.first_events: dict[str, Base] = {}  # by track
+        self.last_events: dict[str, Base] = {}  # by track
+        self.log_tracks: dict[int | None, str] = {}  # by sid
+        self._check_counts: Counter[str] = Counter()
+        self._alias_check_counts: Counter[str] = Counter()
+        self._violation_counts: Counter[str] = Counter()
+        self._inconclusive_counts: Counter[str] = Counter()
+        self._anomaly_texts: dict[AnomalyKind, set[str]] = defaultdict(set)
+
+    # Recording results
+
+    def record_pass(self, property_name: str, *, alias: str = "") -> None:
+        """Count a passed check. ``alias`` is the property's former name for this kind of evidence."""
+        self._check_counts[property_name] += 1
+        if alias:
+            self._alias_check_counts[alias] += 1
+
+    def record_failure(
+        self,
+        property_name: str,
+        violation: Violation,
+        *more: Violation,
+        alias: str = "",
+        check_count: int = 1,
+    ) -> None:
+        """Count a failed check and add a finding for each violation.
+
+        ``check_count`` is the number of evaluations that these violations account for.
+        """
+        self._check_counts[property_name] += check_count
+        if alias:
+            self._alias_check_counts[alias] += check_count
+        for failure in (violation, *more):
+            self.add_finding(failure.to_finding(property_name))
+
+    def add_finding(self, finding: Finding) -> None:
+        """Add a finding without counting a check, for example one that is derived from another finding."""
+        counts = self._inconclusive_counts if finding.doubt_reason else self._violation_counts
+        counts[finding.property] += 1
+        if counts[finding.property] <= MAX_FINDINGS:
+            self.findings.append(finding)
+
+    def add_anomaly(self, kind: AnomalyKind, detail: AnomalyDetail, *events: Base) -> None:
+        """Add an anomaly, unless the report would show an identical one already."""
+        anomaly, texts = Anomaly(kind, detail, events), self._anomaly_texts[kind]
+        if len(texts) < MAX_FINDINGS and (text := anomaly.text) not in texts:
+            texts.add(text)
+            self.anomalies.append(anomaly)
+
+    def mark_inconclusive(self, doubt: Doubt, exempt_properties: Container[str]) -> None:
+        """Make all violations inconclusive for this reason, except those of the exempt properties."""
+        for name in [name for name in self._violation_counts if name not in exempt_properties]:
+            self._inconclusive_counts[name] += self._violation_counts.pop(name)
+        for index, finding in enumerate(self.findings):
+            if finding.property not in exempt_properties and not finding.doubt_reason:
+                self.findings[index] = replace(finding, doubt_reason=doubt)
+
+    def withdraw_findings(self, should_withdraw: Callable[[Finding], bool]) -> None:
+        """Remove findings. A property that loses its last finding counts as not checked, rather than as holding."""
+        for finding in [finding for finding in self.findings if should_withdraw(finding)]:
+            self.findings.remove(finding)
+            name = finding.property
+            counts = self._inconclusive_counts if finding.doubt_reason else self._violation_counts
+            counts[name] -= 1
+            if not self._violation_counts[name] and not self._inconclusive_counts[name]:
+                self._check_counts[name] = 0
+
+    # Reading results
+
+    def get_verdict(self, property_name: str) -> PropertyVerdict:
+        """Return the verdict on a property, from the checks recorded so far."""
+        if self._violation_counts[property_name]:
+            return "violated"
+        if self._inconclusive_counts[property_name]:
+            return "inconclusive"
+        return "holds" if self._check_counts[property_name] else "not decidable"
+
+    def get_check_count(self, property_name: str) -> int:
+        return self._check_counts[property_name]
+
+    def get_alias_check_count(self, alias: str) -> int:
+        """Return the number of checks that were recorded under a former property name."""
+        return self._alias_check_counts[alias]
+
+    # Shared knowledge
 
     def is_discarded(self, zxid: int) -> bool:
-        """True if a later epoch began without this transaction."""
-        number = int(zxid)  # a `range` looks through its numbers for any other kind
+        """Return whether the initial history of a later epoch omits this transaction."""
+        number = int(zxid)  # for a subclass of int, such as Hex, `in range` is a linear search
         return any(number in zxids for zxids in self.discarded_ranges)
 
-    def judge(self, name: str, ok: bool, *, alias: str = "") -> bool:  # noqa: FBT001 - the judged condition
-        """Count that property ``name`` was decided at one place; what is not ``ok`` there is to be reported."""
-        self.check_counts[name] += 1
-        if alias:
-            self.alias_check_counts[alias] += 1
-        return ok
-
-    def add_finding(self, found: Finding) -> None:
-        """Keep a finding."""
-        tally = self.inconclusive_counts if found.doubt else self.violation_counts
-        tally[found.property] += 1
-        if tally[found.property] <= MAX_FINDINGS:
-            self.findings.append(found)
-
-    def add_anomaly(self, kind: str, text: str, *events: Base) -> None:
-        """Keep an anomaly, if it is new."""
-        known = self.anomaly_keys[kind]
-        if text not in known and len(known) < MAX_FINDINGS:
-            known.add(text)
-            self.anomalies.append(Anomaly(kind, text, events))
-
-    def find_evidence_gap(self, evidence: str, *servers: int | None) -> str | None:
-        """The gap in the evidence of these servers, or of this kind as a whole; ``None`` if it is complete."""
+    def find_evidence_gap(self, source: str, *servers: int | None) -> Doubt | None:
+        """Return a gap in a source (such as ``"log"``) of these servers or of the whole recording, if there is one."""
         for server in (*servers, None):
-            if why := self.evidence_gaps.get((evidence, server)):
-                return why
+            if gap := self.evidence_gaps.get((source, server)):
+                return gap
         return None
 
-    def explain_outside_log(self, server: int, event: Base) -> str | None:
-        """The reason why the log of a server may lack something: it is in parts that are gone, or were written later.
+    def explain_outside_log(self, server: int, event: Base) -> Doubt | None:
+        """Return a doubt if the event's timestamp lies outside the time span of the server's log.
 
-        Clocks prove nothing, so this only ever gives a reason for doubt.
+        Clocks are not trusted, so they can make a finding inconclusive but never establish one.
         """
-        first, last = (
-            ends.get(self.log_tracks.get(server, "")) for ends in (self.first_events, self.last_events)
-        )
         if event.wall is None:
             return None
+        track = self.log_tracks.get(server, "")
+        first, last = self.first_events.get(track), self.last_events.get(track)
         if last is not None and last.wall is not None and last.wall < event.wall:
-            return f"the log of server {server} ends, by the clocks, before {event.at or 'that'}"
+            return LogEndsEarlier(server, event.at)
         if first is not None and first.wall is not None and first.wall > event.wall:
-            return f"the log of server {server} begins, by the clocks, after {event.at or 'that'}"
+            return LogStartsLater(server, event.at)
         return None
 
 
 class Rule:
-    """Some properties that are decided together, event by event.
+    """A streaming checker for a few related properties.
 
-    A rule keeps little, so that a recording may be as long as it likes.
+    Recordings can be arbitrarily long, so a rule should keep summaries of the events rather than all of them.
     """
 
     properties: tuple[TraceProperty, ...] = ()
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        self.context = ledger
+    def __init__(self, context: ValidationContext) -> None:
+        self.context = context
 
     @property
     def members(self) -> RecordedEnsemble:
-        """The ensemble."""
         return self.context.members
 
     def get_handlers(self) -> EventHandlers:
-        """The method that takes each kind of event."""
+        """Return the handler for each event type that the rule subscribes to. Subclasses of a type do not match."""
         raise NotImplementedError
 
-    def report(  # noqa: PLR0913 - the parts of a finding
+    def check(
         self,
-        name: str,
-        observed: str,
-        allowed: str,
-        guard: str,
-        events: tuple[Base, ...],
-        server: int | None = None,
-        known_bug: str | None = None,
-        doubt: str | None = None,
+        property_name: str,
+        passed: bool,  # noqa: FBT001 - the checked condition, not a flag
+        build_violation: Callable[[], Violation],
         *,
-        zxid: int | None = None,
-    ) -> None:
-        """Keep a finding on property ``name``, about the server of the last event if no other is given."""
-        server = events[-1].server if server is None else server
-        about = None if zxid is None else Hex(zxid)
-        self.context.add_finding(
-            Finding(name, server, observed, allowed, guard, events, known_bug, doubt, zxid=about)
-        )
+        alias: str = "",
+    ) -> bool:
+        """Record one check of a property, together with its finding if it failed, and return ``passed``.
+
+        ``build_violation`` is called immediately, and only on failure.
+        """
+        if passed:
+            self.context.record_pass(property_name, alias=alias)
+        else:
+            self.context.record_failure(property_name, build_violation(), alias=alias)
+        return passed
 
     def finish(self) -> None:
-        """Decide what can only be decided when there are no more events."""
+        """Run the checks that need the whole recording. Not called if validation stops early."""

@@ -1,10 +1,12 @@
-"""Connections between a leader and learners: which direction is whose, and whether all of it can be read."""
+"""Leader-learner connections in a packet capture, and the groups of packet types sent on them."""
 
 from __future__ import annotations
 
 from collections import OrderedDict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Generic, TypeVar
+
+from zabcheck.traces.results.details.packets import ConnectionEnds
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -13,34 +15,33 @@ if TYPE_CHECKING:
 
 LEARNER_INFO_TYPES = frozenset({"FOLLOWERINFO", "OBSERVERINFO"})
 SYNC_TYPES = frozenset({"DIFF", "TRUNC", "SNAP"})
+# Packets that carry a transaction. INFORM, which goes to observers, also commits it.
 PROPOSAL_TYPES = frozenset({"PROPOSAL", "INFORM", "INFORMANDACTIVATE"})
-"""Packets that bring a transaction; INFORM commits it as well, for observers."""
 INFORM_TYPES = frozenset({"INFORM", "INFORMANDACTIVATE"})
 COMMIT_TYPES = frozenset({"COMMIT", "COMMITANDACTIVATE"})
 RECONFIG_COMMIT_TYPES = frozenset({"COMMITANDACTIVATE", "INFORMANDACTIVATE"})
-"""Packets that commit another ensemble."""
 LEARNER_ONLY_TYPES = LEARNER_INFO_TYPES | {"ACKEPOCH", "ACK", "REQUEST"}
-"""Packets that only a learner sends."""
 MAX_CONNECTIONS = 10_000
-"""Connections that are remembered."""
 
 
 @dataclass(eq=False)
 class LearnerConnection:
-    """A connection of a learner with its leader, as seen from outside."""
+    """A captured TCP connection between a leader and a learner. Each direction is one track."""
 
-    connection: str
+    name: str
     learner: int | None = None
     leader: int | None = None
     is_observer: bool = False
     learner_track: str = ""
     leader_track: str = ""
-    is_broken: bool = False
-    """some of it cannot be read, or makes no sense any more"""
+    is_broken: bool = False  # after a gap or a protocol error; later packets are ignored
     closed_directions: int = 0
 
     def identify_sender(self, event: Sent) -> bool:
-        """True if the leader sent it. The first packet of a direction tells whose it is."""
+        """Return whether the leader sent this packet, and record the sids and tracks that the packet reveals.
+
+        The type of the first packet determines which direction belongs to the learner.
+        """
         if not self.learner_track:
             ends = event.track, _reverse_track(event.track)
             self.learner_track, self.leader_track = ends if event.type in LEARNER_ONLY_TYPES else ends[::-1]
@@ -51,53 +52,53 @@ class LearnerConnection:
         self.is_observer |= event.type == "OBSERVERINFO"
         return by_leader
 
-    def __str__(self) -> str:
-        kind = "observer" if self.is_observer else "follower"
-        return f"leader {_format_sid(self.leader)} and {kind} {_format_sid(self.learner)}"
+    @property
+    def ends(self) -> ConnectionEnds:
+        """The leader and the learner, as far as they are identified."""
+        return ConnectionEnds(self.leader, self.learner, self.is_observer)
 
 
 def _reverse_track(track: str) -> str:
-    """The track of the other direction: ``wire/3/b-a`` for ``wire/3/a-b``. Names of both ends may have a hyphen."""
-    before, _, ends = track.rpartition("/")
+    """Return the track of the opposite direction: ``wire/3/b-a`` for ``wire/3/a-b``.
+
+    The endpoint names may contain hyphens, provided that both contain equally many.
+    """
+    prefix, _, ends = track.rpartition("/")
     parts = ends.split("-")
     middle = len(parts) // 2
-    return f"{before}/{'-'.join([*parts[middle:], *parts[:middle]])}"
-
-
-def _format_sid(sid: int | None) -> str:
-    return "(unknown)" if sid is None else str(sid)
+    return f"{prefix}/{'-'.join([*parts[middle:], *parts[:middle]])}"
 
 
 ConnectionT = TypeVar("ConnectionT", bound=LearnerConnection)
 
 
 class ConnectionTable(Generic[ConnectionT]):
-    """The connections of all captures, by their names."""
+    """The open connections of all captures, by name. The oldest are evicted beyond `MAX_CONNECTIONS`."""
 
-    def __init__(self, make: Callable[[str], ConnectionT]) -> None:
-        self._factory = make
+    def __init__(self, factory: Callable[[str], ConnectionT]) -> None:
+        self._factory = factory
         self._connections: OrderedDict[str, ConnectionT] = OrderedDict()
 
     def get_or_create(self, event: Sent) -> ConnectionT:
-        """The connection of a packet."""
-        link = self._connections.get(event.connection)
-        if link is None:
-            link = self._connections[event.connection] = self._factory(event.connection)
+        """Return the connection that carries a packet, creating it on its first packet."""
+        connection = self._connections.get(event.connection)
+        if connection is None:
+            connection = self._connections[event.connection] = self._factory(event.connection)
             if len(self._connections) > MAX_CONNECTIONS:
                 self._connections.popitem(last=False)
-        return link
+        return connection
 
     def find_by_track(self, track: str) -> ConnectionT | None:
-        """The connection that a track is a direction of."""
+        """Return the connection of which the track is one direction."""
         return self._connections.get(track.rpartition("/")[0])
 
     def close_direction(self, track: str) -> None:
-        """Forget a connection when both its directions are over."""
-        link = self.find_by_track(track)
-        if link is not None:
-            link.closed_directions += 1
-            if link.closed_directions > 1:
-                del self._connections[link.connection]
+        """Mark one direction as closed, and remove the connection once both are closed."""
+        connection = self.find_by_track(track)
+        if connection is not None:
+            connection.closed_directions += 1
+            if connection.closed_directions > 1:
+                del self._connections[connection.name]
 
     def __len__(self) -> int:
         return len(self._connections)

@@ -1,13 +1,13 @@
-"""Disks: the same bytes under the same zxid, no holes, and histories that are one.
+"""Checks data directories: equal bytes for equal zxids, no gaps in a log, and histories that agree.
 
-The history of a server is its newest valid snapshot and, in file order, the records with a larger zxid, repeats left
-out (``FileTxnSnapLog.restore``). What a snapshot covers may stand in the log or not, and what stands there may be dead:
-a proposal that was never committed stays in an old file when its server is brought up to date with SNAP. So of records
-up to the newest snapshot the bytes are compared, and what is not among them though no snapshot explains that: a server
-that was sent a snapshot keeps it, and old snapshots are thrown away before newer ones (``PurgeTxnLog``).
+A server's *history* is its newest valid snapshot, followed in file order by the log records with higher zxids, skipping
+duplicates (``FileTxnSnapLog.restore``). Records that the snapshot covers may or may not be in the log, and may be
+*dead*: an uncommitted proposal stays in an old log file when its server is synchronized with SNAP. For that part of the
+log, the rule therefore only compares checksums and looks for gaps that no snapshot explains. This is sound because a
+server keeps a snapshot that it was sent, and ``PurgeTxnLog`` deletes older snapshots first.
 
-Within an epoch zxids have no gaps. So a history is known by where each epoch begins and ends in it: that is all that
-is kept, besides the records that not all servers were read up to yet.
+Zxids are contiguous within an epoch, so a history is summarized by its first and last record in each epoch. Beyond
+that, the rule only caches the checksums of zxids that some disk has not been read past yet.
 """
 
 from __future__ import annotations
@@ -20,11 +20,19 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import may_differ_only_by_digest
 from zabcheck.traces.event import Epochs, Hex, Image, LogFile, Record, Sent, Snapshot
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.results.details.anomalies import AnomalyKind, UnreadableSnapshot
+from zabcheck.traces.results.details.disks import (
+    EpochEndMismatch,
+    EpochStartMismatch,
+    InconsistentEpochFiles,
+    LogGap,
+    RecordMismatch,
+    TransactionCopy,
+)
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.connections import PROPOSAL_TYPES
 
 if TYPE_CHECKING:
-    from zabcheck.traces.event import Base
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 SAME_ZXID = "SameZxid"
@@ -32,48 +40,42 @@ LOG_CONTIGUITY = "LogContiguity"
 TOTAL_ORDER = "TotalOrder"
 DISCARDED_STAYS_DISCARDED = "P2"
 EPOCH_FILES = "EpochFiles"
+# The log-writing thread dies with the connection to the leader while the data tree survives, which leaves a gap.
 LOG_GAP_BUG = "ZOOKEEPER-4541"
-"""The bug that leaves holes: the thread that writes the log dies with the connection to the leader, the tree lives."""
-MAX_CACHED_RECORDS = 200_000
-"""Records that are kept for comparison before those are dropped that every server was read past."""
+MAX_CACHED_RECORDS = 200_000  # checksums cached before the first eviction
 
 
 @dataclass
 class DiskHistory:
-    """The history on one disk, or on a copy of it."""
+    """A summary of the snapshots and transaction logs in one image of a server's data directory."""
 
     server: int
     image: Image
-    snapshot: Snapshot | None = None
-    """the newest valid one"""
+    snapshot: Snapshot | None = None  # the newest valid one
     epoch_files: Epochs | None = None
+    # The next three fields only cover the records after the snapshot.
     first_by_epoch: dict[int, Record] = field(default_factory=dict)
     last_by_epoch: dict[int, Record] = field(default_factory=dict)
-    """by epoch, of the records later than the snapshot"""
     last_record: Record | None = None
-    """the last of them"""
-    highest_zxid_read: int = 0
-    """the largest zxid read, snapshot and dead records included"""
-    log_file_count: int = 0
-    """number of files of the log; without any, the transactions behind the snapshot are not known"""
+    highest_zxid_read: int = 0  # includes dead records and those that the snapshot covers
+    log_file_count: int = 0  # without log files, the transactions after the snapshot are unknown
     record_count: int = 0
-    snapshot_zxids: list[int] = field(default_factory=list)
-    """the zxid at which each was begun, readable or not"""
+    snapshot_zxids: list[int] = field(default_factory=list)  # includes unreadable snapshots
+    # The first and last record of each run of consecutive zxids, over the whole log.
     contiguous_ranges: list[tuple[Record, Record]] = field(default_factory=list)
-    """the first and the last of successive records, dead ones and those that a snapshot covers included"""
 
     @property
     def snapshot_zxid(self) -> int:
-        """Up to here the snapshot covers everything."""
+        """The zxid up to which the newest valid snapshot covers the history, or 0."""
         return int(self.snapshot.zxid) if self.snapshot else 0
 
     @property
     def last_zxid(self) -> int:
-        """The last zxid."""
+        """The end of the history: the zxid of the last record or of the snapshot."""
         return max(self.snapshot_zxid, int(self.last_record.zxid) if self.last_record else 0)
 
     def contains(self, zxid: int) -> bool | None:
-        """True if a transaction is in this history; ``None`` if a snapshot covers it, or if there is no log."""
+        """Return whether a transaction is in the history, or ``None`` if a snapshot or a missing log hides that."""
         if not (self.log_file_count or self.record_count):
             return None
         if zxid <= self.snapshot_zxid:
@@ -82,31 +84,31 @@ class DiskHistory:
         return last is not None and zxid <= last.zxid
 
     def find_unexplained_gap(self, zxid: int) -> tuple[Record, Record] | None:
-        """The records before and after a place where one is missing, and no snapshot can be the reason."""
-        behind = bisect_left(self.contiguous_ranges, zxid, key=lambda run: run[1].zxid)
-        if not 0 < behind < len(self.contiguous_ranges) or self.contiguous_ranges[behind][0].zxid <= zxid:
+        """Return the records on both sides of the gap that contains ``zxid``, unless a snapshot may explain it."""
+        index = bisect_left(self.contiguous_ranges, zxid, key=lambda records: records[1].zxid)
+        if not 0 < index < len(self.contiguous_ranges) or self.contiguous_ranges[index][0].zxid <= zxid:
             return None
-        before, after = self.contiguous_ranges[behind - 1][1], self.contiguous_ranges[behind][0]
+        before, after = self.contiguous_ranges[index - 1][1], self.contiguous_ranges[index][0]
         return None if self.snapshot_may_explain_gap(before, after) else (before, after)
 
     def snapshot_may_explain_gap(self, before: Record, after: Record) -> bool:
-        """True if a snapshot can be the reason that nothing is between two records, or one that is gone."""
+        """Return whether a SNAP may have skipped the zxids between two records, even if its snapshot was purged."""
         purged = not any(snapshot <= before.zxid for snapshot in self.snapshot_zxids)
         return purged or any(before.zxid < snapshot < after.zxid for snapshot in self.snapshot_zxids)
 
     def extend_ranges(self, event: Record) -> None:
-        """Take a record into the runs; repeats are none."""
+        """Add a record to `contiguous_ranges`, ignoring a zxid that does not advance the log."""
         if not self.contiguous_ranges or event.zxid > self.contiguous_ranges[-1][1].zxid + 1:
             self.contiguous_ranges.append((event, event))
         elif event.zxid > self.contiguous_ranges[-1][1].zxid:
             self.contiguous_ranges[-1] = (self.contiguous_ranges[-1][0], event)
 
     def has_later_epoch(self, epoch: int) -> bool:
-        """True if something of a later epoch is in it."""
+        """Return whether the history ends with a transaction of a later epoch. Counter 0 is not a transaction."""
         return self.last_zxid >> 32 > epoch and self.last_zxid & 0xFFFFFFFF != 0
 
     def find_epoch_end(self, epoch: int) -> int | None:
-        """The last zxid of an epoch in it, for good; ``None`` if that is covered, or not known yet."""
+        """Return the final zxid of an epoch, or ``None`` if no later epoch follows or the snapshot hides the end."""
         if not self.has_later_epoch(epoch) or self.snapshot_zxid >> 32 > epoch:
             return None
         if last := self.last_by_epoch.get(epoch):
@@ -114,18 +116,18 @@ class DiskHistory:
         return self.snapshot_zxid if self.snapshot_zxid >> 32 == epoch else epoch << 32
 
     def find_last_record_through(self, epoch: int) -> Record | None:
-        """The last record before the end of an epoch."""
-        return next(
-            (self.last_by_epoch[e] for e in sorted(self.last_by_epoch, reverse=True) if e <= epoch), None
-        )
+        """Return the last record of this epoch or, failing that, of the nearest earlier epoch."""
+        latest = max((other for other in self.last_by_epoch if other <= epoch), default=None)
+        return None if latest is None else self.last_by_epoch[latest]
 
     def find_first_record_after(self, epoch: int) -> Record | None:
-        """The first record of a later epoch."""
-        return next((self.first_by_epoch[e] for e in sorted(self.first_by_epoch) if e > epoch), None)
+        """Return the first record of the nearest later epoch."""
+        earliest = min((other for other in self.first_by_epoch if other > epoch), default=None)
+        return None if earliest is None else self.first_by_epoch[earliest]
 
 
 class DiskConsistencyRule(Rule):
-    """The records and snapshots of all disks."""
+    """Checks the logs, snapshots and epoch files of each disk, and compares the disks with each other."""
 
     properties = (
         declare_property(
@@ -160,17 +162,17 @@ class DiskConsistencyRule(Rule):
         ),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
         self._history_by_track: dict[str, DiskHistory] = {}
-        self._checksums: dict[int, tuple[int, Record | Sent]] = {}
+        self._checksums: dict[
+            int, tuple[int, Record | Sent]
+        ] = {}  # by zxid, with the first event that had it
         self._histories: list[DiskHistory] = []
-        self._lowest_record_by_epoch: dict[int, Record] = {}
-        """by epoch, the record with the smallest zxid that is on any disk, in a history or dead"""
+        self._lowest_record_by_epoch: dict[int, Record] = {}  # over all disks, including dead records
         self._eviction_threshold = MAX_CACHED_RECORDS
 
     def get_handlers(self) -> EventHandlers:
-        """The contents of disks, and proposals to compare them with."""
         return {
             Image: self._on_image,
             Snapshot: self._on_snapshot,
@@ -181,8 +183,8 @@ class DiskConsistencyRule(Rule):
         }
 
     def get_final_histories(self) -> dict[int, DiskHistory]:
-        """The last history of each server that was read to its end."""
-        return {h.server: h for h in self._histories if not h.image.name}
+        """Return each server's history at the end of the recording, ignoring named earlier copies."""
+        return {history.server: history for history in self._histories if not history.image.name}
 
     def _on_image(self, event: Image) -> None:
         history = DiskHistory(event.server or 0, event)
@@ -197,8 +199,8 @@ class DiskConsistencyRule(Rule):
         if event.valid and (history.snapshot is None or event.zxid > history.snapshot.zxid):
             history.snapshot = event
         if not event.valid:
-            text = f"server {event.server} has a snapshot at {event.zxid} that it cannot read"
-            self.context.add_anomaly("invalid snapshot", text, event)
+            unreadable = UnreadableSnapshot(event.server, event.zxid)
+            self.context.add_anomaly(AnomalyKind.INVALID_SNAPSHOT, unreadable, event)
 
     def _on_epoch_files(self, event: Epochs) -> None:
         history = self._history_by_track.get(event.track)
@@ -211,16 +213,17 @@ class DiskConsistencyRule(Rule):
             history.log_file_count += 1
 
     def _on_packet(self, event: Sent) -> None:
-        """Compare a proposal with the records. Those of a very long capture are not all remembered."""
+        """Compare a captured proposal with the log records. New zxids are skipped once the cache is full."""
         if event.type not in PROPOSAL_TYPES or event.zxid is None or event.body is None:
             return
         if len(self._checksums) < MAX_CACHED_RECORDS or event.zxid in self._checksums:
             self._check_same_checksum(event, event.zxid, event.body)
 
     def _on_record(self, event: Record) -> None:
+        """Check a log record's checksum and contiguity, and add the record to its disk's history."""
         self._check_same_checksum(event, event.zxid, event.body)
-        least = self._lowest_record_by_epoch.setdefault(event.zxid >> 32, event)
-        if event.zxid < least.zxid:
+        lowest = self._lowest_record_by_epoch.setdefault(event.zxid >> 32, event)
+        if event.zxid < lowest.zxid:
             self._lowest_record_by_epoch[event.zxid >> 32] = event
         history = self._history_by_track.get(event.track)
         if history is None:
@@ -232,101 +235,107 @@ class DiskConsistencyRule(Rule):
             history.highest_zxid_read = int(zxid)
         if zxid <= history.snapshot_zxid:
             return
-        top, epoch = history.last_record, zxid >> 32
-        if top is None:
+        previous, epoch = history.last_record, zxid >> 32
+        if previous is None:
             self._check_first_after_snapshot(history, event)
-        elif zxid <= top.zxid:
+        elif zxid <= previous.zxid:
             return
-        elif top.zxid >> 32 == epoch:
-            self._check_next_record(history, top, event)
+        elif previous.zxid >> 32 == epoch:
+            self._check_next_record(history, previous, event)
         history.last_record = event
         if epoch not in history.first_by_epoch:
             history.first_by_epoch[epoch] = event
         history.last_by_epoch[epoch] = event
 
     def _check_same_checksum(self, event: Record | Sent, zxid: int, body: int) -> None:
-        """The bytes, against those of whoever has the same zxid."""
+        """Check that a record or proposal has the same checksum as the first one seen with its zxid."""
         known = self._checksums.get(zxid)
         if known is None:
             self._checksums[zxid] = (body, event)
             if len(self._checksums) > self._eviction_threshold:
                 self._evict_checksums()
             return
-        if known[0] == body:
-            self.context.judge(SAME_ZXID, True, alias="RecordAgreement")
+        other_body, other = known
+        if other_body == body:
+            self.context.record_pass(SAME_ZXID, alias="RecordAgreement")
             return
-        other = known[1]
-        if isinstance(event, Sent) == isinstance(other, Sent):
-            if isinstance(event, Sent):
-                return  # the rules for the wire compare proposals with one another
-        elif may_differ_only_by_digest(known[0], body):
-            return  # an older release proposes without the digest what it reads from its log
-        if not self.context.judge(SAME_ZXID, False, alias="RecordAgreement"):
-            self.report(
-                SAME_ZXID,
-                observed=f"server {event.server} {_has(event)} other bytes under {Hex(zxid)} than server "
-                f"{other.server} {_has(other)}",
-                allowed="one transaction for each zxid: an epoch has one leader, who gives each number once",
-                guard=f"checksum and length of {Hex(zxid)} must be equal: {hex(body)} and {hex(known[0])}",
-                events=(other, event),
-                zxid=zxid,
-            )
+        is_proposal, other_is_proposal = isinstance(event, Sent), isinstance(other, Sent)
+        if is_proposal and other_is_proposal:
+            return  # `LeaderEpochRule` compares proposals with each other
+        if is_proposal != other_is_proposal and may_differ_only_by_digest(other_body, body):
+            return  # older releases omit the digest from proposals that they read back from the log
+        mismatch = RecordMismatch(
+            Hex(zxid),
+            TransactionCopy(event.server, Hex(body), is_proposal),
+            TransactionCopy(other.server, Hex(other_body), other_is_proposal),
+        )
+        violation = Violation(mismatch, events=(other, event), zxid=zxid)
+        self.context.record_failure(SAME_ZXID, violation, alias="RecordAgreement")
 
     def _evict_checksums(self) -> None:
-        """Drop the records that every disk was read past."""
-        reached = min((h.highest_zxid_read for h in self._history_by_track.values()), default=0)
+        """Evict the checksums of the zxids that every disk has been read past."""
+        reached = min((history.highest_zxid_read for history in self._history_by_track.values()), default=0)
         self._checksums = {zxid: known for zxid, known in self._checksums.items() if zxid >= reached}
         self._eviction_threshold = max(MAX_CACHED_RECORDS, 2 * len(self._checksums))
 
     def _check_first_after_snapshot(self, history: DiskHistory, event: Record) -> None:
-        """The first record after the snapshot: its successor, or the first of a later epoch."""
-        base = history.snapshot_zxid
-        if base >> 32 == event.zxid >> 32 and history.snapshot is not None:
-            self._check_no_gap(history, base, history.snapshot, event)
+        """Check that the first record after the snapshot is its successor, unless it starts a later epoch."""
+        if history.snapshot is not None and history.snapshot.zxid >> 32 == event.zxid >> 32:
+            self._check_no_gap(history, history.snapshot, event)
 
-    def _check_next_record(self, history: DiskHistory, top: Record, event: Record) -> None:
-        if event.zxid == top.zxid + 1:
-            self.context.check_counts[LOG_CONTIGUITY] += 1
+    def _check_next_record(self, history: DiskHistory, previous: Record, event: Record) -> None:
+        """Check that a record directly follows the previous one of its epoch."""
+        if event.zxid == previous.zxid + 1:  # fast path, taken for nearly every record
+            self.context.record_pass(LOG_CONTIGUITY)
         else:
-            self._check_no_gap(history, int(top.zxid), top, event)
+            self._check_no_gap(history, previous, event)
 
     def _check_gaps_before_snapshot(self, history: DiskHistory) -> None:
-        """Holes in front of the newest snapshot: another one that was there before must explain them."""
+        """Check that an older snapshot explains each gap in the part of the log that the newest one covers."""
         for (_, before), (after, _) in pairwise(history.contiguous_ranges):
             if before.zxid >> 32 == after.zxid >> 32 and after.zxid <= history.snapshot_zxid:
                 if history.snapshot_may_explain_gap(before, after):
-                    self.context.check_counts[LOG_CONTIGUITY] += 1
+                    self.context.record_pass(LOG_CONTIGUITY)
                 else:
-                    self._check_no_gap(history, int(before.zxid), before, after)
+                    self._check_no_gap(history, before, after)
 
-    def _check_no_gap(self, history: DiskHistory, before: int, where: Base, event: Record) -> None:
-        missing = event.zxid - before - 1
-        if not self.context.judge(LOG_CONTIGUITY, missing == 0):
-            self.report(
-                LOG_CONTIGUITY,
+    def _check_no_gap(self, history: DiskHistory, previous: Record | Snapshot, record: Record) -> None:
+        """Check that a record's zxid is one above that of the preceding record or snapshot."""
+        self.check(
+            LOG_CONTIGUITY,
+            record.zxid == previous.zxid + 1,
+            lambda: Violation(
+                LogGap(
+                    history.server,
+                    history.image.name,
+                    Hex(previous.zxid),
+                    record.zxid,
+                    tuple(history.snapshot_zxids),
+                ),
+                events=(previous, record),
                 server=history.server,
-                observed=f"{_where(history)} goes from {hex(before)} to {event.zxid}: {missing} missing",
-                allowed=f"{hex(before + 1)} next",
-                guard=f"zxid after {hex(before)} must be {hex(before + 1)}, or a snapshot must cover what is "
-                f"missing: it is {event.zxid}, and the snapshots are at {_words(history.snapshot_zxids)}",
-                events=(where, event),
                 known_bug=LOG_GAP_BUG,
                 doubt=self.context.find_evidence_gap("disk", history.server),
-            )
+            ),
+        )
 
     def finish(self) -> None:
-        """Compare the histories with one another."""
+        """Check each disk's epoch files and older records, then compare the final histories epoch by epoch."""
         for history in self._histories:
             self._check_epoch_files(history)
             self._check_gaps_before_snapshot(history)
         finals = [
-            h for h in self._histories if not h.image.name and h.record_count + (h.snapshot is not None)
+            history
+            for history in self._histories
+            if not history.image.name and (history.record_count or history.snapshot is not None)
         ]
-        for epoch in sorted({e for h in finals for e in h.last_by_epoch}):
-            self._check_epoch_start_agrees(finals, epoch)
+        for epoch in sorted({epoch for history in finals for epoch in history.last_by_epoch}):
+            for history in finals:
+                self._check_epoch_start_agrees(history, epoch)
             self._check_epoch_end_agrees(finals, epoch)
 
     def _check_epoch_files(self, history: DiskHistory) -> None:
+        """Check ``acceptedEpoch >= currentEpoch >= epoch of the last zxid``, as a server does at startup."""
         files = history.epoch_files
         if files is None:
             return
@@ -335,74 +344,78 @@ class DiskConsistencyRule(Rule):
         accepted = files.accepted if files.accepted is not None else current
         if files.updating:
             current = max(current, min(accepted, last))
-        if not self.context.judge(EPOCH_FILES, accepted >= current >= last):
-            self.report(
-                EPOCH_FILES,
+        self.check(
+            EPOCH_FILES,
+            accepted >= current >= last,
+            lambda: Violation(
+                InconsistentEpochFiles(
+                    history.server,
+                    history.image.name,
+                    Hex(history.last_zxid),
+                    stored_accepted_epoch=files.accepted,
+                    stored_current_epoch=files.current,
+                    accepted_epoch=accepted,
+                    current_epoch=current,
+                ),
+                events=(files, history.last_record) if history.last_record else (files,),
                 server=history.server,
-                observed=f"{_where(history)} has accepted epoch {files.accepted}, current epoch {files.current} "
-                f"and ends at {hex(history.last_zxid)}",
-                allowed=f"accepted epoch >= current epoch >= {last}",
-                guard=f"{accepted} >= {current} >= {last}",
-                events=(files, *((history.last_record,) if history.last_record else ())),
-            )
+            ),
+        )
 
-    def _check_epoch_start_agrees(self, finals: list[DiskHistory], epoch: int) -> None:
-        """An epoch begins with the same record everywhere, unless a snapshot covers its beginning.
+    def _check_epoch_start_agrees(self, history: DiskHistory, epoch: int) -> None:
+        """Check that a history starts an epoch at the lowest zxid on any disk, unless its snapshot covers the start.
 
-        Who has a proposal of an epoch was sent all before it, even those that were not committed in the end.
+        A server that has a proposal was sent all earlier proposals of that epoch, even those never committed.
         """
-        begun = [h for h in finals if epoch in h.first_by_epoch and h.snapshot_zxid < (epoch << 32) + 1]
-        if not begun:
+        first = history.first_by_epoch.get(epoch)
+        if first is None or history.snapshot_zxid > epoch << 32:
             return
-        least = self._lowest_record_by_epoch[epoch]
-        for history in begun:
-            first = history.first_by_epoch[epoch]
-            if not self.context.judge(LOG_CONTIGUITY, first.zxid == least.zxid):
-                self.report(
-                    LOG_CONTIGUITY,
-                    server=history.server,
-                    observed=f"{_where(history)} begins epoch {epoch} with {first.zxid}",
-                    allowed=f"{least.zxid}, with which server {least.server} begins it",
-                    guard=f"first zxid of epoch {epoch} must be {least.zxid}: it is {first.zxid}",
-                    events=(least, first),
-                    doubt=self.context.find_evidence_gap("disk", history.server, least.server),
-                )
+        lowest = self._lowest_record_by_epoch[epoch]
+        self.check(
+            LOG_CONTIGUITY,
+            first.zxid == lowest.zxid,
+            lambda: Violation(
+                EpochStartMismatch(epoch, history.server, first.zxid, lowest.server, lowest.zxid),
+                events=(lowest, first),
+                server=history.server,
+                doubt=self.context.find_evidence_gap("disk", history.server, lowest.server),
+            ),
+        )
 
     def _check_epoch_end_agrees(self, finals: list[DiskHistory], epoch: int) -> None:
-        """Demand that all histories that went on into later epochs end an epoch at the same place."""
-        closed = [(end, h) for h in finals if (end := h.find_epoch_end(epoch)) is not None]
-        if len(closed) < 2:
+        """Check that all histories which continue into later epochs end this epoch at the same zxid.
+
+        If at least half of them have the shortest end, the longest kept a discarded proposal (P2). Otherwise the
+        shortest lacks a transaction (TotalOrder).
+        """
+        ends = [(end, history) for history in finals if (end := history.find_epoch_end(epoch)) is not None]
+        if len(ends) < 2:
             return
-        (least, short), (most, long) = min(closed, key=itemgetter(0)), max(closed, key=itemgetter(0))
-        ordered = [long, short, *(h for _, h in closed if h is not long and h is not short)]
-        events = [(h.find_last_record_through(epoch), h.find_first_record_after(epoch)) for h in ordered]
-        shorter = sum(end == least for end, _ in closed)
-        self.context.check_counts[DISCARDED_STAYS_DISCARDED] += 1
-        if not self.context.judge(
-            DISCARDED_STAYS_DISCARDED if 2 * shorter >= len(closed) and least != most else TOTAL_ORDER,
-            least == most,
-        ):
-            self.report(
-                DISCARDED_STAYS_DISCARDED if 2 * shorter >= len(closed) else TOTAL_ORDER,
-                server=long.server if 2 * shorter >= len(closed) else short.server,
-                observed=f"epoch {epoch} ends with {hex(most)} on server {long.server}, with {hex(least)} on "
-                f"server {short.server}, and both went on into later epochs",
-                allowed="one end of each epoch for all that have records of later ones",
-                guard=f"last zxid of epoch {epoch} must be equal: {hex(most)} and {hex(least)}",
-                events=tuple(r for pair in events for r in pair if r),
-                doubt=self.context.find_evidence_gap("disk", long.server, short.server),
-                zxid=most,
-            )
-
-
-def _has(event: Record | Sent) -> str:
-    return "has" if isinstance(event, Record) else "proposes"
-
-
-def _words(snapshots: list[int]) -> str:
-    return ", ".join(map(hex, sorted(snapshots))) or "no place"
-
-
-def _where(history: DiskHistory) -> str:
-    copy = f" in the copy {history.image.name}" if history.image.name else ""
-    return f"the log of server {history.server}{copy}"
+        (min_end, shortest), (max_end, longest) = min(ends, key=itemgetter(0)), max(ends, key=itemgetter(0))
+        if min_end == max_end:
+            self.context.record_pass(DISCARDED_STAYS_DISCARDED)
+            self.context.record_pass(TOTAL_ORDER)
+            return
+        others = (history for _, history in ends if history is not longest and history is not shortest)
+        kept_discarded = 2 * sum(end == min_end for end, _ in ends) >= len(ends)
+        violation = Violation(
+            EpochEndMismatch(epoch, longest.server, Hex(max_end), shortest.server, Hex(min_end)),
+            events=tuple(
+                record
+                for history in (longest, shortest, *others)
+                for record in (
+                    history.find_last_record_through(epoch),
+                    history.find_first_record_after(epoch),
+                )
+                if record
+            ),
+            server=longest.server if kept_discarded else shortest.server,
+            doubt=self.context.find_evidence_gap("disk", longest.server, shortest.server),
+            zxid=max_end,
+        )
+        # Every comparison counts as two checks, of which at least one belongs to P2.
+        if kept_discarded:
+            self.context.record_failure(DISCARDED_STAYS_DISCARDED, violation, check_count=2)
+        else:
+            self.context.record_pass(DISCARDED_STAYS_DISCARDED)
+            self.context.record_failure(TOTAL_ORDER, violation)

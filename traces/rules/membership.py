@@ -1,18 +1,24 @@
-"""Membership: an ensemble that changed while it was recorded.
+"""Collects the configurations of an ensemble that was reconfigured during the recording.
 
-Its configurations are gathered from wherever they show, and the recording is then judged by their `Succession`. Where
-one is missing, as in logs alone, what is found of quorums or votes is in doubt; the other properties are decided.
+The validator then checks the recording against that `ConfigHistory`. If a configuration is missing, as it is with logs
+alone, findings about quorums and votes become inconclusive. The other properties are unaffected.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import RECONFIG
 from zabcheck.formats.zxids import unpack_zxid
 from zabcheck.traces.event import Activated, Configured, ElectionRestarted, Notified, Record, Sent
 from zabcheck.traces.membership.config_events import build_config_history
+from zabcheck.traces.results.details.doubts import (
+    Doubt,
+    ExternalDoubt,
+    UnknownConfigVersion,
+    UnknownEpochMembers,
+    UnknownReconfiguration,
+)
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.connections import RECONFIG_COMMIT_TYPES
 
@@ -21,30 +27,37 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.config_history import ConfigHistory
-    from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 
 class MembershipRule(Rule):
-    """The configurations of a recording, and the signs of those that it lacks."""
+    """Collects configurations, and makes membership-dependent findings inconclusive if one is missing."""
 
     def __init__(
-        self, ledger: ValidationContext, rules: Iterable[Rule], *, changed: str | None = None
+        self,
+        context: ValidationContext,
+        rules: Iterable[Rule],
+        *,
+        unknown_membership_reason: str | None = None,
     ) -> None:
-        super().__init__(ledger)
-        self._membership_independent = {p.name for rule in rules for p in rule.properties if not p.of_members}
-        self.unknown_membership_reason = changed
-        """the reason why the quorums of the recording are not known"""
-        self._configs: dict[int, Configured] = {}
+        super().__init__(context)
+        self._membership_independent = {
+            declared.name for rule in rules for declared in rule.properties if not declared.of_members
+        }
+        # The reason why the quorums are unknown: from the caller, or determined by `finish`.
+        self.doubt: Doubt | None = (
+            ExternalDoubt(unknown_membership_reason) if unknown_membership_reason else None
+        )
+        self._configs: dict[int, Configured] = {}  # by version
         self._committed_versions: set[int] = set()
-        self._reconfig_events: dict[int, Base] = {}
+        self._reconfig_events: dict[
+            int, Base
+        ] = {}  # by version, the first record or packet that introduces it
         self._first_vote_by_version: dict[int, Base] = {}
-        """by version, the first transaction or packet that changes to it, and the first vote that has it"""
         self._election_restart: Base | None = None
-        self._activations: dict[int, Base] = {}
+        self._activations: dict[int, Base] = {}  # by epoch
 
     def get_handlers(self) -> EventHandlers:
-        """Configurations, their versions, and epochs that need one."""
         return {
             Configured: self._on_configured,
             Record: self._on_record,
@@ -81,7 +94,7 @@ class MembershipRule(Rule):
 
     @property
     def config_history(self) -> ConfigHistory | None:
-        """The configurations that were found, if there is more to them than the members that were assumed."""
+        """The configurations found so far, or ``None`` if they add nothing to the assumed membership."""
         return build_config_history(
             self._configs.values(),
             self._committed_versions,
@@ -89,37 +102,23 @@ class MembershipRule(Rule):
             has_joiner=self._election_restart is not None,
         )
 
-    def _explain_missing_config(self) -> str | None:
-        """The first configuration that is needed and was not judged by, with what to do."""
-        succession = self.members.config_history
-        known = {each.version for each in succession.configurations} if succession else set()
-        remedy = "add the files zoo.cfg.dynamic.* of a server"
-        for version, event in sorted(
-            (
-                self._reconfig_events
-                | (self._first_vote_by_version if succession or len(self._first_vote_by_version) > 1 else {})
-            ).items()
-        ):
+    def _explain_missing_config(self) -> Doubt | None:
+        """Return a doubt for the first configuration that the recording needs but was not checked against."""
+        history = self.members.config_history
+        known = {config.version for config in history.configurations} if history else set()
+        # Votes that all carry the same version are no sign of a reconfiguration.
+        votes = self._first_vote_by_version if history or len(self._first_vote_by_version) > 1 else {}
+        for version, event in sorted((self._reconfig_events | votes).items()):
             if unpack_zxid(version) not in known and (version not in self._configs or self.config_history):
-                return f"the ensemble was reconfigured, and version {version:#x} is not known ({event.at}): {remedy}"
+                return UnknownConfigVersion(version, event.at)
         if self._election_restart and not known:
-            return f"the ensemble was reconfigured ({self._election_restart.at}): {remedy}"
+            return UnknownReconfiguration(self._election_restart.at)
         if known and self._activations and unpack_zxid(min(self._activations) << 32) < min(known):
-            epoch = int(min(self._activations))
-            return f"the ensemble was reconfigured, and the members of epoch {epoch} are not known: {remedy}"
+            return UnknownEpochMembers(int(min(self._activations)))
         return None
 
     def finish(self) -> None:
-        """Take back what was found by quorums that may have been others."""
-        self.unknown_membership_reason = self.unknown_membership_reason or self._explain_missing_config()
-        if self.unknown_membership_reason is None:
-            return
-        ledger = self.context
-        for name in set(ledger.violation_counts) - self._membership_independent:
-            ledger.inconclusive_counts[name] += ledger.violation_counts.pop(name)
-        ledger.findings[:] = [self._mark_inconclusive(f) for f in ledger.findings]
-
-    def _mark_inconclusive(self, finding: Finding) -> Finding:
-        if finding.property in self._membership_independent:
-            return finding
-        return replace(finding, doubt=finding.doubt or self.unknown_membership_reason)
+        """Make the findings that depend on quorums inconclusive if the membership is not fully known."""
+        self.doubt = self.doubt or self._explain_missing_config()
+        if self.doubt:
+            self.context.mark_inconclusive(self.doubt, self._membership_independent)

@@ -1,52 +1,51 @@
-"""Sets of zxids that are mostly successive: kept as runs, so that a long recording takes no more room than a short."""
+"""Successor tests for zxids, and a range-compressed zxid sequence whose size is independent of the trace length."""
 
 from __future__ import annotations
 
 from collections import OrderedDict, deque
 
-MAX_RANGES = 10_000
-"""Runs that are kept; the oldest are forgotten. Genuine proposals make one for each epoch."""
+MAX_RANGES = 10_000  # a correct leader produces one range per epoch; the oldest ranges are evicted
 
 
-def is_successor(before: int, zxid: int) -> bool:
-    """True if a zxid can come right after another: the next of its epoch, or one of a later epoch."""
-    return zxid == before + 1 if zxid >> 32 == before >> 32 else zxid > before
+def is_successor(previous: int, zxid: int) -> bool:
+    """Return whether ``zxid`` may directly follow ``previous``: the next counter, or any zxid of a later epoch."""
+    return zxid == previous + 1 if zxid >> 32 == previous >> 32 else zxid > previous
 
 
 class EpochStartTracker:
-    """The first zxid of each epoch, as far as it was seen.
+    """The first zxid observed in each epoch.
 
-    It is epoch:1, unless a server was started for a test that has the counter begin elsewhere
-    (``zookeeper.testingonly.initialZxid``). So what comes first in an epoch is learned, not demanded.
+    The counter normally starts at 1, but ``zookeeper.testingonly.initialZxid`` can change that. So the first zxid of an
+    epoch is learned from the trace instead of being assumed.
     """
 
     def __init__(self) -> None:
         self._first_zxids: OrderedDict[int, int] = OrderedDict()
 
-    def accept_successor(self, before: int, zxid: int) -> bool:
-        """True if a proposal can come right after another: the next of its epoch, or the first of a later one."""
+    def accept_successor(self, previous: int, zxid: int) -> bool:
+        """Return whether ``zxid`` is the next in its epoch or the first of a later epoch, and learn that start."""
         epoch = zxid >> 32
-        if epoch == before >> 32 or not is_successor(before, zxid):
-            return is_successor(before, zxid)
+        if epoch == previous >> 32 or not is_successor(previous, zxid):
+            return is_successor(previous, zxid)
         first = self._first_zxids.setdefault(epoch, zxid)
         if len(self._first_zxids) > MAX_RANGES:
             self._first_zxids.popitem(last=False)
         return zxid == first or zxid & 0xFFFFFFFF == 1
 
     @staticmethod
-    def is_unusual_epoch_start(before: int, zxid: int) -> bool:
-        """True if an epoch begins elsewhere than at 1: for a test, or because something is missing."""
-        return zxid >> 32 > before >> 32 and zxid & 0xFFFFFFFF != 1
+    def is_unusual_epoch_start(previous: int, zxid: int) -> bool:
+        """Return whether ``zxid`` starts a later epoch with a counter other than 1."""
+        return zxid >> 32 > previous >> 32 and zxid & 0xFFFFFFFF != 1
 
 
 class ZxidRanges:
-    """Zxids in the order in which they were added."""
+    """A FIFO sequence of zxids, stored as ranges of consecutive values."""
 
     def __init__(self) -> None:
         self._ranges: deque[list[int]] = deque(maxlen=MAX_RANGES)
 
     def add(self, zxid: int) -> None:
-        """Put it at the end."""
+        """Append a zxid, extending the last range if possible."""
         if self._ranges and self._ranges[-1][1] + 1 == zxid:
             self._ranges[-1][1] = zxid
         else:
@@ -57,11 +56,11 @@ class ZxidRanges:
 
     @property
     def oldest(self) -> int | None:
-        """The one that was added first and is still there."""
+        """The zxid at the front of the sequence, or ``None`` if the sequence is empty."""
         return self._ranges[0][0] if self._ranges else None
 
     def remove_through(self, zxid: int) -> None:
-        """Remove this one and what was added before it."""
+        """Remove this zxid and all that were added before it. If it is absent, all are removed."""
         while self._ranges:
             first, last = self._ranges[0]
             if first <= zxid <= last:

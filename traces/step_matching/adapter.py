@@ -5,9 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces.event import Step, get_kind_name
+from zabcheck.traces.results.details.doubts import ExternalDoubt
+from zabcheck.traces.results.details.steps import ModelPropertyViolated, StepRejected
 from zabcheck.traces.results.finding import Finding
 from zabcheck.traces.results.outcome import ModelCoverage, Outcome, PropertyOutcome, RelevantEvent
-from zabcheck.traces.rules.base import TraceProperty, declare_property
+from zabcheck.traces.results.trace_property import TraceProperty
+from zabcheck.traces.rules.base import declare_property
 from zabcheck.traces.step_matching.validate import validate_steps
 
 if TYPE_CHECKING:
@@ -81,27 +84,28 @@ def _build_findings(model: Model[Any], result: StepOutcome, steps: list[Step]) -
     if result.rejection is not None:
         first = result.rejection.blocked[0]
         reasons = [line for candidate in first.candidates for line in candidate.format_lines()]
-        alternatives = ", ".join(first.alternatives) or "nothing"
         return [
             Finding(
                 property=REFINEMENT_PROPERTY.name,
                 server=first.event.server if first.event else None,
-                observed=f"event {first.number} of {first.track} is {first.name}",
-                allowed=f"there, on this track: {alternatives}",
-                guard="; ".join(reasons) or result.rejection.headline,
+                detail=StepRejected(
+                    first.track,
+                    first.number,
+                    first.name,
+                    first.alternatives,
+                    tuple(reasons or [result.rejection.headline]),
+                ),
                 events=(first.event,) if first.event else (),
             )
         ]
-    doubt = result.reason if result.verdict == "inconclusive" else None
+    doubt = ExternalDoubt(result.reason) if result.verdict == "inconclusive" and result.reason else None
     return [
         Finding(
             property=name,
             server=None,
-            observed=f"{name} is false: {position}",
-            allowed=model.properties[name].sentence,
-            guard="the property must hold in every state of the run",
+            detail=ModelPropertyViolated(name, model.properties[name].sentence, position),
             events=tuple(steps[-1:]),
-            doubt=doubt,
+            doubt_reason=doubt,
         )
         for name, position in result.properties.items()
     ]

@@ -24,6 +24,7 @@ from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
 from zabcheck.reports.tty.console import PlainConsole
 from zabcheck.traces.event import Activated, Hex, NotificationSent, Notified
 from zabcheck.traces.readers import itf as itf_reader
+from zabcheck.traces.results.details.packets import TwoLeaders
 from zabcheck.traces.results.finding import Finding
 
 if TYPE_CHECKING:
@@ -172,7 +173,7 @@ def test_a_finding_has_its_votes_as_arrows_and_its_place_marked() -> None:
     sent = NotificationSent(track="s1/log", seq=5, server=1, to=2, **vote)
     got = Notified(track="s2/log", seq=7, server=2, sender=1, state="looking", **vote)
     place = Activated(track="s2/log", seq=8, server=2, epoch=Hex(2))
-    finding = Finding("P", 2, "seen", "allowed", "guard", (got, place))
+    finding = Finding("P", 2, TwoLeaders(epoch=2, first_leader=1, second_leader=2), (got, place))
     diagram = build_outcome_diagram(rejected(finding, (sent, got, place)))
     assert diagram.lanes == ("s1", "s2")
     assert [(row.kind, row.fault) for row in diagram.rows] == [

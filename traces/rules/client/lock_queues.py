@@ -1,39 +1,50 @@
-"""Lines for a lock, an election or a queue, as the servers' transaction logs have them: no client need take part.
+"""Detects duplicate nodes in the queue of a lock, election or queue recipe, from transaction logs alone.
 
-A contender makes a sequential node below one folder, and waits for the node before its own. One whose answer was lost,
-and who makes another node, stands in the line twice and waits for itself. Names are compared without their number,
-since one session may have several contenders, such as threads with a name each.
+A contender creates a sequential znode under the lock's path and waits for its predecessor. If the reply is lost and the
+contender creates another znode, it is queued twice and waits for itself. Nodes are grouped by session and name prefix,
+because one session may have several contenders, such as threads with different names.
 """
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Lock, Record
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.results.details.clients import DuplicateLockNode, UnusedLock
+from zabcheck.traces.results.details.doubts import NoLockNodes
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 
 if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 NOBODY_TWICE = "NobodyTwice"
-SEQUENTIAL_PATH = re.compile(r"(.*/[^/]*?)-*\d{10}")
-"""The path of a sequential node: a name, and the number that the server put behind it."""
-CLOSE_SESSION = -11
-"""The type of the transaction that ends a session."""
+SEQUENTIAL_PATH = re.compile(r"(.*/[^/]*?)-*\d{10}")  # the client's prefix, then the server's sequence number
+CLOSE_SESSION = -11  # ZooDefs.OpCode.closeSession
 
 
 def _get_parent_path(path: str) -> str:
     return path.rpartition("/")[0] or "/"
 
 
+# By session and name prefix: the path of each live node, with the record that created it.
 QueueNodes = dict[tuple[int, str], dict[str, Record]]
-"""By session and name, the nodes in the line with the records that made them."""
+
+
+@dataclass
+class DuplicateNode:
+    """A queue node that was created while the same contender still had an earlier one."""
+
+    lock: Lock
+    first: Record
+    second: Record
+    occurrences: int = 0  # the same record usually appears in the logs of several servers
 
 
 class LockQueueRule(Rule):
-    """The nodes in each line, by the log of each server."""
+    """Replays each server's transaction log to check that no contender is queued twice for a lock."""
 
     properties = (
         declare_property(
@@ -41,63 +52,59 @@ class LockQueueRule(Rule):
         ),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
         self._locks: dict[str, Lock] = {}
         self._used_lock_paths: set[str] = set()
         self._queues_by_track: dict[str, QueueNodes] = defaultdict(lambda: defaultdict(dict))
-        """by track"""
-        self._duplicates: dict[tuple[int, str], tuple[Lock, Record, Record]] = {}
-        """by the zxid and the path of the second node"""
+        self._duplicates: dict[tuple[int, str], DuplicateNode] = {}  # by zxid and path of the second node
 
     def get_handlers(self) -> EventHandlers:
-        """The locks, and the records on disks."""
         return {Lock: self._on_lock, Record: self._on_record}
 
     def _on_lock(self, event: Lock) -> None:
         self._locks[event.path] = event
 
     def _on_record(self, event: Record) -> None:
+        """Apply a transaction's deletions, session close and creations to the lock queues of its log."""
         if not self._locks:
             return
-        standing = self._queues_by_track[event.track]
+        queues = self._queues_by_track[event.track]
         for path in event.gone:
-            for nodes in standing.values():
+            for nodes in queues.values():
                 nodes.pop(path, None)
         session = int(event.session or 0)
         if event.type == CLOSE_SESSION:
-            for key in [key for key in standing if key[0] == session]:
-                del standing[key]
+            for key in [key for key in queues if key[0] == session]:
+                del queues[key]
         for path in event.made:
             lock, name = self._locks.get(_get_parent_path(path)), SEQUENTIAL_PATH.fullmatch(path)
             if lock and name:
                 self._used_lock_paths.add(lock.path)
-                nodes = standing[session, name[1]]
-                if not self.context.judge(NOBODY_TWICE, not nodes):
-                    self._duplicates.setdefault(
-                        (int(event.zxid), path), (lock, next(iter(nodes.values())), event)
-                    )
+                nodes = queues[session, name[1]]
+                if nodes:  # decided by `finish`, when it is known whether both records were committed
+                    duplicate = DuplicateNode(lock, next(iter(nodes.values())), event)
+                    self._duplicates.setdefault((int(event.zxid), path), duplicate).occurrences += 1
+                else:
+                    self.context.record_pass(NOBODY_TWICE)
                 nodes[path] = event
 
     def finish(self) -> None:
-        """Report what was committed, as far as the logs tell, and the lines in which nobody stood."""
-        for (_, path), (lock, first, second) in self._duplicates.items():
-            if self.context.is_discarded(first.zxid) or self.context.is_discarded(second.zxid):
-                continue
-            before = next(made for made in first.made if _get_parent_path(made) == lock.path)
-            self.report(
-                NOBODY_TWICE,
-                observed=f"session {second.session} makes {path}, and has {before} since {first.zxid}",
-                allowed="one node in the line: the client waits for itself, until its session ends",
-                guard="nodes of one session and name <= 1: 2 <= 1",
-                events=(lock, first, second),
-            )
+        """Report the duplicates that were not discarded, and the lock paths that no transaction used."""
+        for (_, path), duplicate in self._duplicates.items():
+            self._check_duplicate(path, duplicate)
         for path in self._locks.keys() - self._used_lock_paths:
-            self.report(
-                NOBODY_TWICE,
-                observed=f"nobody stands in line below {path}",
-                allowed="",
-                guard="",
-                events=(self._locks[path],),
-                doubt=f"no transaction in the logs makes a sequential node below {path}",
-            )
+            violation = Violation(UnusedLock(path), events=(self._locks[path],), doubt=NoLockNodes(path))
+            self.context.record_failure(NOBODY_TWICE, violation, check_count=0)
+
+    def _check_duplicate(self, path: str, duplicate: DuplicateNode) -> None:
+        """Report a duplicate node, unless a later epoch discarded one of the two transactions."""
+        lock, first, second = duplicate.lock, duplicate.first, duplicate.second
+        if self.context.is_discarded(first.zxid) or self.context.is_discarded(second.zxid):
+            for _ in range(duplicate.occurrences):
+                self.context.record_pass(NOBODY_TWICE)
+            return
+        first_path = next(created for created in first.made if _get_parent_path(created) == lock.path)
+        detail = DuplicateLockNode(second.session, path, first_path, first.zxid)
+        violation = Violation(detail, events=(lock, first, second))
+        self.context.record_failure(NOBODY_TWICE, violation, check_count=duplicate.occurrences)

@@ -1,18 +1,27 @@
-"""Promises that the clients of a recipe make each other, judged by the states that they had seen, without clocks.
+"""Checks the safety properties of recipes on client histories, using zxids instead of clocks.
 
-A client comes to believe something in a state that it has seen. It certainly still has the right to it in every later
-state that it is shown in that session, and up to the transaction by which it gives the right back. Two rights that
-exclude each other must have no state in common.
+A *claim* is a client's statement, such as "I hold the lock". It starts at the last zxid that the client has seen. It is
+certainly still valid at every later zxid that the same session sees, and up to the transaction that releases it. The
+zxid intervals of conflicting claims must not overlap.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
+from functools import partial
+from itertools import product
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.event import Claim, Operation, SessionState
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.event import Claim, Hex, Operation, SessionState
+from zabcheck.traces.results.details.clients import (
+    BarrierPassedEarly,
+    ClaimVersionDecreased,
+    DuplicateName,
+    OverlappingClaims,
+    StaleFinalVersion,
+)
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 
 if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
@@ -23,27 +32,24 @@ OTHER_PROPERTIES = ("FirstInFirstOut", "NobodyPassesEarly", "UniqueNames", "NoWa
 
 @dataclass
 class ClaimInterval:
-    """A belief of a client, and the last state in which it certainly had the right to it."""
+    """A claim, and the last zxid at which it was certainly valid."""
 
     claim: Claim
     end_zxid: int
-    end_event: Claim | Operation
-    """the event that shows it"""
-    is_asserted: bool = True
+    end_event: Claim | Operation  # the evidence for `end_zxid`
+    is_asserted: bool = True  # false once the client withdraws the claim
 
 
 @dataclass
 class ClientClaims:
-    """A client as far as its history has been read."""
+    """The claims of one client, from the part of its history read so far."""
 
-    open_intervals: list[ClaimInterval] = field(default_factory=list)
-    """those that it has not given back yet"""
+    open_intervals: list[ClaimInterval] = field(default_factory=list)  # not yet released
     latest_by_path: dict[str, Claim] = field(default_factory=dict)
-    """by path, what it came to believe last"""
 
 
 class RecipeSafetyRule(Rule):
-    """The beliefs of clients, against each other."""
+    """Compares the claims of different clients: mutual exclusion, FIFO order, barriers, names and versions."""
 
     properties = tuple(
         declare_property(
@@ -55,18 +61,15 @@ class RecipeSafetyRule(Rule):
         for name in (*EXCLUSION_PROPERTIES, *OTHER_PROPERTIES)
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
         self._clients: dict[str, ClientClaims] = defaultdict(ClientClaims)
         self._intervals_by_path: dict[str, list[ClaimInterval]] = defaultdict(list)
-        """by path"""
+        # By parent path and client: the first create that succeeded, or may have (its reply was lost).
         self._first_creates: dict[str, dict[str, Operation]] = defaultdict(dict)
-        """by path, the first node that each client made there, or may have made: its answer was lost"""
-        self._latest_writes: dict[str, Operation] = {}
-        """by path, the write with the newest version"""
+        self._latest_writes: dict[str, Operation] = {}  # by path, the write with the highest version
 
     def get_handlers(self) -> EventHandlers:
-        """The beliefs of clients, and the answers to them."""
         return {Claim: self._on_claim, Operation: self._on_operation, SessionState: self._on_session_state}
 
     def _on_session_state(self, event: SessionState) -> None:
@@ -74,136 +77,157 @@ class RecipeSafetyRule(Rule):
             self._clients[event.client].open_intervals.clear()
 
     def _on_claim(self, event: Claim) -> None:
+        """Open an interval for a new claim, or stop extending the intervals of a withdrawn claim."""
         client = self._clients[event.client]
         if not event.holds:
-            for right in client.open_intervals:
-                if (right.claim.of, right.claim.belief) == (event.of, event.belief):
-                    right.is_asserted = False
+            for interval in client.open_intervals:
+                if (interval.claim.of, interval.claim.belief) == (event.of, event.belief):
+                    interval.is_asserted = False
             return
-        right = ClaimInterval(event, int(event.seen), event)
-        client.open_intervals.append(right)
-        self._intervals_by_path[event.of].append(right)
+        interval = ClaimInterval(event, int(event.seen), event)
+        client.open_intervals.append(interval)
+        self._intervals_by_path[event.of].append(interval)
         if event.promise == "LastValue":
             self._check_version_monotonic(client.latest_by_path.get(event.of), event)
         client.latest_by_path[event.of] = event
 
-    def _check_version_monotonic(self, before: Claim | None, now: Claim) -> None:
-        if before and not self.context.judge("NoWayBack", now.token >= before.token):
-            self.report(
+    def _check_version_monotonic(self, previous: Claim | None, claim: Claim) -> None:
+        """Check that a client never adopts an older configuration version than it had."""
+        if previous:
+            self.check(
                 "NoWayBack",
-                observed=f"client {now.client} {now.belief} of version {now.token}",
-                allowed=f"version {before.token} or later, which it had before",
-                guard=f"version >= the one before: {now.token} >= {before.token}",
-                events=(before, now),
+                claim.token >= previous.token,
+                lambda: Violation(
+                    ClaimVersionDecreased(claim.client, claim.belief, claim.token, previous.token),
+                    events=(previous, claim),
+                ),
             )
 
     def _on_operation(self, event: Operation) -> None:
+        """Extend or close the client's claims, and index its creates and writes for later checks."""
         client = self._clients[event.client]
         client.open_intervals = [
-            right for right in client.open_intervals if not self._advance_interval(right, event)
+            interval for interval in client.open_intervals if not self._advance_interval(interval, event)
         ]
         if event.op == "end":
-            self._check_final_version(client, event)
+            for claim in client.latest_by_path.values():
+                self._check_final_version(claim, event)
         elif event.ok is not False and event.path and event.op == "create":
             self._first_creates[event.path.rpartition("/")[0]].setdefault(event.client, event)
         elif event.ok and event.path and event.op == "set":
-            known = self._latest_writes.get(event.path)
-            if known is None or (event.version or 0) > (known.version or 0):
+            latest = self._latest_writes.get(event.path)
+            if latest is None or (event.version or 0) > (latest.version or 0):
                 self._latest_writes[event.path] = event
 
     @staticmethod
-    def _advance_interval(right: ClaimInterval, event: Operation) -> bool:
-        """True if a client gives a right back by this operation, or may have; until then it has the right."""
-        if event.session != right.claim.session:
+    def _advance_interval(interval: ClaimInterval, event: Operation) -> bool:
+        """Extend an interval as far as an operation proves it valid, and return whether the interval is over.
+
+        It is over if the session changed or the operation may have deleted the claim's znode.
+        """
+        if event.session != interval.claim.session:
             return True
-        gives_back = event.op == "delete" and f"{event.path}/".startswith(f"{right.claim.of.rstrip('/')}/")
-        if gives_back and event.ok and event.zxid:
-            right.end_zxid, right.end_event = int(event.zxid) - 1, event
-        elif not gives_back and right.is_asserted and event.ok is not None and event.seen:
-            right.end_zxid, right.end_event = int(event.seen), event
-        return gives_back
+        releases = event.op == "delete" and f"{event.path}/".startswith(f"{interval.claim.of.rstrip('/')}/")
+        if releases and event.ok and event.zxid:
+            interval.end_zxid, interval.end_event = int(event.zxid) - 1, event
+        elif not releases and interval.is_asserted and event.ok is not None and event.seen:
+            interval.end_zxid, interval.end_event = int(event.seen), event
+        return releases
 
-    def _check_final_version(self, client: ClientClaims, event: Operation) -> None:
-        """A client that follows a configuration stops; by now it must have heard of all that it was shown."""
-        for path, claim in client.latest_by_path.items():
-            write = self._latest_writes.get(path)
-            if claim.promise != "LastValue" or write is None or int(event.seen or 0) < int(write.zxid or 0):
-                continue
-            if not self.context.judge("LastValue", claim.token >= (write.version or 0)):
-                self.report(
-                    "LastValue",
-                    observed=f"client {event.client} ends with version {claim.token} of {path}",
-                    allowed=f"version {write.version}, which was written at {write.zxid}",
-                    guard=f"version >= the last one: {claim.token} >= {write.version}",
-                    events=(write, claim, event),
-                )
-
-    def finish(self) -> None:
-        """Compare the clients."""
-        for path, rights in self._intervals_by_path.items():
-            promise = rights[0].claim.promise
-            if promise in EXCLUSION_PROPERTIES:
-                self._check_mutual_exclusion(promise, rights)
-            elif promise == "FirstInFirstOut":
-                self._check_fifo_order(rights)
-            elif promise == "NobodyPassesEarly":
-                self._check_barrier(self._first_creates[path], rights)
-            elif promise == "UniqueNames":
-                self._check_unique_names(rights)
-
-    def _check_mutual_exclusion(self, promise: str, rights: list[ClaimInterval]) -> None:
-        """No state is common to two rights of one path, unless both are shared."""
-        had: list[ClaimInterval] = []
-        for right in sorted(rights, key=lambda right: right.claim.seen):
-            had = [other for other in had if other.end_zxid >= right.claim.seen]
-            others = [other for other in had if not (other.claim.shared and right.claim.shared)]
-            for other in others:
-                if other.claim.client != right.claim.client:
-                    self._build_overlap_finding(promise, other, right)
-            self.context.judge(promise, not others)
-            had.append(right)
-
-    def _check_fifo_order(self, rights: list[ClaimInterval]) -> None:
-        """Nobody is served in a state in which somebody with a lower number still waits."""
-        last: ClaimInterval | None = None
-        for right in sorted(rights, key=lambda right: right.claim.token):
-            if last and not self.context.judge("FirstInFirstOut", last.end_zxid < right.claim.seen):
-                self._build_overlap_finding("FirstInFirstOut", last, right)
-            last = max((last or right, right), key=lambda one: one.end_zxid)
-
-    def _build_overlap_finding(self, promise: str, earlier: ClaimInterval, later: ClaimInterval) -> None:
-        had, has = earlier.claim, later.claim
-        self.report(
-            promise,
-            observed=f"client {has.client} {has.belief} in the state at {has.seen}",
-            allowed=f"that only after {hex(earlier.end_zxid)}: up to there client {had.client} {had.belief}",
-            guard=f"the state that it had seen > {hex(earlier.end_zxid)}: it is {has.seen}",
-            events=(had, earlier.end_event, has) if earlier.end_event is not had else (had, has),
+    def _check_final_version(self, claim: Claim, end: Operation) -> None:
+        """Check that a stopping client has adopted the last configuration write, if it saw that write's zxid."""
+        write = self._latest_writes.get(claim.of)
+        if claim.promise != "LastValue" or write is None or int(end.seen or 0) < int(write.zxid or 0):
+            return
+        self.check(
+            "LastValue",
+            claim.token >= (write.version or 0),
+            lambda: Violation(
+                StaleFinalVersion(end.client, claim.of, claim.token, write.version, write.zxid),
+                events=(write, claim, end),
+            ),
         )
 
-    def _check_barrier(self, registered: dict[str, Operation], rights: list[ClaimInterval]) -> None:
-        """Nobody passes in a state in which another one has not registered."""
-        for right in rights:
-            for other in registered.values():
-                if not self.context.judge("NobodyPassesEarly", int(other.zxid or 0) <= right.claim.seen):
-                    self.report(
-                        "NobodyPassesEarly",
-                        observed=f"client {right.claim.client} {right.claim.belief} in the state at {right.claim.seen}",
-                        allowed=f"that only from {other.zxid} on, when client {other.client} registered",
-                        guard=f"the state that it had seen >= {other.zxid}: it is {right.claim.seen}",
-                        events=(other, right.claim),
-                    )
+    def finish(self) -> None:
+        """Compare the claims of all clients on each path, according to the recipe's property."""
+        for path, intervals in self._intervals_by_path.items():
+            property_name = intervals[0].claim.promise
+            if property_name in EXCLUSION_PROPERTIES:
+                self._check_mutual_exclusion(property_name, intervals)
+            elif property_name == "FirstInFirstOut":
+                self._check_fifo_order(intervals)
+            elif property_name == "NobodyPassesEarly":
+                for interval, registration in product(intervals, self._first_creates[path].values()):
+                    self._check_barrier(interval.claim, registration)
+            elif property_name == "UniqueNames":
+                self._check_unique_names(intervals)
 
-    def _check_unique_names(self, rights: list[ClaimInterval]) -> None:
-        """No two clients have one name."""
-        names: dict[int, Claim] = {}
-        for claim in (right.claim for right in rights):
-            first = names.setdefault(claim.token, claim)
-            if not self.context.judge("UniqueNames", first.client == claim.client):
-                self.report(
-                    "UniqueNames",
-                    observed=f"client {claim.client} {claim.belief}: {claim.token} of {claim.of}",
-                    allowed=f"another one, since client {first.client} has it",
-                    guard=f"{claim.token} must be given once: it is given twice",
-                    events=(first, claim),
+    def _check_mutual_exclusion(self, property_name: str, intervals: list[ClaimInterval]) -> None:
+        """Check that no claims of different clients on one path overlap, unless both are shared."""
+        active: list[ClaimInterval] = []
+        for interval in sorted(intervals, key=lambda interval: interval.claim.seen):
+            claim = interval.claim
+            active = [other for other in active if other.end_zxid >= claim.seen]
+            overlaps = [
+                _build_overlap_violation(other, claim)
+                for other in active
+                if other.claim.client != claim.client and not (other.claim.shared and claim.shared)
+            ]
+            if overlaps:
+                self.context.record_failure(property_name, *overlaps)
+            else:
+                self.context.record_pass(property_name)
+            active.append(interval)
+
+    def _check_fifo_order(self, intervals: list[ClaimInterval]) -> None:
+        """Check that each claim starts after all claims with a lower sequence number have ended."""
+        latest: ClaimInterval | None = None
+        for interval in sorted(intervals, key=lambda interval: interval.claim.token):
+            if latest:
+                self.check(
+                    "FirstInFirstOut",
+                    latest.end_zxid < interval.claim.seen,
+                    partial(_build_overlap_violation, latest, interval.claim),
                 )
+            if latest is None or interval.end_zxid > latest.end_zxid:
+                latest = interval
+
+    def _check_barrier(self, claim: Claim, registration: Operation) -> None:
+        """Check that a client passed the barrier no earlier than a participant's registration."""
+        self.check(
+            "NobodyPassesEarly",
+            int(registration.zxid or 0) <= claim.seen,
+            lambda: Violation(
+                BarrierPassedEarly(
+                    claim.client, claim.belief, claim.seen, registration.client, registration.zxid
+                ),
+                events=(registration, claim),
+            ),
+        )
+
+    def _check_unique_names(self, intervals: list[ClaimInterval]) -> None:
+        """Check that no two clients claim the same number from the naming recipe."""
+        first_by_token: dict[int, Claim] = {}
+        for claim in (interval.claim for interval in intervals):
+            first = first_by_token.setdefault(claim.token, claim)
+            self.check(
+                "UniqueNames",
+                first.client == claim.client,
+                partial(_build_duplicate_name_violation, first, claim),
+            )
+
+
+def _build_overlap_violation(earlier: ClaimInterval, claim: Claim) -> Violation:
+    """Build the violation for a claim that starts within a conflicting earlier interval."""
+    other = earlier.claim
+    return Violation(
+        OverlappingClaims(
+            claim.client, claim.belief, claim.seen, other.client, other.belief, Hex(earlier.end_zxid)
+        ),
+        events=(other, claim) if earlier.end_event is other else (other, earlier.end_event, claim),
+    )
+
+
+def _build_duplicate_name_violation(first: Claim, claim: Claim) -> Violation:
+    detail = DuplicateName(claim.client, claim.belief, claim.of, claim.token, first.client)
+    return Violation(detail, events=(first, claim))

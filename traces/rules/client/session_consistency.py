@@ -1,4 +1,4 @@
-"""Clients: sessions that never go back, and reads that are explained by the writes on disk."""
+"""Checks ZooKeeper's session guarantees on client histories, and compares the histories with the transaction logs."""
 
 from __future__ import annotations
 
@@ -7,8 +7,18 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import MULTI, fingerprint_bytes
-from zabcheck.traces.event import Missing, Operation, Record, SessionState
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.event import Hex, Missing, Operation, Record, SessionState
+from zabcheck.traces.results.details.clients import (
+    NodeZxidDecreased,
+    ReadOfUnrelatedRecord,
+    ReplyBehindChange,
+    ReplyZxidDecreased,
+    ValueMismatch,
+    VersionMismatch,
+    WriteMismatch,
+    WriteOutOfOrder,
+)
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 
 if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
@@ -17,30 +27,32 @@ MONOTONIC_READS = "MonotonicReads"
 CLIENT_ORDER = "ClientOrder"
 ACKNOWLEDGED_WRITES = "AcknowledgedWrites"
 READS_EXPLAINED = "ReadsExplained"
+# The ``ZooDefs.OpCode`` values that write a znode's data. A multi may also do so.
 DATA_WRITE_OPCODES = frozenset({1, 5, 15, 16, 19, 21})
-"""Types of transactions that write the data of a node (``ZooDefs.OpCode``), besides a multi, which may."""
 
 
 @dataclass
 class SessionView:
-    """The latest state that a client has seen."""
+    """The latest replies in a client's current session, which later replies must not precede."""
 
     last_reply: Operation | None = None
     last_write: Operation | None = None
-    last_by_path: dict[str, Operation] = field(default_factory=dict)
-    """by path, what showed the node last"""
+    last_by_path: dict[str, Operation] = field(default_factory=dict)  # the last reply with the znode's mzxid
 
 
 @dataclass
 class NodeOperations:
-    """The writes to one path that clients know of: zxid to the operation that wrote there."""
+    """The client operations on one znode: writes by their zxid, and the first read of each mzxid."""
 
     writes: dict[int, Operation] = field(default_factory=dict)
     reads: dict[int, Operation] = field(default_factory=dict)
 
 
 class SessionConsistencyRule(Rule):
-    """The histories of clients, against themselves and against the transaction logs."""
+    """Checks monotonic reads, FIFO client order, and that reads and writes agree with the transaction logs.
+
+    A client history must be fed before the transaction logs that it is compared with.
+    """
 
     properties = (
         declare_property(MONOTONIC_READS, "a client history", depends_on_membership=False),
@@ -51,16 +63,14 @@ class SessionConsistencyRule(Rule):
         declare_property(READS_EXPLAINED, "a client history, with values", depends_on_membership=False),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
         self._sessions: dict[str, SessionView] = defaultdict(SessionView)
         self._operations_by_path: dict[str, NodeOperations] = defaultdict(NodeOperations)
-        self._writes: dict[int, Operation] = {}
-        self._reads: dict[int, dict[str, Operation]] = defaultdict(dict)
-        """by the zxid of the last change, then by path"""
+        self._writes: dict[int, Operation] = {}  # by zxid
+        self._reads: dict[int, dict[str, Operation]] = defaultdict(dict)  # by mzxid, then by path
 
     def get_handlers(self) -> EventHandlers:
-        """The operations of clients, and the records on disks."""
         return {
             Missing: self._on_missing,
             Operation: self._on_operation,
@@ -69,7 +79,7 @@ class SessionConsistencyRule(Rule):
         }
 
     def _on_missing(self, event: Missing) -> None:
-        """The client may have begun another session in between."""
+        """Forget a client's session after a gap in its history, which may hide a new session."""
         kind, _, client = event.track.partition("/")
         if kind == "client":
             self._sessions.pop(client, None)
@@ -79,6 +89,7 @@ class SessionConsistencyRule(Rule):
             self._sessions.pop(event.client, None)
 
     def _on_operation(self, event: Operation) -> None:
+        """Check a reply against the session's earlier replies and against other clients' operations."""
         if event.op in {"connect", "close"}:
             self._sessions.pop(event.client, None)
         session = self._sessions[event.client]
@@ -95,63 +106,57 @@ class SessionConsistencyRule(Rule):
             self._check_read(self._operations_by_path[event.path], event)
 
     def _check_reply_zxid_monotonic(self, session: SessionView, event: Operation) -> None:
-        last = session.last_reply
-        if last is not None and last.seen is not None and event.seen is not None:
-            before, now = last.seen, event.seen
-            if not self.context.judge(MONOTONIC_READS, now >= before):
-                self.report(
-                    MONOTONIC_READS,
-                    observed=f"client {event.client} is shown the state at {now}",
-                    allowed=f"the state at {before} or later, which it was shown before",
-                    guard=f"zxid of the reply >= the one before: {now} >= {before}",
-                    events=(last, event),
-                )
-        session.last_reply = event
+        """Check that the zxid in the reply header is not lower than in the session's previous reply."""
+        previous, session.last_reply = session.last_reply, event
+        if previous is None or previous.seen is None or event.seen is None:
+            return
+        zxid, previous_zxid = event.seen, previous.seen
+        self.check(
+            MONOTONIC_READS,
+            zxid >= previous_zxid,
+            lambda: Violation(
+                ReplyZxidDecreased(event.client, zxid, previous_zxid), events=(previous, event)
+            ),
+        )
 
     def _check_node_zxid(self, session: SessionView, event: Operation) -> None:
-        """A change that a session is told of is in the state that the reply shows, and is not undone later."""
-        change = event.zxid or event.mzxid
+        """Check that a reported change is not ahead of the reply header, nor older than the session saw before."""
+        change, reply_zxid, path = event.zxid or event.mzxid, event.seen, event.path
         if not change:
             return
-        if event.seen is not None and not self.context.judge(MONOTONIC_READS, change <= event.seen):
-            self.report(
+        if reply_zxid is not None:
+            self.check(
                 MONOTONIC_READS,
-                observed=f"client {event.client} is told of a change at {hex(change)}, and shown the state at "
-                f"{event.seen}",
-                allowed=f"the state at {hex(change)} or later",
-                guard=f"zxid of the reply >= that of the change: {event.seen} >= {hex(change)}",
-                events=(event,),
+                change <= reply_zxid,
+                lambda: Violation(ReplyBehindChange(event.client, reply_zxid, Hex(change)), events=(event,)),
             )
-        if event.path is None or _get_mzxid(event) is None:
+        if path is None or _get_mzxid(event) is None:
             return
-        last = session.last_by_path.get(event.path)
-        before = None if last is None else _get_mzxid(last)
-        if (
-            last is not None
-            and before is not None
-            and not self.context.judge(MONOTONIC_READS, change >= before)
-        ):
-            self.report(
+        previous = session.last_by_path.get(path)
+        previous_mzxid = None if previous is None else _get_mzxid(previous)
+        if previous is not None and previous_mzxid is not None:
+            self.check(
                 MONOTONIC_READS,
-                observed=f"client {event.client} finds {event.path} as of {hex(change)}",
-                allowed=f"as of {hex(before)} or later, as which it knew it before",
-                guard=f"zxid of the last change >= the one known before: {hex(change)} >= {hex(before)}",
-                events=(last, event),
+                change >= previous_mzxid,
+                lambda: Violation(
+                    NodeZxidDecreased(event.client, path, Hex(change), Hex(previous_mzxid)),
+                    events=(previous, event),
+                ),
             )
-        session.last_by_path[event.path] = event
+        session.last_by_path[path] = event
 
     def _check_write(self, session: SessionView, event: Operation) -> None:
-        last, zxid = session.last_write, int(event.zxid or 0)
-        if last is not None and last.zxid is not None:
-            before = last.zxid
-            if not self.context.judge(CLIENT_ORDER, zxid > before):
-                self.report(
-                    CLIENT_ORDER,
-                    observed=f"a write of client {event.client} has {event.zxid}",
-                    allowed=f"a zxid later than {before}, that of its write before",
-                    guard=f"zxid > the one before: {event.zxid} > {before}",
-                    events=(last, event),
-                )
+        """Check that a session's writes have increasing zxids, and compare the write with a read of it."""
+        previous, zxid = session.last_write, int(event.zxid or 0)
+        if previous is not None and previous.zxid is not None:
+            previous_zxid = previous.zxid
+            self.check(
+                CLIENT_ORDER,
+                zxid > previous_zxid,
+                lambda: Violation(
+                    WriteOutOfOrder(event.client, Hex(zxid), previous_zxid), events=(previous, event)
+                ),
+            )
         session.last_write = event
         self._writes[zxid] = event
         if event.path is not None and event.value is not None and event.op in {"create", "set"}:
@@ -161,79 +166,82 @@ class SessionConsistencyRule(Rule):
                 self._check_same_version_and_value(event, read)
 
     def _check_read(self, node: NodeOperations, event: Operation) -> None:
+        """Compare a read with the write, and with the first read, that have the same mzxid."""
         mzxid = int(event.mzxid or 0)
         self._reads[mzxid].setdefault(event.path or "", event)
         write = node.writes.get(mzxid)
         if write is not None:
             self._check_same_version_and_value(write, event)
-        earlier = node.reads.setdefault(mzxid, event)
-        if earlier is not event:
-            self._check_same_version_and_value(earlier, event)
+        first_read = node.reads.setdefault(mzxid, event)
+        if first_read is not event:
+            self._check_same_version_and_value(first_read, event)
 
-    def _check_same_version_and_value(self, one: Operation, other: Operation) -> None:
-        """Two operations on one version of a node have one value, and its number is one."""
-        zxid = one.zxid or one.mzxid
-        versioned = one.version is not None and other.version is not None
-        if versioned and not self.context.judge(READS_EXPLAINED, one.version == other.version):
-            self.report(
+    def _check_same_version_and_value(self, reference: Operation, read: Operation) -> None:
+        """Check that a read returns the same version and data as another operation with the same mzxid."""
+        mzxid, events = reference.zxid or reference.mzxid, (reference, read)
+        if reference.version is not None and read.version is not None:
+            self.check(
                 READS_EXPLAINED,
-                observed=f"client {other.client} finds version {other.version} of {other.path} at {zxid}",
-                allowed=f"version {one.version}, as client {one.client} was told",
-                guard=f"the version at {zxid} must be one: {one.version} and {other.version}",
-                events=(one, other),
-                zxid=zxid,
+                reference.version == read.version,
+                lambda: Violation(
+                    VersionMismatch(
+                        read.path, mzxid, read.client, read.version, reference.client, reference.version
+                    ),
+                    events,
+                    zxid=mzxid,
+                ),
             )
-        if one.value is None or other.value is None:
-            return
-        if not self.context.judge(READS_EXPLAINED, one.value == other.value):
-            self.report(
+        if reference.value is not None and read.value is not None:
+            self.check(
                 READS_EXPLAINED,
-                observed=f"client {other.client} reads {other.value!r} in {other.path} at {zxid}",
-                allowed=f"{one.value!r}, which was {'written' if one.zxid else 'read'} there",
-                guard=f"the value at {zxid} must be one: {one.value!r} and {other.value!r}",
-                events=(one, other),
-                zxid=zxid,
+                reference.value == read.value,
+                lambda: Violation(
+                    ValueMismatch(
+                        read.path, mzxid, read.client, read.value, reference.value, bool(reference.zxid)
+                    ),
+                    events,
+                    zxid=mzxid,
+                ),
             )
 
     def _on_record(self, event: Record) -> None:
+        """Compare a transaction log record with the client reads and the write that refer to its zxid."""
         if event.type is not None and event.type != MULTI:
             for read in self._reads.get(event.zxid, {}).values():
                 self._check_read_matches_record(event, read)
-        write = self._writes.get(event.zxid)
-        if write is None:
-            return
-        ok = event.path is None or write.path is None or event.path == write.path
-        data = None if write.value is None else fingerprint_bytes(write.value.encode())
-        if write.op in {"create", "set"} and event.value is not None and data is not None:
-            ok = ok and event.value == data
-        if not self.context.judge(ACKNOWLEDGED_WRITES, ok):
-            self.report(
-                ACKNOWLEDGED_WRITES,
-                observed=f"under {event.zxid} there is a write to {event.path}",
-                allowed=f"the {write.op} of {write.path} with {write.value!r} that client {write.client} was told of",
-                guard=f"path and data of {event.zxid} must be those of the client: they are not",
-                events=(write, event),
-                zxid=event.zxid,
-            )
+        if (write := self._writes.get(event.zxid)) is not None:
+            self._check_write_matches_record(event, write)
 
-    def _check_read_matches_record(self, event: Record, read: Operation) -> None:
-        """The last change of a node that was read is a write to this node."""
-        if not self.context.judge(
-            READS_EXPLAINED, event.type in DATA_WRITE_OPCODES and event.path in (None, read.path)
-        ):
-            self.report(
-                READS_EXPLAINED,
-                observed=f"client {read.client} reads {read.path} as changed by {event.zxid}, and that is "
-                + (f"about {event.path}" if event.path else f"of type {event.type}"),
-                allowed=f"a zxid under which {read.path} was written",
-                guard=f"path of {event.zxid} must be {read.path}: it is {event.path}",
-                events=(read, event),
-                zxid=event.zxid,
-            )
+    def _check_write_matches_record(self, record: Record, write: Operation) -> None:
+        """Check that the record at an acknowledged write's zxid has that write's path and data."""
+        matches = record.path is None or write.path is None or record.path == write.path
+        if write.op in {"create", "set"} and record.value is not None and write.value is not None:
+            matches = matches and record.value == fingerprint_bytes(write.value.encode())
+        self.check(
+            ACKNOWLEDGED_WRITES,
+            matches,
+            lambda: Violation(
+                WriteMismatch(record.zxid, record.path, write.client, write.op, write.path, write.value),
+                events=(write, record),
+                zxid=record.zxid,
+            ),
+        )
+
+    def _check_read_matches_record(self, record: Record, read: Operation) -> None:
+        """Check that the record at a read's mzxid writes the znode that was read."""
+        self.check(
+            READS_EXPLAINED,
+            record.type in DATA_WRITE_OPCODES and record.path in (None, read.path),
+            lambda: Violation(
+                ReadOfUnrelatedRecord(read.client, read.path, record.zxid, record.path, record.type),
+                events=(read, record),
+                zxid=record.zxid,
+            ),
+        )
 
 
 def _get_mzxid(event: Operation) -> int | None:
-    """The zxid of the last change of a node's data, as far as an answer tells it."""
+    """Return the zxid of the last change to the znode's data, if the reply reveals it."""
     if event.zxid is not None:
         return int(event.zxid) if event.op in {"create", "set"} else None
     return int(event.mzxid) if event.mzxid else None

@@ -1,4 +1,4 @@
-"""States that a server may be in while it looks for a leader, with the model's own functions for what it reads."""
+"""The FastLeaderElection states that are consistent with a server's log, advanced by the model's own handlers."""
 
 from __future__ import annotations
 
@@ -33,22 +33,22 @@ ROLE_BY_NAME = {
 
 
 class NullOutbox:
-    """The outbox of a server whose messages are known from elsewhere."""
+    """An outbox that discards everything, because replay takes the sent messages from the logs instead."""
 
     def send(self, to: int, packet: Packet) -> None:
-        """A packet is not part of an election."""
+        pass
 
     def open(self, leader: int) -> None:
-        """Nor is a connection."""
+        pass
 
     def close(self, peer: int) -> None:
-        """Nor its end."""
+        pass
 
     def notify(self, to: int, notification: Notification) -> None:
-        """Votes are seen in the log of who gets them."""
+        pass
 
     def observe(self, event: ModelEvent) -> None:
-        """Nothing of an election is a fact of the whole ensemble."""
+        pass
 
 
 NULL_OUTBOX = NullOutbox()
@@ -56,42 +56,41 @@ NULL_OUTBOX = NullOutbox()
 
 @dataclass
 class PossibleElectionState:
-    """A state that a server may be in, and the votes that it sent to itself in this election."""
+    """One model state that a LOOKING server may be in, with the votes that it has sent itself in this election."""
 
     server: Server
     sent_votes: tuple[Notification, ...] = ()
-    last_received_index: int = 0
-    """index of the one that came back last; at first, of the one that will come first"""
+    last_received_index: int = 0  # into `sent_votes`; also 0 before the first vote arrives
+    # Better votes that arrived during ``finalizeWait``, which puts them back at the end of the receive queue.
     requeued: tuple[tuple[int, Notification], ...] = ()
-    """better votes that came when it had a quorum already: they went to the end of the queue (``finalizeWait``)"""
 
     @property
     def expected_own_votes(self) -> tuple[Notification, ...]:
-        """The votes that may come back now: the same again, or the one behind it."""
+        """The own votes that may arrive next: a repeat of the last one received, or its successor."""
         return self.sent_votes[self.last_received_index : self.last_received_index + 2]
 
     def copy(self) -> PossibleElectionState:
-        """The same, to go another way."""
-        me = self.server
+        """Return a copy that can be advanced without affecting this state."""
+        server = self.server
         copied = replace(
-            me,
-            recvset=dict(me.recvset),
-            outofelection=dict(me.outofelection),
-            tree=History(me.tree.value),
+            server,
+            recvset=dict(server.recvset),
+            outofelection=dict(server.outofelection),
+            tree=History(server.tree.value),
         )
         return PossibleElectionState(copied, self.sent_votes, self.last_received_index, self.requeued)
 
     def make_key(self) -> tuple[object, ...]:
-        """Equal for states that behave alike from here on."""
-        me = self.server
+        """Return a hashable key that is equal for states with the same future behaviour."""
+        server = self.server
         return (
-            me.round,
-            me.proposal,
-            me.finalizing,
-            me.role,
-            me.membership and me.membership.last_seen.version,
-            tuple(me.recvset.values()),
-            tuple(me.outofelection.values()),
+            server.round,
+            server.proposal,
+            server.finalizing,
+            server.role,
+            server.membership and server.membership.last_seen.version,
+            tuple(server.recvset.values()),
+            tuple(server.outofelection.values()),
             self.sent_votes,
             self.last_received_index,
             self.requeued,
@@ -99,46 +98,49 @@ class PossibleElectionState:
 
     @property
     def electable_leader(self) -> int | None:
-        """The leader on which the election may end now."""
-        me = self.server
-        if me.role is not Role.LOOKING:
-            return me.elected.vote.leader if me.elected else None
-        return me.proposal.leader if me.finalizing and me.proposal else None
+        """The leader that the server has elected or is waiting to finalize, if any."""
+        server = self.server
+        if server.role is not Role.LOOKING:
+            return server.elected.vote.leader if server.elected else None
+        return server.proposal.leader if server.finalizing and server.proposal else None
 
     def receive(self, sender: int, vote: Notification) -> list[PossibleElectionState]:
-        """The states after a server has read a notification: what it had put back may come before it, or later."""
-        ways = [self]
+        """Return the possible states after a notification, with any prefix of the requeued votes processed first."""
+        orderings = [self]
         if self.requeued:
             first, *others = self.requeued
-            ways += replace(self, requeued=tuple(others)).receive(*first)
-        return [after for way in ways for after in way.process_notification(sender, vote)]
+            orderings += replace(self, requeued=tuple(others)).receive(*first)
+        return [after for state in orderings for after in state.process_notification(sender, vote)]
 
     def process_notification(self, sender: int, vote: Notification) -> list[PossibleElectionState]:
-        """The states when it reads this next; after a server has decided it reads none."""
+        """Return the possible states if this notification is processed next. A server that has decided ignores it."""
         if self.server.role is not Role.LOOKING:
             return [self]
         after = self.copy()
-        me = after.server
-        before = (me.round, me.proposal)
-        if me.finalizing and prefers_vote(me, vote.vote, get_proposed_vote(me)):
-            me.finalizing = False
-            later = replace(after.copy(), requeued=(*self.requeued, (sender, vote)))
-            return [later, *after.process_notification(sender, vote)]
-        on_notification(me, sender, vote, NULL_OUTBOX)
-        if me.role is Role.LOOKING and (me.round, me.proposal) != before:
-            after.sent_votes += (make_notification(me),)
-        if me.role is not Role.LOOKING:
-            return [after, self]
-        own = me.recvset.get(me.sid)
-        if me.finalizing and not (own and own.vote == me.proposal):
-            unready = after.copy()
-            unready.server.finalizing = False
-            return [after, unready]
+        server = after.server
+        before = (server.round, server.proposal)
+        if server.finalizing and prefers_vote(server, vote.vote, get_proposed_vote(server)):
+            server.finalizing = False
+            with_requeued = replace(after.copy(), requeued=(*self.requeued, (sender, vote)))
+            return [with_requeued, *after.process_notification(sender, vote)]
+        on_notification(server, sender, vote, NULL_OUTBOX)
+        if server.role is Role.LOOKING and (server.round, server.proposal) != before:
+            after.sent_votes += (make_notification(server),)
+        if server.role is not Role.LOOKING:
+            return [after, self]  # the server may not have dequeued the deciding notification yet
+        own_vote = server.recvset.get(server.sid)
+        if server.finalizing and not (own_vote and own_vote.vote == server.proposal):
+            # The model counts the server's own vote at once, but ZooKeeper only counts it when it arrives.
+            not_finalizing = after.copy()
+            not_finalizing.server.finalizing = False
+            return [after, not_finalizing]
         return [after]
 
 
-def make_looking_server(members: RecordedEnsemble, sid: int, epoch: int, last: int, round_: int) -> Server:
-    """A server of the model that is about to look for a leader."""
+def make_looking_server(
+    members: RecordedEnsemble, sid: int, epoch: int, last_zxid: int, round_: int
+) -> Server:
+    """Build a model server that is about to start an election."""
     return Server(
         scope=members,
         handlers={peer: Handler() for peer in members.sids if peer != sid},
@@ -146,7 +148,7 @@ def make_looking_server(members: RecordedEnsemble, sid: int, epoch: int, last: i
         outofelection=dict.fromkeys(members.voters),
         sid=sid,
         current_epoch=epoch,
-        tree=History(Stored(zxid=unpack_zxid(last))),
+        tree=History(Stored(zxid=unpack_zxid(last_zxid))),
         round=round_,
     )
 
@@ -154,23 +156,24 @@ def make_looking_server(members: RecordedEnsemble, sid: int, epoch: int, last: i
 def list_possible_memberships(
     members: RecordedEnsemble, sid: int, version: int | None
 ) -> list[Membership | None]:
-    """The configurations that a server may have which votes with a ``version``: no log says what is pending.
+    """Return the committed and pending configurations that a server which votes with ``version`` may have.
 
-    There are none if that version is not known, or the server is no voter in it.
+    Logs do not show the pending configuration, so every later one is possible. The list is empty if the version is
+    unknown or the server is not a voter in it, and ``[None]`` for a static ensemble.
     """
     if members.config_history is None:
         return [None]
-    known = members.config_history.configurations
+    configs = members.config_history.configurations
     return [
-        Membership(committed, seen)
-        for place, committed in enumerate(known)
+        Membership(committed, last_seen)
+        for index, committed in enumerate(configs)
         if committed.version == unpack_zxid(version or 0) and sid in committed.voters
-        for seen in known[place:]
+        for last_seen in configs[index:]
     ]
 
 
 def to_model_notification(event: Notified) -> Notification:
-    """A recorded notification as the model has it."""
+    """Convert a logged notification to the model's type."""
     vote = Vote(event.leader, unpack_zxid(event.zxid), int(event.epoch))
     if is_unset(event.leader):
         vote = Vote(0, ZERO_ZXID, -1)
@@ -180,5 +183,5 @@ def to_model_notification(event: Notified) -> Notification:
 
 
 def decode_round(event: Notified) -> int:
-    """The round as a server has it: who has just started, and has no vote of a round yet, says -1 (``Vote``)."""
+    """Return a notification's round as a signed number. A server that has not voted yet sends -1 (``Vote``)."""
     return -1 if is_unset(event.round) else int(event.round)

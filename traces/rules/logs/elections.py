@@ -1,26 +1,27 @@
-"""FastLeaderElection, server by server: the model's own functions are fed what a server received.
+"""Checks FastLeaderElection by replaying each server's logged notifications through the model's handlers.
 
-What a server received is in its log, its own votes among it, since a server also votes to itself. So the candidates it
-must have had are known, but for two things that no log shows: how many of the received notifications it had read when
-it decided, and whether its own vote had come back to it by then. All states that agree with the log so far are kept.
+A server logs every notification that it receives, including its own votes, which it sends to itself. That determines
+its proposals, except for two things: how many notifications it had dequeued when it decided, and whether its own vote
+had arrived by then. The replay therefore tracks the set of all states that are consistent with the log so far.
 
-The thread that logs notifications is not the one that looks for a leader. So a line may stand where the election that
-it belongs to is over already, and a notification may come into the queue when that has been emptied: then it is read
-in the next election. A vote of its own may come back in a later one.
+The thread that logs notifications is not the election thread. A line may therefore appear after its election has ended.
+A notification may also be enqueued after the queue was cleared, and is then processed in the next election. A server's
+own vote may likewise arrive in a later election.
 
-A vote of its own that comes back when it is in a later round it answers, to itself, as it answers others
-(``WorkerReceiver.run``). That answer may be sent when the candidate is another one already, and made while the round is
-the new one and the candidate still the old one.
+When its own vote from an earlier round arrives, a server replies to itself as it would to any peer
+(``WorkerReceiver.run``). The proposal may change before that reply is sent, and the reply may combine the new round
+with the old proposal.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from zabcheck.model.zookeeper.protocol.election import has_quorum, make_notification, start_round
-from zabcheck.traces import event as e
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.event import ElectionBegan, ElectionRestarted, Notified, RoleTaken, Steered
+from zabcheck.traces.results.details.logs import ReceivedVote, UnexpectedVote, UnsupportedDecision
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.logs.election_states import (
     NULL_OUTBOX,
     PossibleElectionState,
@@ -32,49 +33,47 @@ from zabcheck.traces.rules.logs.election_states import (
 
 if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.messages import Notification
+    from zabcheck.model.zookeeper.state.server import Server
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.role_tracker import RoleState
 
 VOTE_ORDER = "VoteOrder"
 DECISION_SUPPORT = "DecisionSupport"
+# Per server. No recording has needed more; an election that does is left unchecked.
 MAX_POSSIBLE_STATES = 64
-"""States of one server that are kept. More were never needed; beyond, an election is not decided."""
 
 
 @dataclass
 class ElectionReplay:
-    """A server that looks for a leader, as far as its log tells."""
+    """The progress of replaying one server's elections from its log."""
 
-    possible_rounds: frozenset[int] | None = frozenset({0})
-    """the last round it was in is one of these; unknown when its log begins in the middle"""
-    start_event: e.ElectionBegan | None = None
-    received_before_first_vote: list[e.Notified] = field(default_factory=list)
-    """received before its first vote is seen"""
-    last_received: e.Notified | None = None
-    """the last one received while it looks for a leader"""
-    last_of_previous_election: e.Notified | None = None
-    """the last one that it received in its election before. It may be read in this one: it may have come into the queue
-    when that was emptied already (``leaveInstance``)"""
-    last_between_elections: e.Notified | None = None
-    """the last one received before it looked for a leader. It may be read all the same: whether to read it is decided
-    a moment after it is logged (``WorkerReceiver.run``)"""
-    previous_election_votes: frozenset[Notification] = frozenset()
-    """votes and answers of its election before: they may come back in this one"""
-    just_decided: bool = False
-    """nothing was received since its election was over, so what comes may have been logged before that"""
-    received: list[e.Notified] = field(default_factory=list)
+    possible_rounds: frozenset[int] | None = frozenset({0})  # None if the log does not determine the round
+    start_event: ElectionBegan | None = None
+    received_before_first_vote: list[Notified] = field(default_factory=list)
+    last_received: Notified | None = None  # while LOOKING
+    # May be processed in this election, if it was enqueued after ``leaveInstance`` had cleared the queue.
+    last_of_previous_election: Notified | None = None
+    # May be processed in this election, because ``WorkerReceiver.run`` tests the state only after logging.
+    last_between_elections: Notified | None = None
+    previous_election_votes: frozenset[Notification] = frozenset()  # these may still arrive in this election
+    just_decided: bool = False  # the next notification may have been received before the decision
+    received: list[Notified] = field(default_factory=list)
     states: list[PossibleElectionState] = field(default_factory=list)
-    electable_leaders: set[int] = field(default_factory=set)
-    """on which leaders the election may have ended by now"""
-    pending_self_replies: int = 0
-    """number of answers to itself that may still come: one for each vote of its own that came back in a later round"""
-    is_suspended: bool = False
-    """not followed any more, until the next election begins"""
+    electable_leaders: set[int] = field(default_factory=set)  # on which the election may have ended by now
+    pending_self_replies: int = 0  # one for each own vote that arrived in a later round
+    is_suspended: bool = False  # until the next election starts
     skip_next_election: bool = False
-    """not followed in the next election either"""
+
+
+def _create_replay(role: RoleState) -> ElectionReplay:
+    """Create the replay for a new incarnation. The round is only known if the log shows the process start."""
+    if role.start_seen:
+        return ElectionReplay()
+    return ElectionReplay(possible_rounds=None, is_suspended=role.has_log_gap)
 
 
 class ElectionRule(Rule):
-    """Votes and decisions of every server whose log is there."""
+    """Checks that each server's votes and election results follow from the notifications in its log."""
 
     properties = (
         declare_property(VOTE_ORDER, "logs of servers"),
@@ -85,257 +84,274 @@ class ElectionRule(Rule):
         ),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
-        self._replays: dict[int, ElectionReplay] = {}
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        self._replays = context.roles.create_incarnation_state(_create_replay)
 
     def get_handlers(self) -> EventHandlers:
-        """The events of an election."""
         return {
-            e.Missing: self._on_missing,
-            e.Started: self._on_restart,
-            e.ElectionRestarted: self._on_restart,
-            e.Steered: self._on_steered,
-            e.ElectionBegan: self._on_election_began,
-            e.Notified: self._on_notified,
-            e.RoleTaken: self._on_role_taken,
+            ElectionRestarted: self._on_election_restarted,
+            Steered: self._on_steered,
+            ElectionBegan: self._on_election_began,
+            Notified: self._on_notified,
+            RoleTaken: self._on_role_taken,
         }
 
-    def _get_replay(self, event: e.Base) -> ElectionReplay:
-        return self._replays.setdefault(event.server or 0, ElectionReplay(possible_rounds=None))
+    def _on_election_restarted(self, event: ElectionRestarted) -> None:
+        """Start over at round 0, as the server does after a reconfiguration."""
+        replay = self._replays.reset(event.server)
+        replay.possible_rounds, replay.is_suspended = frozenset({0}), False
 
-    def _on_missing(self, event: e.Missing) -> None:
-        if event.track.endswith("/log"):
-            self._replays[event.server or 0] = ElectionReplay(possible_rounds=None, is_suspended=True)
+    def _on_steered(self, event: Steered) -> None:
+        """Skip the next election, because a debugger has set its round."""
+        replay = self._replays.reset(event.server)
+        replay.possible_rounds, replay.is_suspended, replay.skip_next_election = None, True, True
 
-    def _on_restart(self, event: e.Started | e.ElectionRestarted) -> None:
-        self._replays[event.server or 0] = ElectionReplay()
-
-    def _on_steered(self, event: e.Steered) -> None:
-        self._replays[event.server or 0] = ElectionReplay(
-            possible_rounds=None, is_suspended=True, skip_next_election=True
-        )
-
-    def _on_election_began(self, event: e.ElectionBegan) -> None:
-        me = self._get_replay(event)
-        if me.skip_next_election:
-            me.skip_next_election = False
+    def _on_election_began(self, event: ElectionBegan) -> None:
+        """Prepare to replay a new election. A voter's states are only initialized by its first vote."""
+        replay = self._replays.get(event.server)
+        if replay.skip_next_election:
+            replay.skip_next_election = False
             return
-        me.start_event, me.states, me.is_suspended, me.just_decided = event, [], False, False
-        me.electable_leaders = set()
-        me.received = []
-        me.pending_self_replies = 0
+        replay.start_event, replay.states, replay.is_suspended, replay.just_decided = event, [], False, False
+        replay.electable_leaders = set()
+        replay.received = []
+        replay.pending_self_replies = 0
         if event.server not in self.members.voters and not self.members.config_history:
-            self._initialize_states(me, event.server or 0, epoch=-1)
+            self._initialize_states(replay, event.server or 0, epoch=-1)
 
-    def _on_notified(self, event: e.Notified) -> None:
-        me = self._get_replay(event)
+    def _on_notified(self, event: Notified) -> None:
+        """Replay a notification, or buffer it if the replay of this election has not started."""
+        replay = self._replays.get(event.server)
         if event.sender not in self.members.voters and not self.members.config_history:
             return
-        if me.is_suspended and event.my_state in (None, "looking"):
-            me.last_received = event  # it may be read in the next election, which is followed again
-        if me.is_suspended or me.just_decided or event.my_state not in (None, "looking"):
-            me.last_between_elections, me.just_decided = event, False
+        if replay.is_suspended and event.my_state in (None, "looking"):
+            replay.last_received = event  # may be processed in the next election, which is replayed again
+        if replay.is_suspended or replay.just_decided or event.my_state not in (None, "looking"):
+            replay.last_between_elections, replay.just_decided = event, False
             return
-        me.last_received = event
-        if me.states:
-            self._check_and_deliver(me, event)
+        replay.last_received = event
+        if replay.states:
+            self._check_and_deliver(replay, event)
         elif (
-            me.start_event is not None
+            replay.start_event is not None
             and _is_own_vote(event)
-            and not _is_from_earlier_election(me, me.start_event, event)
+            and not _is_from_earlier_election(replay, replay.start_event, event)
         ):
-            self._start_from_first_vote(me, event)
+            self._start_from_first_vote(replay, event)
         else:
-            me.received_before_first_vote.append(event)
+            replay.received_before_first_vote.append(event)
 
-    def _start_from_first_vote(self, me: ElectionReplay, event: e.Notified) -> None:
-        """The first vote for itself tells a server's epoch, and its round if that was unknown.
+    def _start_from_first_vote(self, replay: ElectionReplay, event: Notified) -> None:
+        """Start the replay from the server's first own vote, which reveals its epoch and possibly its round.
 
-        Rounds begin at 1 again when the election is started anew, after its configuration changed
-        (``QuorumPeer.restartLeaderElection``).
+        Rounds restart at 1 after a configuration change (``QuorumPeer.restartLeaderElection``).
         """
-        if me.possible_rounds is None or event.round == 1 or event.round - 1 in me.possible_rounds:
-            me.possible_rounds = frozenset({event.round - 1})
-        self._initialize_states(me, event.server or 0, event.epoch, event.version)
-        if not me.states:
-            self._suspend(me)
+        if replay.possible_rounds is None or event.round == 1 or event.round - 1 in replay.possible_rounds:
+            replay.possible_rounds = frozenset({event.round - 1})
+        self._initialize_states(replay, event.server or 0, event.epoch, event.version)
+        if not replay.states:
+            self._suspend(replay)
             return
-        for earlier in me.received_before_first_vote:
-            self._deliver(me, earlier)
-        me.received_before_first_vote.clear()
-        self._check_and_deliver(me, event)
+        for earlier in replay.received_before_first_vote:
+            self._deliver(replay, earlier)
+        replay.received_before_first_vote.clear()
+        self._check_and_deliver(replay, event)
 
     def _initialize_states(
-        self, me: ElectionReplay, sid: int, epoch: int, version: int | None = None
+        self, replay: ElectionReplay, sid: int, epoch: int, version: int | None = None
     ) -> None:
-        """The server's state as it begins a round."""
-        if me.start_event is None:
+        """Compute the possible states at the start of an election, with and without leftover notifications."""
+        if replay.start_event is None:
             return
-        me.states = []
+        replay.states = []
         for membership in list_possible_memberships(self.members, sid, version):
             server = make_looking_server(
-                self.members, sid, epoch, me.start_event.zxid, max(me.possible_rounds or (0,))
+                self.members, sid, epoch, replay.start_event.zxid, max(replay.possible_rounds or (0,))
             )
             server.membership = membership
             start_round(server, NULL_OUTBOX)
-            me.states.append(PossibleElectionState(server, (make_notification(server),)))
-        if (latest := me.last_between_elections or me.last_of_previous_election) is not None:
-            me.pending_self_replies += _is_own_vote(latest)
-        for uncertain in filter(None, (me.last_of_previous_election, me.last_between_elections)):
+            replay.states.append(PossibleElectionState(server, (make_notification(server),)))
+        if (latest := replay.last_between_elections or replay.last_of_previous_election) is not None:
+            replay.pending_self_replies += _is_own_vote(latest)
+        for uncertain in filter(None, (replay.last_of_previous_election, replay.last_between_elections)):
             vote = to_model_notification(uncertain)
-            me.states += [after for before in me.states for after in before.receive(uncertain.sender, vote)]
-        me.last_of_previous_election = me.last_between_elections = None
+            replay.states += [
+                after for before in replay.states for after in before.receive(uncertain.sender, vote)
+            ]
+        replay.last_of_previous_election = replay.last_between_elections = None
 
-    def _check_and_deliver(self, me: ElectionReplay, event: e.Notified) -> None:
-        if _is_own_vote(event) and not self._check_own_vote(me, event):
-            self._suspend(me)
+    def _check_and_deliver(self, replay: ElectionReplay, event: Notified) -> None:
+        """Deliver a notification to the replay, or suspend the replay if it is an own vote that the model rejects."""
+        if _is_own_vote(event) and not self._check_own_vote(replay, event):
+            self._suspend(replay)
             return
-        self._deliver(me, event)
+        self._deliver(replay, event)
 
-    def _deliver(self, me: ElectionReplay, event: e.Notified) -> None:
-        """Let a server read a notification, in every state that it may be in."""
-        me.received.append(event)
-        if _is_own_vote(event) and any(event.round < belief.server.round for belief in me.states):
-            me.pending_self_replies += 1
-        after: dict[tuple[object, ...], PossibleElectionState] = {}
-        for belief in me.states:
-            for follower in belief.receive(event.sender, to_model_notification(event)):
-                after.setdefault(follower.make_key(), follower)
-        me.states = list(after.values())
-        if len(me.states) > MAX_POSSIBLE_STATES:
-            self._suspend(me)
+    def _deliver(self, replay: ElectionReplay, event: Notified) -> None:
+        """Advance every possible state by one notification, and deduplicate the results."""
+        replay.received.append(event)
+        if _is_own_vote(event) and any(event.round < state.server.round for state in replay.states):
+            replay.pending_self_replies += 1
+        successors: dict[tuple[object, ...], PossibleElectionState] = {}
+        for state in replay.states:
+            for successor in state.receive(event.sender, to_model_notification(event)):
+                successors.setdefault(successor.make_key(), successor)
+        replay.states = list(successors.values())
+        if len(replay.states) > MAX_POSSIBLE_STATES:
+            self._suspend(replay)
             return
-        me.electable_leaders.update(d for belief in me.states if (d := belief.electable_leader) is not None)
-        if me.states:
-            me.possible_rounds = frozenset(belief.server.round for belief in me.states)
+        replay.electable_leaders.update(
+            leader for state in replay.states if (leader := state.electable_leader) is not None
+        )
+        if replay.states:
+            replay.possible_rounds = frozenset(state.server.round for state in replay.states)
 
-    def _check_own_vote(self, me: ElectionReplay, event: e.Notified) -> bool:
-        """A vote that a server sent to itself has come back: it must be one that the model sent."""
+    def _check_own_vote(self, replay: ElectionReplay, event: Notified) -> bool:
+        """Check that the server could have sent itself this vote, and keep only the states in which it could."""
         vote = to_model_notification(event)
-        agreeing = [
-            replace(belief, last_received_index=belief.last_received_index + step)
-            for belief in me.states
-            for step, announced in enumerate(belief.expected_own_votes)
-            if is_same_vote(announced, vote)
+        matching = [
+            replace(state, last_received_index=state.last_received_index + step)
+            for state in replay.states
+            for step, sent in enumerate(state.expected_own_votes)
+            if is_same_vote(sent, vote)
         ]
-        if agreeing:
-            me.electable_leaders = set()
-        elif me.pending_self_replies and (
-            agreeing := [b for b in me.states if _may_be_self_reply(me, b, vote)]
+        if matching:
+            replay.electable_leaders = set()
+        elif replay.pending_self_replies and (
+            matching := [state for state in replay.states if _may_be_self_reply(replay, state, vote)]
         ):
-            me.pending_self_replies -= 1
-        elif any(is_same_vote(n, vote) for n in me.previous_election_votes):
-            agreeing = me.states
-        ok = self.context.judge(VOTE_ORDER, bool(agreeing))
-        if not ok:
-            self._build_wrong_vote_finding(me, event)
-        me.states = agreeing
-        return ok
+            replay.pending_self_replies -= 1
+        elif any(is_same_vote(notification, vote) for notification in replay.previous_election_votes):
+            matching = replay.states
+        passed = self.check(
+            VOTE_ORDER, bool(matching), lambda: self._build_wrong_vote_violation(replay, event)
+        )
+        replay.states = matching
+        return passed
 
-    def _suspend(self, me: ElectionReplay) -> None:
-        me.states, me.is_suspended = [], True
+    def _suspend(self, replay: ElectionReplay) -> None:
+        """Stop replaying the current election."""
+        replay.states, replay.is_suspended = [], True
 
-    def _on_role_taken(self, event: e.RoleTaken) -> None:
-        me = self._get_replay(event)
-        began, beliefs, decisions, heard = me.start_event, me.states, me.electable_leaders, me.received
-        read = [
-            *filter(None, (me.last_of_previous_election, me.last_between_elections)),
-            *me.received_before_first_vote,
-            *heard,
+    def _on_role_taken(self, event: RoleTaken) -> None:
+        """End the election, and check that some possible state elects the logged role and leader."""
+        replay = self._replays.get(event.server)
+        start_event, states, electable, received = (
+            replay.start_event,
+            replay.states,
+            replay.electable_leaders,
+            replay.received,
+        )
+        maybe_processed = [
+            *filter(None, (replay.last_of_previous_election, replay.last_between_elections)),
+            *replay.received_before_first_vote,
+            *received,
         ]
-        if me.is_suspended or (self.members.config_history and not beliefs):
-            me.possible_rounds = None
-        elif began is not None and not beliefs and me.possible_rounds is not None:
-            me.possible_rounds = frozenset({*(r + 1 for r in me.possible_rounds), *map(decode_round, read)})
-        me.previous_election_votes = frozenset(n for belief in beliefs for n in belief.sent_votes) | {
-            *map(to_model_notification, read)
-        }
-        me.last_of_previous_election, me.last_received, me.just_decided = me.last_received, None, True
-        me.start_event, me.states, me.received, me.last_between_elections = None, [], [], None
-        me.electable_leaders = set()
-        me.received_before_first_vote.clear()
-        if began is None or not beliefs or event.server is None:
+        if replay.is_suspended or (self.members.config_history and not states):
+            replay.possible_rounds = None
+        elif start_event is not None and not states and replay.possible_rounds is not None:
+            replay.possible_rounds = frozenset(
+                {*(r + 1 for r in replay.possible_rounds), *map(decode_round, maybe_processed)}
+            )
+        replay.previous_election_votes = frozenset(
+            notification for state in states for notification in state.sent_votes
+        ) | {*map(to_model_notification, maybe_processed)}
+        replay.last_of_previous_election, replay.last_received, replay.just_decided = (
+            replay.last_received,
+            None,
+            True,
+        )
+        replay.start_event, replay.states, replay.received, replay.last_between_elections = None, [], [], None
+        replay.electable_leaders = set()
+        replay.received_before_first_vote.clear()
+        if start_event is None or not states or event.server is None:
             return
         leads = event.role == "leading"
-        possible = {d for d in decisions if (d == event.server) == leads}
+        possible = {leader for leader in electable if (leader == event.server) == leads}
         if event.leader is not None:
             possible &= {event.leader}
-        if not self.context.judge(DECISION_SUPPORT, bool(possible)):
-            self._build_unsupported_decision_finding(event, began, beliefs, heard)
-        me.possible_rounds = (
-            frozenset(b.server.round for b in beliefs if b.electable_leader in possible) or me.possible_rounds
-        )
-
-    def _build_wrong_vote_finding(self, me: ElectionReplay, event: e.Notified) -> None:
-        expected = sorted({str(n.vote) for b in me.states for n in b.expected_own_votes})
-        rounds = sorted({n.round for b in me.states for n in b.expected_own_votes})
-        others = [n for n in me.received if n.sender != event.server and n.state == "looking"]
-        shown = ([me.start_event] if me.start_event else []) + _keep_last_per_sender(others) + [event]
-        self.report(
-            VOTE_ORDER,
-            server=event.server,
-            observed=f"server {event.server} votes {to_model_notification(event).vote} in round {int(event.round)}",
-            allowed=f"a vote for {' or '.join(expected) or 'nobody'} in round {_words(rounds)}",
-            guard=f"the vote must be the one that follows from what it was told: {_words(expected)}; "
-            f"it is {to_model_notification(event).vote}",
-            events=tuple(shown),
-            doubt=self.context.find_evidence_gap("log", event.server),
-        )
-
-    def _build_unsupported_decision_finding(
-        self,
-        event: e.RoleTaken,
-        began: e.ElectionBegan,
-        beliefs: list[PossibleElectionState],
-        heard: list[e.Notified],
-    ) -> None:
-        me = beliefs[0].server
-        votes = {sid: n for sid, n in me.recvset.items() if n is not None}
-        told = ", ".join(f"{sid} {n.role.name} for {n.vote.leader}" for sid, n in sorted(votes.items()))
-        self.report(
+        self.check(
             DECISION_SUPPORT,
-            observed=f"server {event.server} ends its election {event.role}"
-            + (f" with leader {event.leader}" if event.leader is not None else ""),
-            allowed=f"going on to look: its candidate is {me.proposal.leader if me.proposal else 'none'}"
-            f" and it has heard {told or 'nobody'}",
-            guard=f"a quorum must support its candidate: {has_quorum(me, me.recvset)}",
-            events=(began, *_keep_last_per_sender(heard), event),
+            bool(possible),
+            lambda: self._build_unsupported_decision_violation(
+                event, start_event, states[0].server, received
+            ),
+        )
+        replay.possible_rounds = (
+            frozenset(state.server.round for state in states if state.electable_leader in possible)
+            or replay.possible_rounds
+        )
+
+    def _build_wrong_vote_violation(self, replay: ElectionReplay, event: Notified) -> Violation:
+        """Build the violation for an own vote that no possible state has sent."""
+        expected = [vote for state in replay.states for vote in state.expected_own_votes]
+        peer_votes = [
+            vote for vote in replay.received if vote.sender != event.server and vote.state == "looking"
+        ]
+        return Violation(
+            UnexpectedVote(
+                event.server,
+                to_model_notification(event).vote,
+                int(event.round),
+                expected_votes=tuple(notification.vote for notification in expected),
+                expected_rounds=frozenset(notification.round for notification in expected),
+            ),
+            events=(*filter(None, [replay.start_event]), *_keep_last_per_sender(peer_votes), event),
+            doubt=self.context.find_evidence_gap("log", event.server),
+        )
+
+    def _build_unsupported_decision_violation(
+        self, event: RoleTaken, start_event: ElectionBegan, server: Server, received: list[Notified]
+    ) -> Violation:
+        """Build the violation for an election result that no possible state allows, illustrated by one state."""
+        return Violation(
+            UnsupportedDecision(
+                event.server,
+                event.role,
+                event.leader,
+                candidate=server.proposal.leader if server.proposal else None,
+                received=tuple(
+                    ReceivedVote(sid, notification.role, notification.vote.leader)
+                    for sid, notification in sorted(server.recvset.items())
+                    if notification is not None
+                ),
+                has_quorum=has_quorum(server, server.recvset),
+            ),
+            events=(start_event, *_keep_last_per_sender(received), event),
             doubt=self.context.find_evidence_gap("log", event.server),
         )
 
 
-def _is_own_vote(event: e.Notified) -> bool:
-    """True if this is a vote of the server itself that comes back."""
+def _is_own_vote(event: Notified) -> bool:
+    """Return whether a notification is a vote that the server sent to itself."""
     return event.sender == event.server and event.state == "looking"
 
 
-def _is_from_earlier_election(me: ElectionReplay, began: e.ElectionBegan, event: e.Notified) -> bool:
-    """True if a vote of its own is of an election before, when the first of this one has not come back yet."""
-    if me.possible_rounds is None or event.round > max(me.possible_rounds):
+def _is_from_earlier_election(replay: ElectionReplay, start_event: ElectionBegan, event: Notified) -> bool:
+    """Return whether an own vote that arrives before this election's first one belongs to an earlier election."""
+    if replay.possible_rounds is None or event.round > max(replay.possible_rounds):
         return False
-    follows = event.round - 1 in me.possible_rounds or (event.round == 1 and 1 not in me.possible_rounds)
-    return not (follows and event.leader == event.server and event.zxid == began.zxid)
+    follows = event.round - 1 in replay.possible_rounds or (
+        event.round == 1 and 1 not in replay.possible_rounds
+    )
+    return not (follows and event.leader == event.server and event.zxid == start_event.zxid)
 
 
-def _may_be_self_reply(me: ElectionReplay, belief: PossibleElectionState, vote: Notification) -> bool:
-    """True if it may have answered itself with this: a candidate that it had, in that round or a later one."""
-    had = (*me.previous_election_votes, *belief.sent_votes)
-    return vote.round <= belief.server.round and any(
-        n.vote == vote.vote and n.round <= vote.round for n in had
+def _may_be_self_reply(replay: ElectionReplay, state: PossibleElectionState, vote: Notification) -> bool:
+    """Return whether a vote may be the server's reply to itself: an earlier proposal, in that round or a later one."""
+    earlier_votes = (*replay.previous_election_votes, *state.sent_votes)
+    return vote.round <= state.server.round and any(
+        notification.vote == vote.vote and notification.round <= vote.round for notification in earlier_votes
     )
 
 
-def is_same_vote(announced: Notification, seen: Notification) -> bool:
-    """True if a vote that comes back is this one; the round is that of its sending."""
-    return announced.vote == seen.vote and announced.round == seen.round
+def is_same_vote(sent: Notification, received: Notification) -> bool:
+    """Return whether two notifications carry the same vote in the same round."""
+    return sent.vote == received.vote and sent.round == received.round
 
 
-def _keep_last_per_sender(heard: list[e.Notified]) -> list[e.Notified]:
-    """The last notification of each sender, in the order they came."""
-    last = {n.sender: n for n in heard}
-    return sorted(last.values(), key=lambda n: n.seq)
-
-
-def _words(items: list[Any]) -> str:
-    return " or ".join(map(str, items)) or "none"
+def _keep_last_per_sender(received: list[Notified]) -> list[Notified]:
+    """Return the last notification from each sender, in arrival order."""
+    last = {notification.sender: notification for notification in received}
+    return sorted(last.values(), key=lambda notification: notification.seq)

@@ -1,17 +1,49 @@
-"""Activations of epochs: their leaders and supporters, and the history that a supporter must have afterwards.
+"""Checks epoch activations in server logs: their leaders, their supporters, and the history that they commit.
 
-An activation names the leader, the epoch and who had acknowledged NEWLEADER. It commits the whole history that the
-leader had then. So from its supporters, after a restart, at least that history must come back (ZOOKEEPER-4646, 4643).
+A leader logs the *activation* of its epoch together with its *supporters*, the servers that acknowledged NEWLEADER. The
+activation commits the leader's whole initial history, so each supporter must still have that history after a restart
+(ZOOKEEPER-4646, ZOOKEEPER-4643).
 """
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from itertools import product
+from typing import TYPE_CHECKING
 
-from zabcheck.traces import event as e
+from zabcheck.traces.event import (
+    Activated,
+    Base,
+    ElectionBegan,
+    EpochSet,
+    Hex,
+    LearnerCame,
+    Loaded,
+    Looking,
+    NewleaderReceived,
+    Notified,
+    RoleTaken,
+    SyncInputs,
+    SyncReceived,
+)
 from zabcheck.traces.membership.members import is_unset
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.results.details.doubts import Doubt, LogMayPrecedeEpoch, LogStartMissing
+from zabcheck.traces.results.details.logs import (
+    AckedEpochLost,
+    AckedHistoryLost,
+    ActivationWithoutQuorum,
+    EpochActivatedTwice,
+    EpochDecreased,
+    SyncDiffersFromVote,
+    TooFewNewleaders,
+    TruncIgnored,
+    UnconnectedSupporters,
+    VoteDiffersFromDisk,
+    VoteZxidDecreased,
+    WrongFirstVote,
+)
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -28,20 +60,18 @@ DISCARDED_STAYS_DISCARDED = "P2"
 
 @dataclass
 class LoggedLeadership:
-    """A server's time as leader, from its log."""
+    """One server's term as leader, reconstructed from its log."""
 
     leader: int
-    vote: e.Notified | None
-    """its last vote for itself: with the history that it leads with"""
-    start_event: e.Base
-    learners: dict[int, e.LearnerCame] = field(default_factory=dict)
-    first_sync_inputs: e.SyncInputs | None = None
-    """the first decision on a learner: with the last zxid that the leader had then"""
-    activated: e.Activated | None = None
+    vote: Notified | None  # its initial vote in the election that it won
+    start_event: Base
+    learners: dict[int, LearnerCame] = field(default_factory=dict)
+    first_sync_inputs: SyncInputs | None = None  # logged before the activation, with the leader's last zxid
+    activated: Activated | None = None
 
     @property
     def initial_zxid(self) -> int | None:
-        """The last zxid of the history that it leads with."""
+        """The last zxid of the epoch's initial history, if the log shows it."""
         if self.first_sync_inputs is not None:
             return int(self.first_sync_inputs.last_processed)
         return None if self.vote is None else int(self.vote.zxid)
@@ -49,30 +79,21 @@ class LoggedLeadership:
 
 @dataclass
 class Incarnation:
-    """A process of a server, as far as its log tells."""
+    """The loads, votes and leadership of one server process, since its start or since a gap in its log."""
 
-    start_seen: bool = True
-    """true if its beginning was seen"""
-    loaded: e.Loaded | None = None
-    election_start: e.ElectionBegan | None = None
-    awaits_first_vote: bool = True
-    """no vote since the database was loaded at the start"""
-    initial_vote: e.Notified | None = None
-    """the last vote for itself at the beginning of an election"""
-    highest_round_received: int = 0
-    """the highest round that it was told of since its last election was over"""
-    highest_past_round: int = 0
-    """the highest round that it may have been in by then; votes of these may still come back"""
+    loaded: Loaded | None = None
+    election_start: ElectionBegan | None = None  # cleared when the election's first own vote arrives
+    awaits_first_vote: bool = True  # since the database was loaded
+    initial_vote: Notified | None = None  # the vote for itself that opened its latest election
+    highest_round_received: int = 0  # since the last election ended
+    highest_past_round: int = 0  # own votes up to this round may be late arrivals from earlier elections
     leadership: LoggedLeadership | None = None
-    in_role: bool = False
-    truncated: bool = False
-    """it was cut back, or got a snapshot, since its last vote"""
-    pending_trunc: e.SyncReceived | None = None
-    """the TRUNC after which it is about to read its disk again"""
+    truncated: bool = False  # received TRUNC or SNAP since `initial_vote`
+    pending_trunc: SyncReceived | None = None  # the server has not reloaded its database since this TRUNC
 
 
 class EpochRule(Rule):
-    """Activations, and the votes of those that took part in them."""
+    """Checks activations, and that each server's votes reflect the epochs and history that it has persisted."""
 
     properties = (
         declare_property(ONE_LEADER_PER_EPOCH, "logs of servers", "In logs, one server activates an epoch."),
@@ -102,345 +123,341 @@ class EpochRule(Rule):
         ),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
-        self._incarnations: dict[int, Incarnation] = {}
-        self._activations: dict[int, LoggedLeadership] = {}
-        self._votes_after_load: dict[int, list[tuple[e.Loaded, e.ElectionBegan, e.Notified]]] = {}
-        """by server: its first votes after its database was read from disk, each with what led to it"""
-        self._highest_epochs: dict[int, tuple[int, e.Base]] = {}
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        self._incarnations = context.roles.create_incarnation_state(lambda _: Incarnation())
+        self._activations: dict[int, LoggedLeadership] = {}  # by epoch
+        # The remaining tables are keyed by sid.
+        self._votes_after_load: dict[int, list[tuple[Loaded, ElectionBegan, Notified]]] = defaultdict(list)
+        self._highest_epochs: dict[int, tuple[int, Base]] = {}
         self._earliest_epochs: dict[int, int] = {}
-        """by server: the first epoch it was seen in"""
-        self._initial_votes: dict[int, list[tuple[e.Notified, int]]] = {}
-        """by server: its first votes of elections, each with how often it had got NEWLEADER by then"""
-        self._newleader_counts: dict[int, int] = {}
-        """by server: how often it got NEWLEADER"""
-        self._supported_activations: dict[int, list[e.Activated]] = {}
-        """by server: the activations that counted it, other than its own"""
+        # Each initial vote, with the number of NEWLEADER packets that the server had received by then.
+        self._initial_votes: dict[int, list[tuple[Notified, int]]] = defaultdict(list)
+        self._newleader_counts: Counter[int] = Counter()
+        self._supported_activations: dict[int, list[Activated]] = defaultdict(list)  # excludes its own
 
     def get_handlers(self) -> EventHandlers:
-        """The events of a server's life, from its log."""
         return {
-            e.Missing: self._on_missing,
-            e.Started: self._on_started,
-            e.Loaded: self._on_loaded,
-            e.Looking: self._on_looking,
-            e.ElectionBegan: self._on_election_began,
-            e.Notified: self._on_notified,
-            e.RoleTaken: self._on_role_taken,
-            e.LearnerCame: self._on_learner_connected,
-            e.SyncInputs: self._on_sync_inputs,
-            e.Activated: self._on_activated,
-            e.SyncReceived: self._on_sync_received,
-            e.NewleaderReceived: self._on_newleader,
-            e.EpochSet: lambda event: self._check_epoch_monotonic(event, int(event.epoch)),
+            Loaded: self._on_loaded,
+            Looking: self._on_looking,
+            ElectionBegan: self._on_election_began,
+            Notified: self._on_notified,
+            RoleTaken: self._on_role_taken,
+            LearnerCame: self._on_learner_connected,
+            SyncInputs: self._on_sync_inputs,
+            Activated: self._on_activated,
+            SyncReceived: self._on_sync_received,
+            NewleaderReceived: self._on_newleader,
+            EpochSet: lambda event: self._check_epoch_monotonic(event, int(event.epoch)),
         }
 
-    def _get_incarnation(self, event: e.Base) -> Incarnation:
-        return self._incarnations.setdefault(event.server or 0, Incarnation(start_seen=False))
-
-    def _on_missing(self, event: e.Missing) -> None:
-        if event.track.endswith("/log"):
-            self._incarnations[event.server or 0] = Incarnation(start_seen=False)
-
-    def _on_started(self, event: e.Started) -> None:
-        self._incarnations[event.server or 0] = Incarnation()
-
-    def _on_loaded(self, event: e.Loaded) -> None:
-        life = self._get_incarnation(event)
-        if life.start_seen and not life.in_role:
-            life.loaded, life.awaits_first_vote = event, True
-        cut, life.pending_trunc = life.pending_trunc, None
-        if cut is not None and not self.context.judge(DISCARDED_STAYS_DISCARDED, event.zxid <= cut.zxid):
-            self.report(
+    def _on_loaded(self, event: Loaded) -> None:
+        """Record the zxid loaded from disk and, after a TRUNC, check that it is not above the truncation point."""
+        incarnation, role = self._incarnations.get(event.server), self.context.roles.get(event.server)
+        if role.start_seen and not role.is_in_role:
+            incarnation.loaded, incarnation.awaits_first_vote = event, True
+        trunc, incarnation.pending_trunc = incarnation.pending_trunc, None
+        if trunc is not None:
+            self.check(
                 DISCARDED_STAYS_DISCARDED,
-                observed=f"server {event.server} is told to cut its log after {cut.zxid}, and still has {event.zxid}",
-                allowed=f"server {event.server} drops what comes after {cut.zxid}, also the snapshots that have it",
-                guard=f"zxid after TRUNC <= {cut.zxid}: it is {event.zxid}",
-                events=(cut, event),
-                known_bug="ZOOKEEPER-1549",
-                zxid=event.zxid,
-            )
-
-    def _on_looking(self, event: e.Looking) -> None:
-        life = self._get_incarnation(event)
-        life.in_role, life.leadership = False, None
-
-    def _on_election_began(self, event: e.ElectionBegan) -> None:
-        life = self._get_incarnation(event)
-        life.election_start = event
-        if life.loaded is not None and life.awaits_first_vote:
-            loaded = life.loaded
-            if not self.context.judge(VOTE_TRUTH, loaded.zxid == event.zxid or is_unset(event.zxid)):
-                self.report(
-                    VOTE_TRUTH,
-                    observed=f"server {event.server} votes with zxid {event.zxid}",
-                    allowed=f"a vote with {loaded.zxid}, the last zxid that it read from disk",
-                    guard=f"proposed zxid == highest zxid on disk: {event.zxid} == {loaded.zxid}",
-                    events=(loaded, event),
-                )
-
-    def _on_notified(self, event: e.Notified) -> None:
-        life = self._get_incarnation(event)
-        if event.my_state in (None, "looking") and not is_unset(event.round):
-            life.highest_round_received = max(life.highest_round_received, event.round)
-        began = life.election_start
-        if event.sender != event.server or event.state != "looking" or began is None:
-            return
-        truthful = event.leader == event.server and event.zxid == began.zxid
-        if not truthful and event.round <= life.highest_past_round:
-            return
-        life.election_start = None
-        if self.members.config_history and is_unset(event.leader):
-            life.initial_vote = None  # about to become a voter, and no candidate yet
-            return
-        ok = self.context.judge(VOTE_TRUTH, truthful)
-        if not ok:
-            self.report(
-                VOTE_TRUTH,
-                observed=f"the first vote of server {event.server} is for {event.leader} with {event.zxid}",
-                allowed=f"a vote for itself with {began.zxid}, the zxid it begins the election with",
-                guard=f"leader, zxid == {event.server}, {began.zxid}: they are {event.leader}, {event.zxid}",
-                events=(began, event),
-            )
-        self._initial_votes.setdefault(event.server, []).append(
-            (event, self._newleader_counts.get(event.server, 0))
-        )
-        if ok:
-            self._check_vote_zxid_monotonic(life, event)
-            if life.awaits_first_vote and life.loaded is not None:
-                self._votes_after_load.setdefault(event.server or 0, []).append((life.loaded, began, event))
-            life.initial_vote, life.awaits_first_vote, life.truncated = event, False, False
-        self._check_epoch_monotonic(event, int(event.epoch))
-
-    def _check_vote_zxid_monotonic(self, life: Incarnation, event: e.Notified) -> None:
-        """Within one process memory only grows, unless a leader cut it back."""
-        last = life.initial_vote
-        if last is None or life.truncated:
-            return
-        if not self.context.judge(VOTE_TRUTH, event.zxid >= last.zxid):
-            self.report(
-                VOTE_TRUTH,
-                observed=f"server {event.server} votes with {event.zxid}",
-                allowed=f"a vote with {last.zxid} or more: it voted with that before, and was not cut back since",
-                guard=f"proposed zxid >= the one before: {event.zxid} >= {last.zxid}",
-                events=(last, event),
-                doubt=self.context.find_evidence_gap("log", event.server),
-            )
-
-    def _check_epoch_monotonic(self, event: e.Base, epoch: int) -> None:
-        """An epoch that a server was seen in."""
-        server = event.server or 0
-        if is_unset(epoch):
-            return
-        self._earliest_epochs.setdefault(server, epoch)
-        before = self._highest_epochs.get(server)
-        if before is not None and not self.context.judge(
-            EPOCHS_MONOTONE, epoch >= before[0], alias="EpochOrder"
-        ):
-            self.report(
-                EPOCHS_MONOTONE,
-                observed=f"server {server} is in epoch {epoch}",
-                allowed=f"epoch {before[0]} or later, in which it was before",
-                guard=f"epoch >= the one before: {epoch} >= {before[0]}",
-                events=(before[1], event),
-            )
-        if before is None or epoch > before[0]:
-            self._highest_epochs[server] = (epoch, event)
-
-    def _on_role_taken(self, event: e.RoleTaken) -> None:
-        life = self._get_incarnation(event)
-        if life.in_role:  # designated by a change of the ensemble, and not elected
-            life.initial_vote = None
-        life.in_role, life.awaits_first_vote = True, False
-        life.highest_past_round, life.highest_round_received = (
-            max(life.highest_past_round + 1, life.highest_round_received),
-            0,
-        )
-        if life.election_start is not None:
-            life.election_start = life.initial_vote = None
-        if event.role == "leading":
-            life.leadership = LoggedLeadership(event.server or 0, life.initial_vote, event)
-
-    def _on_learner_connected(self, event: e.LearnerCame) -> None:
-        reign = self._get_incarnation(event).leadership
-        if reign is not None:
-            reign.learners[event.learner] = event
-
-    def _on_sync_inputs(self, event: e.SyncInputs) -> None:
-        reign = self._get_incarnation(event).leadership
-        if reign is None or reign.first_sync_inputs is not None or reign.activated is not None:
-            return
-        reign.first_sync_inputs = event
-        vote = reign.vote
-        if vote is not None and not self.context.judge(VOTE_TRUTH, event.last_processed == vote.zxid):
-            self.report(
-                VOTE_TRUTH,
-                observed=f"leader {event.server} synchronizes from {event.last_processed}",
-                allowed=f"from {vote.zxid}, with which it was elected",
-                guard=f"lastProcessedZxid == zxid of its vote: {event.last_processed} == {vote.zxid}",
-                events=(vote, event),
-                doubt=self.context.find_evidence_gap("log", event.server),
-            )
-
-    def _on_activated(self, event: e.Activated) -> None:
-        epoch, life = int(event.epoch), self._get_incarnation(event)
-        reign = life.leadership or LoggedLeadership(event.server or 0, life.initial_vote, event)
-        first = self._activations.get(epoch)
-        ok = self.context.judge(ONE_LEADER_PER_EPOCH, first is None, alias="Leadership1")
-        if not ok:
-            self.report(
-                ONE_LEADER_PER_EPOCH,
-                observed=f"server {event.server} activates epoch {epoch}",
-                allowed=f"another epoch: server {first.leader if first else 0} activated {epoch}",
-                guard=f"no epoch is activated twice; {epoch} was",
-                events=(*((first.activated,) if first and first.activated else ()), event),
-            )
-        self._check_supporters(event, reign, known=life.start_seen and life.leadership is not None)
-        self._check_epoch_monotonic(event, epoch)
-        reign.activated = event
-        if ok:
-            self._activations[epoch] = reign
-            for sid in event.supporters:
-                if sid != event.server:
-                    self._supported_activations.setdefault(sid, []).append(event)
-
-    def _check_supporters(self, event: e.Activated, reign: LoggedLeadership, *, known: bool) -> None:
-        inside, members = frozenset(event.supporters), self.members.for_zxid(event.epoch << 32)
-        lacking = None if known else "the beginning of its log is missing"
-        if not self.context.judge(
-            ACTIVATION_SUPPORT, members.is_quorum(inside) and event.server in inside, alias="ActivationQuorum"
-        ):
-            self.report(
-                ACTIVATION_SUPPORT,
-                observed=f"server {event.server} activates epoch {event.epoch} with {_set(inside)}",
-                allowed="an activation by the leader and a quorum of voters",
-                guard=f"supporters must contain a quorum of {_set(members.voters)} and {event.server}: "
-                f"they are {_set(inside)}",
-                events=(event,),
-            )
-        absent = inside - {event.server} - reign.learners.keys()
-        if not self.context.judge(ACTIVATION_SUPPORT, not absent, alias="ActivationQuorum"):
-            self.report(
-                ACTIVATION_SUPPORT,
-                observed=f"epoch {event.epoch} is activated with {_set(absent)}, who never came to the leader",
-                allowed=f"supporters among {_set(reign.learners.keys() | {event.server})}",
-                guard=f"each supporter sent FOLLOWERINFO first; {_set(absent)} did not",
-                events=(reign.start_event, event),
-                doubt=lacking,
-            )
-
-    def _on_sync_received(self, event: e.SyncReceived) -> None:
-        life = self._get_incarnation(event)
-        life.truncated |= event.mode != "diff"
-        life.pending_trunc = event if event.mode == "trunc" else None
-
-    def _on_newleader(self, event: e.NewleaderReceived) -> None:
-        self._newleader_counts[event.server or 0] = self._newleader_counts.get(event.server or 0, 0) + 1
-
-    def finish(self) -> None:
-        """Compare what supporters had after a restart with what they had acknowledged."""
-        for sid, returns in self._votes_after_load.items():
-            for back in returns:
-                self._check_history_survived_restart(sid, *back)
-        for sid, activations in self._supported_activations.items():
-            self._check_newleader_count(sid, activations)
-            self._check_epoch_persisted(sid, activations)
-
-    def _check_history_survived_restart(
-        self, sid: int, loaded: e.Loaded, began: e.ElectionBegan, vote: e.Notified
-    ) -> None:
-        """A server votes with the epoch on its disk: so it has what that epoch, and those before it, began with."""
-        epoch = int(vote.epoch)
-        for number, reign in self._activations.items():
-            activated, history, shown = (
-                reign.activated,
-                reign.initial_zxid,
-                reign.first_sync_inputs or reign.vote,
-            )
-            if activated is None or history is None or shown is None:
-                continue
-            if number > epoch or sid not in activated.supporters:
-                continue
-            if not self.context.judge(ACK_DURABILITY, vote.zxid >= history):
-                self.report(
-                    ACK_DURABILITY,
-                    server=sid,
-                    observed=f"server {sid} acknowledged epoch {number}, which begins with {hex(history)}, and has "
-                    f"only {vote.zxid} after a restart",
-                    allowed=f"server {sid} has {hex(history)}: what a server acknowledges is on its disk",
-                    guard=f"zxid after the restart >= end of the initial history: {vote.zxid} >= {hex(history)}",
-                    events=(shown, activated, loaded, began, vote),
-                    known_bug="ZOOKEEPER-4646",
-                    zxid=history,
-                )
-
-    def _check_newleader_count(self, sid: int, activations: list[e.Activated]) -> None:
-        """A supporter got NEWLEADER, at least as often as it was counted."""
-        if sid not in self._incarnations or self.context.find_evidence_gap("log", sid):
-            return
-        joined = self._newleader_counts.get(sid, 0)
-        if not self.context.judge(ACTIVATION_SUPPORT, joined >= len(activations), alias="ActivationQuorum"):
-            self.report(
-                ACTIVATION_SUPPORT,
-                server=sid,
-                observed=f"server {sid} supports {len(activations)} activations, and got NEWLEADER {joined} times",
-                allowed="an activation counts the servers that acknowledged NEWLEADER",
-                guard=f"NEWLEADER received >= activations that count it: {joined} >= {len(activations)}",
-                events=tuple(activations),
-                doubt=next(
-                    filter(None, (self.context.explain_outside_log(sid, a) for a in activations)), None
+                event.zxid <= trunc.zxid,
+                lambda: Violation(
+                    TruncIgnored(event.server, trunc.zxid, event.zxid),
+                    events=(trunc, event),
+                    known_bug="ZOOKEEPER-1549",
+                    zxid=event.zxid,
                 ),
             )
 
-    def _check_epoch_persisted(self, sid: int, activations: list[e.Activated]) -> None:
-        """A supporter has written the epoch, and votes with it from then on.
+    def _on_looking(self, event: Looking) -> None:
+        self._incarnations.get(event.server).leadership = None
 
-        So the activations of later epochs than that of a vote are due to what the server got after that vote.
-        """
-        if sid not in self._incarnations or self.context.find_evidence_gap("log", sid):
+    def _on_election_began(self, event: ElectionBegan) -> None:
+        """Check that the first election after loading the database starts with the loaded zxid."""
+        incarnation = self._incarnations.get(event.server)
+        incarnation.election_start = event
+        loaded = incarnation.loaded
+        if loaded is not None and incarnation.awaits_first_vote:
+            self.check(
+                VOTE_TRUTH,
+                loaded.zxid == event.zxid or is_unset(event.zxid),
+                lambda: Violation(
+                    VoteDiffersFromDisk(event.server, event.zxid, loaded.zxid), events=(loaded, event)
+                ),
+            )
+
+    def _on_notified(self, event: Notified) -> None:
+        """Check that an election's first own vote proposes the server itself, with its current zxid and epoch."""
+        incarnation = self._incarnations.get(event.server)
+        if event.my_state in (None, "looking") and not is_unset(event.round):
+            incarnation.highest_round_received = max(incarnation.highest_round_received, event.round)
+        sid, start = event.sender, incarnation.election_start
+        if sid != event.server or event.state != "looking" or start is None:
             return
-        for vote, before in self._initial_votes.get(sid, ()):
-            later = [a for a in activations if a.epoch > vote.epoch]
-            joined = self._newleader_counts.get(sid, 0) - before
-            if not self.context.judge(ACK_DURABILITY, joined >= len(later)):
-                self.report(
-                    ACK_DURABILITY,
-                    server=sid,
-                    observed=f"server {sid} votes in epoch {int(vote.epoch)}, supports {len(later)} activations of "
-                    f"later ones, and gets NEWLEADER {joined} times after that vote",
-                    allowed="a vote in the latest epoch whose NEWLEADER it acknowledged before",
-                    guard=f"NEWLEADER received after the vote >= activations of later epochs: {joined} >= {len(later)}",
-                    events=(*later, vote),
-                    doubt=next(filter(None, (self.context.explain_outside_log(sid, a) for a in later)), None),
-                )
+        proposes_itself = event.leader == sid and event.zxid == start.zxid
+        if not proposes_itself and event.round <= incarnation.highest_past_round:
+            return  # a late vote from an earlier election
+        incarnation.election_start = None
+        if self.members.config_history and is_unset(event.leader):
+            incarnation.initial_vote = None  # about to become a voter, but not yet a candidate
+            return
+        self.check(
+            VOTE_TRUTH,
+            proposes_itself,
+            lambda: Violation(
+                WrongFirstVote(sid, event.leader, event.zxid, start.zxid), events=(start, event)
+            ),
+        )
+        self._initial_votes[sid].append((event, self._newleader_counts[sid]))
+        if proposes_itself:
+            self._check_vote_zxid_monotonic(incarnation, event)
+            if incarnation.awaits_first_vote and incarnation.loaded is not None:
+                self._votes_after_load[sid].append((incarnation.loaded, start, event))
+            incarnation.initial_vote = event
+            incarnation.awaits_first_vote = incarnation.truncated = False
+        self._check_epoch_monotonic(event, int(event.epoch))
 
-    def explain_missing_activation(self, epoch: int) -> str | None:
-        """True if no server activated an epoch, by the logs of all; if so, what could explain that, or nothing.
+    def _check_vote_zxid_monotonic(self, incarnation: Incarnation, vote: Notified) -> None:
+        """Check that the zxid in the initial votes of a process only decreases after TRUNC or SNAP."""
+        previous = incarnation.initial_vote
+        if previous is None or incarnation.truncated:
+            return
+        self.check(
+            VOTE_TRUTH,
+            vote.zxid >= previous.zxid,
+            lambda: Violation(
+                VoteZxidDecreased(vote.server, vote.zxid, previous.zxid),
+                events=(previous, vote),
+                doubt=self.context.find_evidence_gap("log", vote.server),
+            ),
+        )
 
-        A leader votes in an epoch only after it has led it. So a log that begins with votes in earlier epochs, and
-        goes on to votes in this or a later one, would have the activation.
+    def _check_epoch_monotonic(self, event: Base, epoch: int) -> None:
+        """Check that an epoch which a server votes with, writes or activates is not below its highest so far."""
+        sid = event.server or 0
+        if is_unset(epoch):
+            return
+        self._earliest_epochs.setdefault(sid, epoch)
+        if sid in self._highest_epochs:
+            highest, highest_event = self._highest_epochs[sid]
+            self.check(
+                EPOCHS_MONOTONE,
+                epoch >= highest,
+                lambda: Violation(EpochDecreased(sid, epoch, highest), events=(highest_event, event)),
+                alias="EpochOrder",
+            )
+            if epoch <= highest:
+                return
+        self._highest_epochs[sid] = (epoch, event)
+
+    def _on_role_taken(self, event: RoleTaken) -> None:
+        """Close the election, and start a leadership if the server won."""
+        incarnation = self._incarnations.get(event.server)
+        # A reconfiguration can assign a new role without an election. The last vote is then stale, as it is if the
+        # own vote of this election never arrived.
+        if self.context.roles.get(event.server).is_in_role or incarnation.election_start is not None:
+            incarnation.election_start = incarnation.initial_vote = None
+        incarnation.awaits_first_vote = False
+        incarnation.highest_past_round = max(
+            incarnation.highest_past_round + 1, incarnation.highest_round_received
+        )
+        incarnation.highest_round_received = 0
+        if event.role == "leading":
+            incarnation.leadership = LoggedLeadership(event.server or 0, incarnation.initial_vote, event)
+
+    def _on_learner_connected(self, event: LearnerCame) -> None:
+        leadership = self._incarnations.get(event.server).leadership
+        if leadership is not None:
+            leadership.learners[event.learner] = event
+
+    def _on_sync_inputs(self, event: SyncInputs) -> None:
+        """Check that a new leader synchronizes its first learner from the zxid with which it was elected."""
+        leadership = self._incarnations.get(event.server).leadership
+        if leadership is None or leadership.first_sync_inputs is not None or leadership.activated is not None:
+            return
+        leadership.first_sync_inputs = event
+        vote = leadership.vote
+        if vote is not None:
+            self.check(
+                VOTE_TRUTH,
+                event.last_processed == vote.zxid,
+                lambda: Violation(
+                    SyncDiffersFromVote(event.server, event.last_processed, vote.zxid),
+                    events=(vote, event),
+                    doubt=self.context.find_evidence_gap("log", event.server),
+                ),
+            )
+
+    def _on_activated(self, event: Activated) -> None:
+        """Check that an epoch is activated only once and by a quorum, and record the activation."""
+        epoch, incarnation = int(event.epoch), self._incarnations.get(event.server)
+        leadership = incarnation.leadership or LoggedLeadership(
+            event.server or 0, incarnation.initial_vote, event
+        )
+        is_first = self.check(
+            ONE_LEADER_PER_EPOCH,
+            epoch not in self._activations,
+            lambda: _build_second_activation_violation(self._activations[epoch], event),
+            alias="Leadership1",
+        )
+        log_is_complete = (
+            self.context.roles.get(event.server).start_seen and incarnation.leadership is not None
+        )
+        self._check_supporters(event, leadership, None if log_is_complete else LogStartMissing())
+        self._check_epoch_monotonic(event, epoch)
+        leadership.activated = event
+        if is_first:
+            self._activations[epoch] = leadership
+            for sid in event.supporters:
+                if sid != event.server:
+                    self._supported_activations[sid].append(event)
+
+    def _check_supporters(
+        self, event: Activated, leadership: LoggedLeadership, log_gap: Doubt | None
+    ) -> None:
+        """Check that the supporters are a quorum that includes the leader, and that each had connected to it."""
+        supporters, members = frozenset(event.supporters), self.members.for_zxid(event.epoch << 32)
+        self.check(
+            ACTIVATION_SUPPORT,
+            members.is_quorum(supporters) and event.server in supporters,
+            lambda: Violation(
+                ActivationWithoutQuorum(event.server, event.epoch, supporters, frozenset(members.voters)),
+                events=(event,),
+            ),
+            alias="ActivationQuorum",
+        )
+        connected = frozenset(sid for sid in (event.server, *leadership.learners) if sid is not None)
+        self.check(
+            ACTIVATION_SUPPORT,
+            supporters <= connected,
+            lambda: Violation(
+                UnconnectedSupporters(event.epoch, supporters - connected, connected),
+                events=(leadership.start_event, event),
+                doubt=log_gap,
+            ),
+            alias="ActivationQuorum",
+        )
+
+    def _on_sync_received(self, event: SyncReceived) -> None:
+        incarnation = self._incarnations.get(event.server)
+        incarnation.truncated |= event.mode != "diff"
+        incarnation.pending_trunc = event if event.mode == "trunc" else None
+
+    def _on_newleader(self, event: NewleaderReceived) -> None:
+        self._newleader_counts[event.server or 0] += 1
+
+    def finish(self) -> None:
+        """Compare each supporter's own log with the activations that counted its acknowledgement."""
+        for sid, restarts in self._votes_after_load.items():
+            for restart, leadership in product(restarts, self._activations.values()):
+                self._check_history_survived_restart(sid, leadership, *restart)
+        for sid, activations in self._supported_activations.items():
+            if sid in self._incarnations and not self.context.find_evidence_gap("log", sid):
+                self._check_newleader_count(sid, activations)
+                for vote, newleaders_before in self._initial_votes.get(sid, ()):
+                    self._check_epoch_persisted(sid, activations, vote, newleaders_before)
+
+    def _check_history_survived_restart(
+        self, sid: int, leadership: LoggedLeadership, loaded: Loaded, start: ElectionBegan, vote: Notified
+    ) -> None:
+        """Check that a restarted server still has the initial history of an epoch that it supported.
+
+        A vote carries the epoch on disk, so only activations up to that epoch are known to precede the restart.
+        """
+        activation, initial_zxid = leadership.activated, leadership.initial_zxid
+        history_event = leadership.first_sync_inputs or leadership.vote
+        if activation is None or initial_zxid is None or history_event is None:
+            return
+        if activation.epoch > vote.epoch or sid not in activation.supporters:
+            return
+        self.check(
+            ACK_DURABILITY,
+            vote.zxid >= initial_zxid,
+            lambda: Violation(
+                AckedHistoryLost(sid, int(activation.epoch), Hex(initial_zxid), vote.zxid),
+                events=(history_event, activation, loaded, start, vote),
+                server=sid,
+                known_bug="ZOOKEEPER-4646",
+                zxid=initial_zxid,
+            ),
+        )
+
+    def _check_newleader_count(self, sid: int, activations: list[Activated]) -> None:
+        """Check that a server received NEWLEADER at least as often as it was counted as a supporter."""
+        newleader_count = self._newleader_counts[sid]
+        self.check(
+            ACTIVATION_SUPPORT,
+            newleader_count >= len(activations),
+            lambda: Violation(
+                TooFewNewleaders(sid, len(activations), newleader_count),
+                events=tuple(activations),
+                server=sid,
+                doubt=self._explain_unlogged_activation(sid, activations),
+            ),
+            alias="ActivationQuorum",
+        )
+
+    def _check_epoch_persisted(
+        self, sid: int, activations: list[Activated], vote: Notified, newleaders_before: int
+    ) -> None:
+        """Check that a server did not vote with an older epoch than one that it had already acknowledged.
+
+        A supporter persists the epoch and votes with it from then on. So each activation of a later epoch than the
+        vote's needs a NEWLEADER that the server received after that vote.
+        """
+        later = [activation for activation in activations if activation.epoch > vote.epoch]
+        newleaders_after = self._newleader_counts[sid] - newleaders_before
+        self.check(
+            ACK_DURABILITY,
+            newleaders_after >= len(later),
+            lambda: Violation(
+                AckedEpochLost(sid, int(vote.epoch), len(later), newleaders_after),
+                events=(*later, vote),
+                server=sid,
+                doubt=self._explain_unlogged_activation(sid, later),
+            ),
+        )
+
+    def _explain_unlogged_activation(self, sid: int, activations: list[Activated]) -> Doubt | None:
+        """Return a doubt if one of the activations lies outside the time span of the server's log."""
+        doubts = (self.context.explain_outside_log(sid, activation) for activation in activations)
+        return next(filter(None, doubts), None)
+
+    def is_activation_missing(self, epoch: int) -> bool:
+        """Return whether no log has an epoch's activation, although all voters' logs are complete from before it.
+
+        Logs without any activation at all are not taken as evidence.
+        """
+        if epoch in self._activations or not self._activations:
+            return False
+        return all(
+            self._earliest_epochs.get(sid, epoch) < epoch and not self.context.find_evidence_gap("log", sid)
+            for sid in self.members.before_zxid(epoch << 32).voters
+        )
+
+    def explain_missing_activation(self, epoch: int) -> Doubt | None:
+        """Return a doubt if some voter's log may end before the activation for which `is_activation_missing` holds.
+
+        A leader votes with an epoch only after it has led it. So a log that starts in an earlier epoch and reaches this
+        one or a later one would contain the activation.
         """
         voters = self.members.before_zxid(epoch << 32).voters
-        if epoch in self._activations or not self._activations:
-            return None
-        if any(
-            self._earliest_epochs.get(sid, epoch) >= epoch or self.context.find_evidence_gap("log", sid)
-            for sid in voters
-        ):
-            return None
-        behind = [sid for sid in voters if self._highest_epochs[sid][0] < epoch]
-        return f"the log of server {behind[0]} may end before" if behind else ""
+        return next((LogMayPrecedeEpoch(sid) for sid in voters if self._highest_epochs[sid][0] < epoch), None)
 
     def find_persisted_epoch(self, sid: int) -> int:
-        """The latest epoch that a server has written to disk, as far as logs tell: it votes in it, or was counted."""
+        """Return the highest epoch that the logs prove a server has written to disk, by its own use or its support."""
         own, _ = self._highest_epochs.get(sid, (0, None))
-        return max(own, *(int(activated.epoch) for activated in self._supported_activations.get(sid, ())), 0)
+        return max(
+            own, *(int(activation.epoch) for activation in self._supported_activations.get(sid, ())), 0
+        )
 
     def get_activations(self) -> Mapping[int, LoggedLeadership]:
-        """The activated epochs, each with its leader's time as such."""
+        """Return the leadership of each activated epoch."""
         return self._activations
 
 
-def _set(sids: Any) -> str:
-    return "{" + ", ".join(map(str, sorted(sids))) + "}"
+def _build_second_activation_violation(first: LoggedLeadership, event: Activated) -> Violation:
+    return Violation(
+        EpochActivatedTwice(event.server, int(event.epoch), first.leader),
+        events=(first.activated, event) if first.activated else (event,),
+    )

@@ -1,23 +1,29 @@
-"""DIFF, TRUNC or SNAP: every decision of a leader against its inputs, and against what the learner got.
+"""Checks each DIFF, TRUNC or SNAP decision against the leader's inputs and the packet that the learner received.
 
-A leader's log prints what it decides by, but not which proposals it keeps between the oldest and the newest. So the
-model's decision is taken for each way that can be, and what was done must be one of those.
+A leader logs the oldest and newest zxid in its committed log, but not the proposals in between. The rule therefore runs
+the model's decision for every relevant content of that log, and accepts any of the results.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zookeeper.protocol.synchronization import plan_from_memory
 from zabcheck.model.zookeeper.state.log import Stored
 from zabcheck.model.zookeeper.state.messages import Diff, Snap, Trunc
-from zabcheck.traces.event import ElectionBegan, Hex, Notified, RoleTaken, SyncInputs, SyncReceived, SyncSent
+from zabcheck.traces.event import ElectionBegan, Notified, RoleTaken, SyncInputs, SyncReceived, SyncSent
 from zabcheck.traces.membership.members import UNSET, is_unset
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.results.details.logs import (
+    SyncChoice,
+    UnknownLearnerZxid,
+    UnmatchedSync,
+    WrongSyncDecision,
+)
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -29,232 +35,229 @@ SYNC_DECISION = "SyncDecision"
 SYNC_AGREEMENT = "SyncAgreement"
 
 
-@dataclass(frozen=True)
-class SyncChoice:
-    """A way to synchronize a learner; ``least`` and ``most`` bound the zxid that is sent."""
+class SyncDecision(NamedTuple):
+    """The inputs that a leader logged for one learner, and the synchronizations that the model allows for them."""
 
-    mode: str
-    min_zxid: int
-    max_zxid: int
+    inputs: SyncInputs
+    choices: frozenset[SyncChoice]
 
-    def matches(self, mode: str, sent: int | None) -> bool:
-        """True if this is what was done."""
-        return mode == self.mode and (sent is None or self.min_zxid <= sent <= self.max_zxid)
-
-    def __str__(self) -> str:
-        exact = (
-            hex(self.min_zxid)
-            if self.min_zxid == self.max_zxid
-            else f"{hex(self.min_zxid)} to {hex(self.max_zxid)}"
-        )
-        return f"{self.mode.upper()} {exact}"
+    def allows(self, sync: SyncSent | SyncReceived) -> bool:
+        """Return whether a sent or received synchronization is one of the allowed choices."""
+        return any(choice.matches(sync.mode, sync.zxid) for choice in self.choices)
 
 
 class SynchronizationRule(Rule):
-    """Synchronization of learners: DIFF, TRUNC and SNAP."""
+    """Checks how leaders synchronize learners, from the logs of both sides."""
 
     properties = (
         declare_property(SYNC_DECISION, "logs of servers that led"),
         declare_property(SYNC_AGREEMENT, "logs of all servers"),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
-        self._latest_decisions: dict[tuple[int | None, int], tuple[SyncInputs, set[SyncChoice]]] = {}
-        self._decisions_by_learner: dict[int, list[tuple[SyncInputs, set[SyncChoice]]]] = defaultdict(list)
-        self._possible_leaders: dict[int | None, set[int]] = defaultdict(set)
-        """by learner, whom it may follow now: who it voted for, or who said that it leads"""
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        self._latest_decisions: dict[tuple[int | None, int], SyncDecision] = {}  # by leader and learner
+        self._decisions_by_learner: dict[int, list[SyncDecision]] = defaultdict(list)
+        self._possible_leaders: dict[int | None, set[int]] = defaultdict(
+            set
+        )  # by learner, in its current election
+        # Each received synchronization, with the leaders that may have sent it.
         self._syncs_by_learner: dict[int, list[tuple[SyncReceived, set[int]]]] = defaultdict(list)
-        """by learner, what it got, and from whom it may have it"""
         self._election_zxids: dict[int, set[int]] = defaultdict(set)
-        self._electing: set[int | None] = set()
-        self._took_role_without_election: set[int | None] = set()
-        """the servers that took a role without having told their last zxid in an election"""
+        self._logged_zxid_since_last_role: set[int | None] = set()
+        self._took_role_without_election: set[int | None] = (
+            set()
+        )  # so their last zxid at that time is unknown
 
     def get_handlers(self) -> EventHandlers:
-        """The lines that leaders and learners print."""
         return {
             SyncInputs: self._on_sync_inputs,
             SyncSent: self._on_sync_sent,
             Notified: self._on_notified,
-            SyncReceived: lambda e: self._syncs_by_learner[e.server].append(
-                (e, {*self._possible_leaders[e.server]})
-            ),
+            SyncReceived: self._on_sync_received,
             ElectionBegan: self._on_election_began,
             RoleTaken: self._on_role_taken,
         }
 
     def _on_election_began(self, event: ElectionBegan) -> None:
+        """Record the zxid that the server will report to its next leader."""
         self._election_zxids[event.server or 0].add(int(event.zxid))
         self._possible_leaders[event.server].clear()
         if not is_unset(event.zxid):
-            self._electing.add(event.server)
+            self._logged_zxid_since_last_role.add(event.server)
 
     def _on_role_taken(self, event: RoleTaken) -> None:
-        self._took_role_without_election |= {event.server} - self._electing
-        self._electing.discard(event.server)
+        """Note a server that takes a role without having logged its last zxid in an election."""
+        self._took_role_without_election |= {event.server} - self._logged_zxid_since_last_role
+        self._logged_zxid_since_last_role.discard(event.server)
 
     def _on_notified(self, event: Notified) -> None:
-        """The last vote for another, and all that lead, by their own word."""
-        leaders = self._possible_leaders[event.server]
+        """Record a possible leader: a peer that the server votes for, or one that reports itself as LEADING."""
         if event.state == "leading" or (event.sender == event.server and event.leader != event.server):
-            leaders.add(event.leader)
+            self._possible_leaders[event.server].add(event.leader)
 
     def _on_sync_inputs(self, event: SyncInputs) -> None:
-        decided = event, set(enumerate_sync_choices(self.members.switches, event))
-        self._latest_decisions[event.server, event.learner] = decided
-        self._decisions_by_learner[event.learner].append(decided)
+        """Compute and record the synchronizations that the model allows for a leader's logged inputs."""
+        decision = SyncDecision(event, frozenset(enumerate_sync_choices(self.members.switches, event)))
+        self._latest_decisions[event.server, event.learner] = decision
+        self._decisions_by_learner[event.learner].append(decision)
 
     def _on_sync_sent(self, event: SyncSent) -> None:
-        decided = self._latest_decisions.get((event.server, event.learner))
-        if decided is None:
+        """Check that the model allows the leader's DIFF, TRUNC or SNAP for the inputs that it logged."""
+        decision = self._latest_decisions.get((event.server, event.learner))
+        if decision is None:
             return
-        inputs, choices = decided
-        fits = any(c.matches(event.mode, event.zxid) for c in choices)
-        if not self.context.judge(SYNC_DECISION, fits):
-            self.report(
-                SYNC_DECISION,
-                observed=f"leader {event.server} sends learner {event.learner} {format_sync(event.mode, event.zxid)}",
-                allowed=_words(choices),
-                guard=f"the decision for last zxid {inputs.peer_last} with proposals from {inputs.min_committed} to "
-                f"{inputs.max_committed} and database at {inputs.last_processed} is {_words(choices)}",
+        inputs = decision.inputs
+        self.check(
+            SYNC_DECISION,
+            decision.allows(event),
+            lambda: Violation(
+                WrongSyncDecision(
+                    event.server,
+                    event.learner,
+                    event.mode,
+                    event.zxid,
+                    decision.choices,
+                    peer_last=inputs.peer_last,
+                    min_committed=inputs.min_committed,
+                    max_committed=inputs.max_committed,
+                    last_processed=inputs.last_processed,
+                ),
                 events=(inputs, event),
-            )
+            ),
+        )
+
+    def _on_sync_received(self, event: SyncReceived) -> None:
+        self._syncs_by_learner[event.server or 0].append((event, {*self._possible_leaders[event.server]}))
 
     def finish(self) -> None:
-        """Compare learners with leaders, if all that may have led are heard."""
-        heard = all(
-            self.context.find_evidence_gap("log", sid) is None for sid in self.members.before_zxid().voters
-        )
-        for learner, received in self._syncs_by_learner.items():
-            if heard:
+        """Compare the learners' logs with the leaders' logs, where the logs involved are complete."""
+        if not any(self.context.find_evidence_gap("log", sid) for sid in self.members.before_zxid().voters):
+            for learner, received in self._syncs_by_learner.items():
                 self._check_syncs_match_decisions(learner, received)
-        for learner, decided in self._decisions_by_learner.items():
+        for learner, decisions in self._decisions_by_learner.items():
             if learner in self.members.voters and not self.context.find_evidence_gap("log", learner):
-                for inputs, _ in decided:
-                    self._check_reported_zxid(learner, inputs)
+                for decision in decisions:
+                    self._check_reported_zxid(learner, decision.inputs)
 
     def _check_syncs_match_decisions(
         self, learner: int, received: list[tuple[SyncReceived, set[int]]]
     ) -> None:
-        """Each sync that a learner got was decided by a leader, once.
+        """Check that each synchronization a learner received corresponds to a distinct decision of some leader.
 
-        A decision may fit several of them, since the inputs leave something open; so all are matched at once.
+        One decision may allow several of them, so this is a bipartite matching problem.
         """
-        decided = self._decisions_by_learner.get(learner, [])
-        fitting = [
+        decisions = self._decisions_by_learner.get(learner, [])
+        matching = find_maximum_matching(
             [
-                other
-                for other, (_, choices) in enumerate(decided)
-                if any(c.matches(e.mode, e.zxid) for c in choices)
+                [index for index, decision in enumerate(decisions) if decision.allows(sync)]
+                for sync, _ in received
             ]
-            for e, _ in received
-        ]
-        matched = find_maximum_matching(fitting)
-        left = set(range(len(decided))) - set(matched.values())
-        options = sorted({str(choice) for other in left for choice in decided[other][1]})
-        for place, (got, known) in enumerate(received):
-            leaders = known or self.members.before_zxid().voters
-            doubt = next(filter(None, (self.context.explain_outside_log(sid, got) for sid in leaders)), None)
-            if not self.context.judge(SYNC_AGREEMENT, place in matched):
-                self.report(
-                    SYNC_AGREEMENT,
-                    server=learner,
-                    observed=f"server {learner} gets {format_sync(got.mode, got.zxid)}",
-                    allowed=f"what a leader decided for it: {' or '.join(options) or 'nothing else was'}",
-                    guard="a leader decided so for this learner: none did",
-                    events=(*(inputs for inputs, _ in decided), got),
-                    doubt=doubt,
-                )
+        )
 
-    def _check_reported_zxid(self, learner: int, inputs: SyncInputs) -> None:
-        had = self._election_zxids[learner]
-        last = int(inputs.peer_last)
-        if self.members.config_history and learner in self._took_role_without_election and last not in had:
-            return  # after a change, a server takes its new role without an election
-        if not self.context.judge(SYNC_AGREEMENT, last in had or last >= UNSET):
-            self.report(
-                SYNC_AGREEMENT,
-                server=learner,
-                observed=f"leader {inputs.server} hears that server {learner} has {inputs.peer_last}",
-                allowed=f"what server {learner} had: {_words(map(hex, had))}",
-                guard=f"last zxid of the learner is one that it began an election with: {inputs.peer_last}",
-                events=(inputs,),
-                doubt=self.context.explain_outside_log(learner, inputs),
+        def build_violation(sync: SyncReceived, leaders: set[int]) -> Violation:
+            unmatched = set(range(len(decisions))) - set(matching.values())
+            choices = frozenset(choice for index in unmatched for choice in decisions[index].choices)
+            senders = leaders or self.members.before_zxid().voters
+            return Violation(
+                UnmatchedSync(learner, sync.mode, sync.zxid, choices),
+                events=(*(decision.inputs for decision in decisions), sync),
+                doubt=next(
+                    filter(None, (self.context.explain_outside_log(sid, sync) for sid in senders)), None
+                ),
             )
 
+        for index, (sync, leaders) in enumerate(received):
+            self.check(SYNC_AGREEMENT, index in matching, partial(build_violation, sync, leaders))
 
-def find_maximum_matching(fitting: list[list[int]]) -> dict[int, int]:
-    """To as many places of the list as possible, one of the numbers that fit there, each number to one place."""
-    taken: dict[int, int] = {}
+    def _check_reported_zxid(self, learner: int, inputs: SyncInputs) -> None:
+        """Check that the last zxid which a leader logged for a learner is one with which the learner voted."""
+        election_zxids, reported = self._election_zxids[learner], int(inputs.peer_last)
+        is_known = reported in election_zxids
+        if self.members.config_history and learner in self._took_role_without_election and not is_known:
+            return  # a reconfiguration can assign a new role without an election
+        self.check(
+            SYNC_AGREEMENT,
+            is_known or reported >= UNSET,
+            lambda: Violation(
+                UnknownLearnerZxid(inputs.server, learner, inputs.peer_last, frozenset(election_zxids)),
+                events=(inputs,),
+                server=learner,
+                doubt=self.context.explain_outside_log(learner, inputs),
+            ),
+        )
+
+
+def find_maximum_matching(candidates: list[list[int]]) -> dict[int, int]:
+    """Return a maximum bipartite matching that maps list indexes to one of the options listed at that index.
+
+    Tries a greedy assignment first, and falls back to Hopcroft-Karp if that leaves an index unmatched.
+    """
+    matching: dict[int, int] = {}
     used: set[int] = set()
-    for place, numbers in enumerate(fitting):
-        if (free := next((n for n in numbers if n not in used), None)) is None:
+    for index, options in enumerate(candidates):
+        if (free := next((option for option in options if option not in used), None)) is None:
             break
-        taken[place] = free
+        matching[index] = free
         used.add(free)
     else:
-        return taken
-    import networkx as nx  # noqa: PLC0415 - slow to import, and hardly ever needed
+        return matching
+    import networkx as nx  # noqa: PLC0415 - slow to import, and rarely needed
 
-    beyond = len(fitting)
+    offset = len(candidates)
     graph: nx.Graph[int] = nx.Graph()
-    graph.add_nodes_from(range(beyond))
-    graph.add_edges_from((place, beyond + n) for place, numbers in enumerate(fitting) for n in numbers)
-    found = nx.bipartite.hopcroft_karp_matching(graph, range(beyond))
-    return {place: n - beyond for place, n in found.items() if place < beyond}
+    graph.add_nodes_from(range(offset))
+    graph.add_edges_from(
+        (index, offset + option) for index, options in enumerate(candidates) for option in options
+    )
+    pairs = nx.bipartite.hopcroft_karp_matching(graph, range(offset))
+    return {index: option - offset for index, option in pairs.items() if index < offset}
 
 
 def enumerate_sync_choices(switches: Switches, inputs: SyncInputs) -> Iterator[SyncChoice]:
-    """The decisions of the model, for every content that the kept proposals can have."""
-    least, most, last, peer = (
-        unpack_zxid(n)
-        for n in (inputs.min_committed, inputs.max_committed, inputs.last_processed, inputs.peer_last)
+    """Yield each DIFF, TRUNC or SNAP that the model may choose for the logged inputs, possibly with repeats."""
+    min_committed, max_committed, last, peer = (
+        unpack_zxid(number)
+        for number in (inputs.min_committed, inputs.max_committed, inputs.last_processed, inputs.peer_last)
     )
     tree = Stored(zxid=last)
     if inputs.peer_last >= UNSET:
         yield SyncChoice("snap", pack_zxid(last), UNSET)
         return
-    for window in enumerate_committed_logs(least, most, peer):
-        first = plan_from_memory(switches, tree, window, peer).packets[0]
+    for committed_log in enumerate_committed_logs(min_committed, max_committed, peer):
+        first = plan_from_memory(switches, tree, committed_log, peer).packets[0]
         match first:
             case Diff(sent):
                 yield SyncChoice("diff", pack_zxid(sent), pack_zxid(sent))
-            case Trunc() if least <= peer <= most:
+            case Trunc() if min_committed <= peer <= max_committed:
                 yield SyncChoice("trunc", 0, pack_zxid(peer) - 1)
-            case Trunc(cut):
-                yield SyncChoice("trunc", pack_zxid(cut), pack_zxid(cut))
+            case Trunc(trunc_zxid):
+                yield SyncChoice("trunc", pack_zxid(trunc_zxid), pack_zxid(trunc_zxid))
             case Snap():
-                # The database goes on while it is written, so a later zxid may be in it.
+                # The database keeps changing while the snapshot is written, so it may contain later zxids.
                 yield SyncChoice("snap", int(inputs.last_processed), UNSET)
-    if peer < (least if inputs.max_committed else last):
-        # From the log on disk, if that is not too large for it (LearnerHandler.syncFollower).
-        end = pack_zxid(most) or pack_zxid(last)
+    if peer < (min_committed if inputs.max_committed else last):
+        # The leader may also read its transaction log, if the part is small enough (LearnerHandler.syncFollower).
+        end = pack_zxid(max_committed) or pack_zxid(last)
         yield SyncChoice("diff", end, end)
         yield SyncChoice("trunc", 0, pack_zxid(peer) - 1)
 
 
-def enumerate_committed_logs(least: Zxid, most: Zxid, peer: Zxid) -> Iterator[tuple[Txn, ...]]:
-    """The proposals that a leader may keep, as far as the decision can tell them apart."""
-    if pack_zxid(most) == 0:
+def enumerate_committed_logs(
+    min_committed: Zxid, max_committed: Zxid, peer: Zxid
+) -> Iterator[tuple[Txn, ...]]:
+    """Yield one committed log with these bounds for each case that the decision distinguishes for ``peer``."""
+    if pack_zxid(max_committed) == 0:
         yield ()
         return
-    ends = {least, most}
+    ends = {min_committed, max_committed}
     yield _make_proposals(ends)
-    if least < peer < most:
+    if min_committed < peer < max_committed:
         yield _make_proposals(ends | {peer})
         if peer.counter + 1 < 1 << 32:
             yield _make_proposals(ends | {Zxid(peer.epoch, peer.counter + 1)})
 
 
 def _make_proposals(zxids: set[Zxid]) -> tuple[Txn, ...]:
-    return tuple(Txn(z, 0) for z in sorted(zxids))
-
-
-def format_sync(mode: str, sent: Hex | None) -> str:
-    """A decision in words."""
-    return mode.upper() + ("" if sent is None else f" {sent}")
-
-
-def _words(items: Any) -> str:
-    return " or ".join(sorted(map(str, items)))
+    """Return placeholder transactions with these zxids, in ascending order."""
+    return tuple(Txn(zxid, 0) for zxid in sorted(zxids))

@@ -1,21 +1,29 @@
-"""Single transactions, where a log at a low level or an implementation shows them: proposed, counted, committed."""
+"""Checks individual proposals, ACKs, commits and applies, as shown by DEBUG or TRACE logs or a server's own trace."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import combinations
 from typing import TYPE_CHECKING
 
-from zabcheck.traces import event as e
+from zabcheck.traces.event import Applied, Committed, Counted, Hex, Loaded, Proposed, SyncInputs
+from zabcheck.traces.results.details.anomalies import AnomalyKind, LoadedDigestMismatch
+from zabcheck.traces.results.details.doubts import Doubt, EarlierQuorum
+from zabcheck.traces.results.details.logs import (
+    ApplyOutOfOrder,
+    CommitOutOfOrder,
+    CommitWithoutQuorum,
+    DigestMismatch,
+    ProposalOutOfOrder,
+)
 from zabcheck.traces.rules.ack_tracker import (
     AckTracker,
     ProposalAck,
     Rollback,
-    build_under_replicated_finding,
+    build_under_replicated_violation,
     explain_unreported_log,
-    format_sids,
 )
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.zxid_ranges import is_successor
 
 if TYPE_CHECKING:
@@ -25,24 +33,22 @@ PROPOSAL_ORDER = "ProposalOrder"
 COMMIT_ORDER = "CommitOrder"
 COMMIT_SUPPORT = "CommitSupport"
 TREE_AGREEMENT = "TreeAgreement"
-MAX_CACHED_DIGESTS = 100_000
-"""Transactions whose trees are remembered; those with the smallest zxids are dropped first."""
+MAX_CACHED_DIGESTS = 100_000  # beyond this, the lower half of the zxids is evicted
 
 
 @dataclass
 class TransactionPipeline:
-    """The transactions of a server in its present role: proposed, acknowledged, committed, applied."""
+    """A server's latest proposal, commit and applied transaction in its current role, and the ACKs it counted."""
 
-    last_proposed: e.Proposed | None = None
-    last_committed: e.Committed | None = None
-    last_applied: e.Applied | None = None
+    last_proposed: Proposed | None = None
+    last_committed: Committed | None = None
+    last_applied: Applied | None = None
     acks: AckTracker = field(default_factory=AckTracker)
-    logs_acks: bool = False
-    """true if acknowledgements are seen at all"""
+    logs_acks: bool = False  # false if the log level hides ACKs, so that quorums cannot be checked
 
 
 class TransactionRule(Rule):
-    """Proposals, acknowledgements, commits and trees."""
+    """Checks the order of proposals and commits, the quorum for each commit, and the data tree digests."""
 
     properties = (
         declare_property(
@@ -65,166 +71,165 @@ class TransactionRule(Rule):
         ),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
-        self._pipelines: dict[int, TransactionPipeline] = {}
-        self._first_applied: dict[int, e.Applied] = {}
-        self._first_loaded: dict[int, e.Loaded] = {}
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        self._pipelines = context.roles.create_role_state(lambda _: TransactionPipeline())
+        self._first_applied: dict[int, Applied] = {}  # by zxid
+        self._first_loaded: dict[int, Loaded] = {}  # by zxid
 
     def get_handlers(self) -> EventHandlers:
-        """The events of transactions, and those that end a role."""
         return {
-            e.Started: self._reset_pipeline,
-            e.RoleTaken: self._reset_pipeline,
-            e.Loaded: self._on_loaded,
-            e.Missing: self._on_missing,
-            e.Proposed: self._on_proposed,
-            e.Counted: self._on_ack_counted,
-            e.SyncInputs: self._on_sync_inputs,
-            e.Committed: self._on_committed,
-            e.Applied: self._on_applied,
+            Loaded: self._on_loaded,
+            Proposed: self._on_proposed,
+            Counted: self._on_ack_counted,
+            SyncInputs: self._on_sync_inputs,
+            Committed: self._on_committed,
+            Applied: self._on_applied,
         }
 
-    def _reset_pipeline(self, event: e.Base) -> None:
-        self._pipelines[event.server or 0] = TransactionPipeline()
+    def _on_loaded(self, event: Loaded) -> None:
+        """Reset the server's pipeline, and flag a loaded digest that differs from another at the same zxid.
 
-    def _on_loaded(self, event: e.Loaded) -> None:
-        """The digest of a tree that was read from disk is in a log at any level, but does not decide.
-
-        It also counts what a fuzzy snapshot leaves behind (``cversion``), so that equal data may differ in it.
+        This is only an anomaly. The digest includes ``cversion``, in which a fuzzy snapshot can leave differences even
+        though the data is equal.
         """
-        self._reset_pipeline(event)
+        self._pipelines.reset(event.server)
         other = self._first_loaded.setdefault(int(event.zxid), event)
         if other.digest != event.digest:
-            text = (
-                f"at {event.zxid} server {event.server} has a tree with digest {event.digest}, "
-                f"server {other.server} one with {other.digest}"
+            mismatch = LoadedDigestMismatch(
+                event.zxid, event.server, event.digest, other.server, other.digest
             )
-            self.context.add_anomaly("different tree", text, other, event)
+            self.context.add_anomaly(AnomalyKind.LOADED_DIGEST_MISMATCH, mismatch, other, event)
 
-    def _on_missing(self, event: e.Missing) -> None:
-        if event.track.endswith("/log"):
-            self._reset_pipeline(event)
-
-    def _get_pipeline(self, event: e.Base) -> TransactionPipeline:
-        return self._pipelines.setdefault(event.server or 0, TransactionPipeline())
-
-    def _on_proposed(self, event: e.Proposed) -> None:
-        me = self._get_pipeline(event)
-        if me.last_proposed is not None:
-            self._check_successor(PROPOSAL_ORDER, me.last_proposed, event, "proposes")
-        me.last_proposed = event
-
-    def _check_successor(
-        self, name: str, last: e.Proposed | e.Committed, event: e.Proposed | e.Committed, verb: str
-    ) -> None:
-        before, now = last.zxid, event.zxid
-        if not self.context.judge(name, is_successor(before, now)):
-            self.report(
-                name,
-                observed=f"server {event.server} {verb} {now} after {before}",
-                allowed=f"{hex(before + 1)} next",
-                guard=f"zxid must be the one before and 1: {now} == {hex(before + 1)}",
-                events=(last, event),
+    def _on_proposed(self, event: Proposed) -> None:
+        """Check that a proposal is the successor of the leader's previous one."""
+        pipeline = self._pipelines.get(event.server)
+        previous, pipeline.last_proposed = pipeline.last_proposed, event
+        if previous is not None:
+            self.check(
+                PROPOSAL_ORDER,
+                is_successor(previous.zxid, event.zxid),
+                lambda: Violation(
+                    ProposalOutOfOrder(event.server, event.zxid, previous.zxid), events=(previous, event)
+                ),
             )
 
-    def _on_ack_counted(self, event: e.Counted) -> None:
-        me = self._get_pipeline(event)
-        me.logs_acks = True
-        me.acks.add(int(event.zxid), ProposalAck(event, event.sender))
+    def _on_ack_counted(self, event: Counted) -> None:
+        pipeline = self._pipelines.get(event.server)
+        pipeline.logs_acks = True
+        pipeline.acks.add(int(event.zxid), ProposalAck(event, event.sender))
 
-    def _on_sync_inputs(self, event: e.SyncInputs) -> None:
-        """A learner that has more than is committed is cut back, one that has less than it acknowledged has lost it."""
-        me = self._get_pipeline(event)
+    def _on_sync_inputs(self, event: SyncInputs) -> None:
+        """Revoke the ACKs that a rejoining learner no longer backs, and recheck the commits that counted them.
+
+        A learner that is ahead of the last commit will be truncated. One that reports less than it acknowledged has
+        lost the difference.
+        """
+        pipeline = self._pipelines.get(event.server)
         committed = int(event.max_committed or event.last_processed)
-        back = Rollback(committed, event)
+        rollback = Rollback(committed, event)
         if event.peer_last <= committed:
-            back = Rollback(int(event.peer_last), event, explain_unreported_log(self.members.switches))
-        for zxid in me.acks.revoke_acks(event.learner, back):
-            if me.last_committed is not None and zxid <= min(me.last_committed.zxid, event.peer_last):
-                self._check_commit_quorum(me.last_committed, zxid, me.acks.get_acks(zxid))
+            rollback = Rollback(int(event.peer_last), event, explain_unreported_log(self.members.switches))
+        for zxid in pipeline.acks.revoke_acks(event.learner, rollback):
+            if pipeline.last_committed is not None and zxid <= min(
+                pipeline.last_committed.zxid, event.peer_last
+            ):
+                self._check_commit_quorum(pipeline.last_committed, zxid, pipeline.acks.get_acks(zxid))
 
-    def _on_committed(self, event: e.Committed) -> None:
-        me = self._get_pipeline(event)
-        if me.last_committed is not None:
-            self._check_successor(COMMIT_ORDER, me.last_committed, event, "commits")
-        me.last_committed = event
-        if me.logs_acks and me.last_proposed is not None and event.zxid <= me.last_proposed.zxid:
-            self._check_commit_quorum(event, int(event.zxid), me.acks.get_acks(int(event.zxid)))
-        me.acks.evict_committed(int(event.zxid))
+    def _on_committed(self, event: Committed) -> None:
+        """Check that a commit follows the previous one and, on a leader that logs ACKs, has a quorum."""
+        pipeline, zxid = self._pipelines.get(event.server), int(event.zxid)
+        previous, pipeline.last_committed = pipeline.last_committed, event
+        if previous is not None:
+            self.check(
+                COMMIT_ORDER,
+                is_successor(previous.zxid, zxid),
+                lambda: Violation(
+                    CommitOutOfOrder(event.server, event.zxid, previous.zxid), events=(previous, event)
+                ),
+            )
+        if pipeline.logs_acks and pipeline.last_proposed is not None and zxid <= pipeline.last_proposed.zxid:
+            self._check_commit_quorum(event, zxid, pipeline.acks.get_acks(zxid))
+        pipeline.acks.evict_committed(zxid)
 
-    def _check_commit_quorum(self, commit: e.Committed, zxid: int, acks: list[ProposalAck]) -> None:
-        """A quorum has what is committed on disk, by acknowledgements that still count."""
-        valid = [ack for ack in acks if not ack.revoked_by]
-        if self.context.judge(COMMIT_SUPPORT, self._may_form_quorum(zxid, valid), alias="CommitQuorum"):
-            return
-        lacking = self.context.find_evidence_gap("log", commit.server)
-        if self._may_form_quorum(zxid, acks):
-            having = [ack.sid for ack in valid if ack.sid is not None]
-            found = build_under_replicated_finding(
-                COMMIT_SUPPORT, self.members.for_zxid(zxid), zxid, having, acks, commit
-            )
-            self.context.add_finding(
-                replace(found, doubt=found.doubt or self._explain_earlier_quorum(zxid, acks) or lacking)
-            )
-            return
-        self.report(
+    def _check_commit_quorum(self, commit: Committed, zxid: int, acks: list[ProposalAck]) -> None:
+        """Check that the unrevoked ACKs for a committed transaction form a quorum."""
+        self.check(
             COMMIT_SUPPORT,
-            observed=f"leader {commit.server} commits {e.Hex(zxid)} after {len(acks)} acknowledgements",
-            allowed="a commit after acknowledgements of a quorum",
-            guard=f"the servers that acknowledged {e.Hex(zxid)} must contain a quorum of "
-            f"{format_sids(self.members.for_zxid(zxid).voters)}: "
-            f"they are {format_sids({ack.sid for ack in acks if ack.sid is not None})}",
+            self._may_form_quorum(zxid, [ack for ack in acks if not ack.revoked_by]),
+            lambda: self._build_commit_violation(commit, zxid, acks),
+            alias="CommitQuorum",
+        )
+
+    def _build_commit_violation(self, commit: Committed, zxid: int, acks: list[ProposalAck]) -> Violation:
+        """Build the violation for a commit that relied on revoked ACKs, or that never had enough ACKs."""
+        members, log_gap = self.members.for_zxid(zxid), self.context.find_evidence_gap("log", commit.server)
+        if self._may_form_quorum(zxid, acks):
+            holders = [ack.sid for ack in acks if ack.sid is not None and not ack.revoked_by]
+            violation = build_under_replicated_violation(members, zxid, holders, acks, commit)
+            return violation._replace(
+                doubt=violation.doubt or self._explain_earlier_quorum(zxid, acks) or log_gap
+            )
+        ackers = frozenset(ack.sid for ack in acks if ack.sid is not None)
+        return Violation(
+            CommitWithoutQuorum(commit.server, Hex(zxid), len(acks), ackers, frozenset(members.voters)),
             events=(*(ack.event for ack in acks), commit),
-            doubt=lacking,
+            doubt=log_gap,
             zxid=zxid,
         )
 
     def _may_form_quorum(self, zxid: int, acks: list[ProposalAck]) -> bool:
-        """True if enough acknowledged; one of an unknown server may be of any that is not among the others."""
+        """Return whether the ACKs can form a quorum, if each unidentified sender may be any remaining voter."""
         known = {ack.sid for ack in acks if ack.sid is not None}
         members = self.members.for_zxid(zxid)
         others = [sid for sid in members.voters if sid not in known]
-        unknown = min(len(others), sum(ack.sid is None for ack in acks))
-        return any(members.is_quorum(frozenset((*known, *some))) for some in combinations(others, unknown))
+        unknown_count = min(len(others), sum(ack.sid is None for ack in acks))
+        return any(
+            members.is_quorum(frozenset((*known, *guess))) for guess in combinations(others, unknown_count)
+        )
 
-    def _explain_earlier_quorum(self, zxid: int, acks: list[ProposalAck]) -> str | None:
-        """The reason for doubt if a quorum had the transaction at one time: the decision to commit may be that old."""
-        for back in filter(None, (ack.revoked_by for ack in acks)):
-            end = back.event.seq
-            if self._may_form_quorum(
-                zxid,
-                [a for a in acks if a.event.seq < end <= (a.revoked_by.event.seq if a.revoked_by else end)],
-            ):
-                return "a quorum had it before, and the commit may have been decided then"
+    def _explain_earlier_quorum(self, zxid: int, acks: list[ProposalAck]) -> Doubt | None:
+        """Return a doubt if a quorum had the transaction just before some rollback, when it may have been committed."""
+        for rollback in filter(None, (ack.revoked_by for ack in acks)):
+            seq = rollback.event.seq
+            valid_then = [
+                ack
+                for ack in acks
+                if ack.event.seq < seq and (not ack.revoked_by or seq <= ack.revoked_by.event.seq)
+            ]
+            if self._may_form_quorum(zxid, valid_then):
+                return EarlierQuorum()
         return None
 
-    def _on_applied(self, event: e.Applied) -> None:
-        me = self._get_pipeline(event)
-        last, me.last_applied = me.last_applied, event
-        if last is not None and not self.context.judge(
-            COMMIT_ORDER, event.zxid > last.zxid or (event.zxid == last.zxid and last.digest is None)
-        ):
-            self.report(
+    def _on_applied(self, event: Applied) -> None:
+        """Check that transactions are applied in zxid order, and compare the resulting digest."""
+        pipeline = self._pipelines.get(event.server)
+        previous, pipeline.last_applied = pipeline.last_applied, event
+        if previous is not None:
+            self.check(
                 COMMIT_ORDER,
-                observed=f"server {event.server} applies {event.zxid} after {last.zxid}",
-                allowed=f"a zxid later than {last.zxid}",
-                guard=f"zxid > the one before: {event.zxid} > {last.zxid}",
-                events=(last, event),
+                # An event without a digest may be followed by another for the same transaction.
+                event.zxid > previous.zxid or (event.zxid == previous.zxid and previous.digest is None),
+                lambda: Violation(
+                    ApplyOutOfOrder(event.server, event.zxid, previous.zxid), events=(previous, event)
+                ),
             )
-        if event.digest is None:
-            return
+        if event.digest is not None:
+            self._check_same_digest(event)
+
+    def _check_same_digest(self, event: Applied) -> None:
+        """Check that a data tree's digest equals the first digest seen after the same transaction."""
         other = self._first_applied.setdefault(int(event.zxid), event)
         if other is event:
             return
-        if not self.context.judge(TREE_AGREEMENT, other.digest == event.digest):
-            self.report(
-                TREE_AGREEMENT,
-                observed=f"after {event.zxid} server {event.server} has another tree than server {other.server}",
-                allowed="the same tree after the same transactions",
-                guard=f"digest after {event.zxid}: {event.digest} == {other.digest}",
+        self.check(
+            TREE_AGREEMENT,
+            other.digest == event.digest,
+            lambda: Violation(
+                DigestMismatch(event.zxid, event.server, event.digest, other.server, other.digest),
                 events=(other, event),
-            )
+            ),
+        )
         if len(self._first_applied) > MAX_CACHED_DIGESTS:
             for zxid in sorted(self._first_applied)[: MAX_CACHED_DIGESTS // 2]:
                 del self._first_applied[zxid]

@@ -1,22 +1,20 @@
-"""Votes on their way: what a server receives is what its sender has in its own log.
+"""Checks that every vote which a server receives, or a capture shows, is also in its sender's log.
 
-A server that looks for a leader sends each vote to itself as well, and that copy is in its log. So a vote that another
-server has from it, or a capture, must be there. What may be missing is the last one before its death, and what came
-behind the end of its log, or before its beginning if older files are gone. Hence a vote is judged only if a later one
-from the same sender, received in the same place, is in the sender's log; and an earlier one too, unless the log shows
-the sender's very first start.
+A LOOKING server also sends each vote to itself, and logs that copy. The copy can be absent if the server died first,
+or if the log is cut at either end. A vote is therefore only checked if the sender's log contains a later vote that the
+same track received from that sender. An earlier one is required too, unless the log covers the sender's first start.
 
-A server that does not vote is told the leader of the election before, in the new round, by those that look for the
-next one, and for a moment even by those that have just found him (``WorkerReceiver.run``). Of that no log has a copy.
-For that moment those that vote are told, too, of the leader before, in his round: by a server that has its new role
-already, and the old vote still (``QuorumPeer.setCurrentVote``).
+Votes to and from non-voters are ignored. LOOKING servers, and briefly those that have just decided, send a non-voter
+the previous leader with the new round (``WorkerReceiver.run``), and no log has a copy of that. Likewise, a server that
+has its new role but still its old vote briefly reports the previous leader in the old round to voters
+(``QuorumPeer.setCurrentVote``).
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from zabcheck.traces.event import (
     Activated,
@@ -25,11 +23,11 @@ from zabcheck.traces.event import (
     ElectionRestarted,
     EpochSet,
     Notified,
-    RoleTaken,
     Started,
 )
 from zabcheck.traces.membership.members import is_unset
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.results.details.logs import RoleContradictsLeader, UnsentVote, VoteValue
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 
 if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
@@ -38,64 +36,52 @@ VOTE_DELIVERY = "VoteDelivery"
 LEADER_NAMED = "LeaderNamed"
 
 
-class VoteValue(NamedTuple):
-    """A candidate, as a vote describes it."""
-
-    leader: int
-    zxid: int
-    epoch: int
-
-
 ObservedVote: TypeAlias = Notified | Ballot
 
 
 @dataclass
 class SenderVoteLog:
-    """The votes in a server's own log."""
+    """The votes that one server may have sent, according to the copies in its own log."""
 
+    # Each round also has the last vote of the previous one: a reply may combine the new round with the old vote.
     votes_by_round: dict[int, set[VoteValue]] = field(default_factory=lambda: defaultdict(set))
-    """by round, those of it and the last of the round before: an answer may have the new round and the old vote"""
-    covers_first_start: bool = False
-    """its log begins with its very first start: it had no epoch on disk"""
+    covers_first_start: bool = False  # the log begins with a start that found no epoch on disk
     last_vote: VoteValue | None = None
     round: int = 0
-    is_looking: bool = False
-    awaits_own_vote: bool = False
-    """none of its votes in this election has come back to it"""
-    incomplete_from_round: int | None = None
-    """it died before its votes had come back: of this round or a later one its log may lack a vote"""
+    awaits_own_vote: bool = False  # no own vote has arrived in the current election
+    incomplete_from_round: int | None = None  # the server died while electing, so later votes may be unlogged
 
-    def end_incarnation(self) -> None:
-        """Its process is over, and what it sent at the end may not be in its log."""
-        if (self.is_looking or self.awaits_own_vote) and (
+    def end_incarnation(self, *, was_electing: bool) -> None:
+        """Note that the process or its election ended, possibly before its last votes were logged."""
+        if (was_electing or self.awaits_own_vote) and (
             self.incomplete_from_round is None or self.round < self.incomplete_from_round
         ):
             self.incomplete_from_round = self.round
-        self.is_looking, self.awaits_own_vote, self.round, self.last_vote = False, False, 0, None
+        self.awaits_own_vote, self.round, self.last_vote = False, 0, None
 
-    def record_vote(self, cast: VoteValue, round_: int) -> None:
-        """Its own copy of a vote."""
+    def record_vote(self, vote: VoteValue, round_: int) -> None:
+        """Record the copy of a vote that the server sent to itself."""
         if round_ != self.round and self.last_vote is not None:
             self.votes_by_round[round_].add(self.last_vote)
-        self.votes_by_round[round_].add(cast)
-        self.last_vote, self.round, self.awaits_own_vote = cast, round_, False
+        self.votes_by_round[round_].add(vote)
+        self.last_vote, self.round, self.awaits_own_vote = vote, round_, False
 
     def record_epoch(self, epoch: int) -> None:
-        """Its role has an epoch now, and so has its vote; who leaves the role may answer with that once more."""
+        """Also allow the last vote with the new epoch, which the server may send once more when it leaves its role."""
         if self.last_vote is not None:
             self.votes_by_round[self.round].add(self.last_vote._replace(epoch=epoch))
 
     def contains(self, event: ObservedVote) -> bool:
-        """True if a vote is in its log, or one that a server may make of what is."""
+        """Return whether the log shows that the server may have sent this vote in this round."""
         return _get_vote_value(event) in self.votes_by_round.get(event.round, ())
 
     def may_be_unlogged(self, event: ObservedVote) -> bool:
-        """True if it may have died before it had its own copy of a vote."""
+        """Return whether the server may have died before it logged its own copy of this vote."""
         return self.incomplete_from_round is not None and event.round >= self.incomplete_from_round
 
 
 class VoteDeliveryRule(Rule):
-    """Votes received, and captured, against those sent."""
+    """Compares received and captured votes with their senders' logs."""
 
     properties = (
         declare_property(
@@ -106,41 +92,39 @@ class VoteDeliveryRule(Rule):
         declare_property(LEADER_NAMED, "logs of servers, or a packet capture"),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
-        known = self.members.config_history.configurations if self.members.config_history else ()
-        self._permanent_voters = frozenset(self.members.voters).intersection(*(each.voters for each in known))
-        """the servers that vote in every configuration"""
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        configs = self.members.config_history.configurations if self.members.config_history else ()
+        self._permanent_voters = frozenset(self.members.voters).intersection(
+            *(config.voters for config in configs)
+        )
         self._vote_logs: dict[int, SenderVoteLog] = defaultdict(SenderVoteLog)
+        # Both tables are keyed by receiving track and sender. Only LOOKING votes are listed, without direct repeats.
         self._observed_votes: dict[tuple[str, int], list[ObservedVote]] = defaultdict(list)
-        """by place and sender, the votes of servers that look for a leader; those sent again left out"""
         self._highest_rounds: dict[tuple[str, int], int] = defaultdict(int)
-        """by place and sender, the highest round that it was in"""
 
     def get_handlers(self) -> EventHandlers:
-        """By votes, and what ends the life or the search of a server."""
         return {
-            Started: lambda e: self._vote_logs[e.server or 0].end_incarnation(),
-            ElectionRestarted: lambda e: self._vote_logs[e.server or 0].end_incarnation(),
+            Started: lambda event: self._end_incarnation(event.server or 0),
+            ElectionRestarted: lambda event: self._end_incarnation(event.server or 0),
             EpochSet: self._on_epoch_set,
-            Activated: lambda e: self._vote_logs[e.server or 0].record_epoch(int(e.epoch)),
+            Activated: lambda event: self._vote_logs[event.server or 0].record_epoch(int(event.epoch)),
             ElectionBegan: self._on_election_began,
-            RoleTaken: self._on_role_taken,
             Notified: self._on_notified,
-            Ballot: lambda e: self._record_observed_vote(e, e.server, e.to),
+            Ballot: lambda event: self._record_observed_vote(event, event.server, event.to),
         }
 
+    def _end_incarnation(self, sid: int) -> None:
+        """Close a server's vote log at a restart, an election restart, or the end of the recording."""
+        self._vote_logs[sid].end_incarnation(was_electing=self.context.roles.get(sid).is_electing)
+
     def _on_epoch_set(self, event: EpochSet) -> None:
-        voter = self._vote_logs[event.server or 0]
-        voter.covers_first_start |= event.epoch == 0 and not voter.votes_by_round
-        voter.record_epoch(int(event.epoch))
+        log = self._vote_logs[event.server or 0]
+        log.covers_first_start |= event.epoch == 0 and not log.votes_by_round
+        log.record_epoch(int(event.epoch))
 
     def _on_election_began(self, event: ElectionBegan) -> None:
-        voter = self._vote_logs[event.server or 0]
-        voter.is_looking = voter.awaits_own_vote = True
-
-    def _on_role_taken(self, event: RoleTaken) -> None:
-        self._vote_logs[event.server or 0].is_looking = False
+        self._vote_logs[event.server or 0].awaits_own_vote = True
 
     def _on_notified(self, event: Notified) -> None:
         if event.sender != event.server:
@@ -149,6 +133,7 @@ class VoteDeliveryRule(Rule):
             self._vote_logs[event.sender].record_vote(_get_vote_value(event), event.round)
 
     def _record_observed_vote(self, event: ObservedVote, sender: int | None, to: int | None) -> None:
+        """Queue a LOOKING vote between two permanent voters for `finish`, or check any other vote at once."""
         if sender is None or not {sender, to} <= self._permanent_voters:
             return
         if event.state in ("leading", "following"):
@@ -168,45 +153,46 @@ class VoteDeliveryRule(Rule):
             votes.append(event)
 
     def _check_role_matches_leader(self, event: ObservedVote, sender: int) -> None:
+        """Check that a LEADING sender names itself as leader and a FOLLOWING sender names another server."""
         if is_unset(event.round) or event.round < self._highest_rounds[event.track, sender]:
-            return
-        named = event.leader == sender
-        if not self.context.judge(LEADER_NAMED, named == (event.state == "leading")):
-            self.report(
-                LEADER_NAMED,
-                server=sender,
-                observed=f"server {sender} says that it is {event.state}, with leader {event.leader}",
-                allowed="a leader that names itself, a follower that names another",
-                guard=f"(leader == sender) == (it leads): {named} == {event.state == 'leading'}",
-                events=(event,),
-            )
+            return  # the sender may have its new role but still its old vote
+        self.check(
+            LEADER_NAMED,
+            (event.leader == sender) == (event.state == "leading"),
+            lambda: Violation(
+                RoleContradictsLeader(sender, event.state, event.leader), events=(event,), server=sender
+            ),
+        )
 
     def finish(self) -> None:
-        """Look for every vote in its sender's log, at the end of which a vote may not have come back either."""
-        for ended in self._vote_logs.values():
-            ended.end_incarnation()
+        """Look up each observed vote in its sender's log, within the span that the log is known to cover."""
+        for sid in self._vote_logs:
+            self._end_incarnation(sid)
         for (_, sender), votes in self._observed_votes.items():
-            voter = self._vote_logs.get(sender)
-            if voter is None or not voter.votes_by_round or self.context.find_evidence_gap("log", sender):
+            log = self._vote_logs.get(sender)
+            if log is None or self.context.find_evidence_gap("log", sender):
                 continue
-            known = [place for place, vote in enumerate(votes) if voter.contains(vote)]
-            for vote in votes[0 if voter.covers_first_start else known[0] : known[-1]] if known else ():
-                if not voter.may_be_unlogged(vote) and not self.context.judge(
-                    VOTE_DELIVERY, voter.contains(vote)
-                ):
-                    self._build_unsent_vote_finding(vote, sender, voter)
+            logged = [index for index, vote in enumerate(votes) if log.contains(vote)]
+            if not logged:
+                continue
+            for vote in votes[0 if log.covers_first_start else logged[0] : logged[-1]]:
+                if not log.may_be_unlogged(vote):
+                    self._check_vote_was_sent(vote, sender, log)
 
-    def _build_unsent_vote_finding(self, vote: ObservedVote, sender: int, voter: SenderVoteLog) -> None:
-        sent = sorted(voter.votes_by_round.get(vote.round, ()))
-        words = " or ".join(f"{c.leader} ({hex(c.zxid)}, epoch {c.epoch})" for c in sent) or "nobody"
-        self.report(
+    def _check_vote_was_sent(self, vote: ObservedVote, sender: int, log: SenderVoteLog) -> None:
+        self.check(
             VOTE_DELIVERY,
-            server=sender,
-            observed=f"a vote of server {sender} for {vote.leader} ({vote.zxid}, epoch {int(vote.epoch)}) in round "
-            f"{int(vote.round)} arrives",
-            allowed=f"in round {int(vote.round)} it votes, by its own log, for {words}",
-            guard=f"the vote must be in the log of server {sender}, as a later one is: it is not",
-            events=(vote,),
+            log.contains(vote),
+            lambda: Violation(
+                UnsentVote(
+                    sender,
+                    _get_vote_value(vote),
+                    int(vote.round),
+                    frozenset(log.votes_by_round.get(vote.round, ())),
+                ),
+                events=(vote,),
+                server=sender,
+            ),
         )
 
 

@@ -1,87 +1,89 @@
-"""Findings that rest on a packet that was not seen, held back until the capture proves that none was lost.
+"""Defers findings that rest on an absent packet until the capture proves that no frame was lost.
 
-A capture may lose a frame, and it shows only later: the stream behind the lost frame cannot be read. So before it is
-said that a packet did not come, the stream it belongs to must go on without a gap, or end. And if anything at all of a
-capture is missing, whole connections may be: then what did not come is in doubt to the end.
+A lost frame only becomes apparent later, when the rest of its TCP stream cannot be parsed. So a packet counts as not
+sent only once its stream has continued without a gap, or has ended. If any part of a capture is missing, whole
+connections may be missing too, and all such findings in that capture are inconclusive.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+from zabcheck.traces.results.details.anomalies import AnomalyKind, FindingDropped
+from zabcheck.traces.results.details.doubts import CaptureLoss, CaptureLossCause
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from zabcheck.traces.results.finding import Finding
-    from zabcheck.traces.rules.base import ValidationContext
+    from zabcheck.traces.rules.base import ValidationContext, Violation
 
-MAX_DEFERRED_FINDINGS = 1000
-"""Suspicions at one time; what exceeds them is not pursued."""
+MAX_DEFERRED_FINDINGS = 1000  # applies to pending and confirmed findings separately; further ones are dropped
 
 
 @dataclass
 class _PendingFinding:
-    """A finding to be, and the tracks that must go on before it is one."""
+    """A failed check, and the tracks that must continue without a gap before it is reported."""
 
-    finding: Finding
+    property_name: str
+    violation: Violation
     awaited_tracks: set[str]
 
 
 class DeferredFindings:
-    """The findings that are held back."""
+    """Failed checks that packet loss could still explain. They are not counted until `finish` reports them."""
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        self._context = ledger
+    def __init__(self, context: ValidationContext) -> None:
+        self._context = context
         self._pending: list[_PendingFinding] = []
-        self._confirmed: list[Finding] = []
-        self._loss_by_capture: dict[str, str] = {}
-        """by capture, what is missing of it"""
+        self._confirmed: list[_PendingFinding] = []
+        self._loss_by_capture: dict[str, CaptureLoss] = {}
 
-    def defer(self, finding: Finding, tracks: Iterable[str]) -> None:
-        """Keep a finding back until ``tracks`` have gone on."""
-        waits = {track for track in tracks if track}
-        if not waits:
+    def defer(self, property_name: str, violation: Violation, tracks: Iterable[str]) -> None:
+        """Hold a failed check until each of ``tracks`` has made progress. Empty track names are ignored."""
+        finding = _PendingFinding(property_name, violation, {track for track in tracks if track})
+        if not finding.awaited_tracks:
             self._confirm(finding)
         elif len(self._pending) < MAX_DEFERRED_FINDINGS:
-            self._pending.append(_PendingFinding(finding, waits))
+            self._pending.append(finding)
 
     def on_track_progress(self, track: str) -> None:
-        """A track goes on: nothing was lost on it so far."""
-        for each in self._pending:
-            each.awaited_tracks.discard(track)
-            if not each.awaited_tracks:
-                self._confirm(each.finding)
-        self._pending = [each for each in self._pending if each.awaited_tracks]
+        """Note that a track continued without a gap, and confirm the findings that waited only for that track."""
+        for finding in self._pending:
+            finding.awaited_tracks.discard(track)
+            if not finding.awaited_tracks:
+                self._confirm(finding)
+        self._pending = [finding for finding in self._pending if finding.awaited_tracks]
 
-    def on_track_loss(self, track: str, why: str = "frames were not captured") -> None:
-        """Something of a track was not captured, which may be what was not seen."""
-        self._loss_by_capture.setdefault(get_capture_name(track), f"{track}: {why}")
-        told: set[str] = set()
-        for each in self._pending:
-            name = each.finding.property
-            if track in each.awaited_tracks and name not in told:
-                told.add(name)
-                text = f"{name} is not decided, because {why}: {each.finding.observed}"
-                self._context.add_anomaly("undecided", text, *each.finding.events)
-        self._pending = [each for each in self._pending if track not in each.awaited_tracks]
+    def on_track_loss(self, track: str, cause: CaptureLossCause = CaptureLossCause.FRAMES_MISSING) -> None:
+        """Drop the findings that wait for a track with a gap, and add one anomaly per affected property."""
+        self._loss_by_capture.setdefault(get_capture_name(track), CaptureLoss(track, cause))
+        flagged: set[str] = set()
+        for finding in self._pending:
+            name, violation = finding.property_name, finding.violation
+            if track in finding.awaited_tracks and name not in flagged:
+                flagged.add(name)
+                dropped = FindingDropped(name, violation.detail, cause)
+                self._context.add_anomaly(AnomalyKind.UNDECIDED, dropped, *violation.events)
+        self._pending = [finding for finding in self._pending if track not in finding.awaited_tracks]
 
     def finish(self) -> None:
-        """Nothing more comes: what waits has nothing to wait for."""
-        for found in [*self._confirmed, *(each.finding for each in self._pending)]:
-            lost = (
-                self._loss_by_capture.get(get_capture_name(found.events[-1].track)) if found.events else None
+        """Report all remaining findings, as inconclusive if their capture has a gap anywhere."""
+        for finding in (*self._confirmed, *self._pending):
+            violation = finding.violation
+            loss = self._loss_by_capture.get(get_capture_name(violation.events[-1].track))
+            self._context.record_failure(
+                finding.property_name, violation._replace(doubt=violation.doubt or loss)
             )
-            self._context.check_counts[found.property] += 1
-            self._context.add_finding(replace(found, doubt=found.doubt or lost))
         self._pending.clear()
         self._confirmed.clear()
 
-    def _confirm(self, found: Finding) -> None:
+    def _confirm(self, finding: _PendingFinding) -> None:
+        """Queue a finding for `finish`, now that no gap in its awaited tracks can explain it."""
         if len(self._confirmed) < MAX_DEFERRED_FINDINGS:
-            self._confirmed.append(found)
+            self._confirmed.append(finding)
 
 
 def get_capture_name(track: str) -> str:
-    """The capture of a track: ``wire`` of ``wire/3/a-b``."""
+    """Return the capture that a track belongs to: ``wire`` for ``wire/3/a-b``."""
     return track.split("/", 1)[0]

@@ -1,27 +1,35 @@
-"""The reigns of leaders on the wire: what a leader does on all its connections together, and what is left to the next.
+"""Checks each leader across all of its captured connections, and the history that it hands to later epochs.
 
-A leader needs quorums: of servers that come to it, that promise its epoch, that acknowledge NEWLEADER, and that
-acknowledge each proposal. Its own word never crosses the wire and counts as given. A server that cannot be heard in the
-capture may have given it as well; then nothing is decided.
+A leader needs a quorum four times: for FOLLOWERINFO, for ACKEPOCH, for the ACK of NEWLEADER, and for the ACK of each
+proposal. Its own response never crosses the network and is assumed. A check is left undecided if a server that the
+capture cannot observe could have completed the quorum.
 """
 
 from __future__ import annotations
 
 from collections import OrderedDict
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.transactions import may_differ_only_by_digest
 from zabcheck.traces.event import Ballot, Closed, Handshake, Hex, Missing, Sent, Unrecognised
 from zabcheck.traces.membership.members import is_unset
-from zabcheck.traces.rules.ack_tracker import STALE_ACK_BUG as SCARCE
+from zabcheck.traces.results.details.anomalies import AnomalyKind, DigestOmitted
+from zabcheck.traces.results.details.doubts import CaptureLossCause, CommitMayPrecedeRollback, Doubt
+from zabcheck.traces.results.details.packets import (
+    IncompleteInitialHistory,
+    ProposalMismatch,
+    QuorumResponse,
+    SupersededEpoch,
+    TwoLeaders,
+)
 from zabcheck.traces.rules.ack_tracker import (
+    STALE_ACK_BUG,
     ProposalAck,
     Rollback,
-    build_under_replicated_finding,
+    build_under_replicated_violation,
     explain_unreported_log,
 )
-from zabcheck.traces.rules.base import declare_property
+from zabcheck.traces.rules.base import Violation, declare_property
 from zabcheck.traces.rules.connections import (
     COMMIT_TYPES,
     INFORM_TYPES,
@@ -36,11 +44,10 @@ from zabcheck.traces.rules.packets.quorums import (
     CapturedLeadership,
     CaptureQuorumRule,
     LearnerSyncState,
-    format_packet_zxid,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
@@ -53,13 +60,11 @@ LEADER_LOG_COMPLETENESS = "LeaderLogCompleteness"
 NEEDS_FULL_CAPTURE = "a packet capture of all connections of a leader, from the beginning of its epoch"
 SHOWS_ACKS_FIRST = "In a capture, a quorum's acknowledgements come first."
 MAX_CACHED_PROPOSALS = 20_000
-"""Proposals whose bodies are remembered."""
 MAX_LEADERSHIPS = 1000
-"""Reigns that are remembered."""
 
 
 class LeaderEpochRule(CaptureQuorumRule):
-    """Quorums, epochs and histories over all connections."""
+    """Checks a leader's quorums, one leader per epoch, leader completeness, and equal proposals on all connections."""
 
     properties = (
         declare_property(EPOCH_SUPPORT, NEEDS_FULL_CAPTURE),
@@ -83,384 +88,414 @@ class LeaderEpochRule(CaptureQuorumRule):
         ),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
+        # By capture, leader and epoch.
         self._leaderships: OrderedDict[tuple[str, int, int], CapturedLeadership] = OrderedDict()
-        self._latest_leaderships: dict[tuple[str, int], CapturedLeadership] = {}
-        self._first_proposals: OrderedDict[int, Sent] = OrderedDict()
-        self._first_newleaders: dict[int, tuple[int, Sent]] = {}
+        self._latest_leaderships: dict[tuple[str, int], CapturedLeadership] = {}  # by capture and leader
+        self._first_proposals: OrderedDict[int, Sent] = OrderedDict()  # by zxid
+        self._first_newleaders: dict[int, tuple[int, Sent]] = {}  # by epoch, with the leader's sid
 
     def get_handlers(self) -> EventHandlers:
-        """The packets of a capture, and its gaps."""
         return {
             Sent: self._on_packet,
             Closed: self._on_closed,
             Missing: self._on_capture_gap,
             Unrecognised: self._on_capture_gap,
             Ballot: self._record_server_pair,
-            Handshake: lambda e: self._deferred.on_track_progress(e.track),
+            Handshake: lambda event: self._deferred.on_track_progress(event.track),
         }
 
     def _on_packet(self, event: Sent) -> None:
+        """Attribute a packet to its connection and leadership, then dispatch on its type."""
         self._position += 1
         self._deferred.on_track_progress(event.track)
         if event.type in RECONFIG_COMMIT_TYPES and not (self._reconfigured or self.members.config_history):
             self._reconfigured = True
-            self._deferred.on_track_loss(MEMBERSHIP_TRACK, "the ensemble was reconfigured")
-        link = self._connections.get_or_create(event)
-        if link.is_broken:
+            self._deferred.on_track_loss(MEMBERSHIP_TRACK, CaptureLossCause.RECONFIGURED)
+        connection = self._connections.get_or_create(event)
+        if connection.is_broken:
             return
-        by_leader = link.identify_sender(event)
-        if link.leader is None or link.learner is None:
+        by_leader = connection.identify_sender(event)
+        if connection.leader is None or connection.learner is None:
             self._check_same_checksum(event)
             if event.type == "LEADERINFO":
-                link.unattributed_leaderinfo = event
+                connection.unattributed_leaderinfo = event
             return
         self._record_server_pair(event)
-        if link.unattributed_leaderinfo is not None and link.leadership is None:
-            self._attach_late_identified_connection(link, link.leader, link.unattributed_leaderinfo)
-        if link.leadership is None and event.type in ("ACKEPOCH", "ACK"):
-            # The answer to a LEADERINFO that was not seen.
-            self._mark_unreadable(get_capture_name(event.track), link.learner)
-        step = (self._LEADER_PACKET_HANDLERS if by_leader else self._LEARNER_PACKET_HANDLERS).get(event.type)
-        if step is not None:
-            step(self, link, event)
-
-    def _attach_late_identified_connection(self, link: LearnerSyncState, leader: int, offer: Sent) -> None:
-        """Join a connection whose leader was not known until now with the epoch that was offered on it."""
-        if offer.zxid is not None:
-            reign = self._get_or_create_leadership(
-                get_capture_name(offer.track), leader, offer.zxid >> 32, offer
+        if connection.unattributed_leaderinfo is not None and connection.leadership is None:
+            self._attach_late_identified_connection(
+                connection, connection.leader, connection.unattributed_leaderinfo
             )
-            reign.start_captured = False
-            link.leadership = reign
-            reign.connections.append(link)
+        if connection.leadership is None and event.type in ("ACKEPOCH", "ACK"):
+            # A response to a LEADERINFO that was not captured.
+            self._mark_unreadable(get_capture_name(event.track), connection.learner)
+        handler = (self._LEADER_PACKET_HANDLERS if by_leader else self._LEARNER_PACKET_HANDLERS).get(
+            event.type
+        )
+        if handler is not None:
+            handler(self, connection, event)
+
+    def _attach_late_identified_connection(
+        self, connection: LearnerSyncState, leader: int, leaderinfo: Sent
+    ) -> None:
+        """Attach a connection whose ends were identified late to the leadership of its earlier LEADERINFO."""
+        if leaderinfo.zxid is not None:
+            leadership = self._get_or_create_leadership(
+                get_capture_name(leaderinfo.track), leader, leaderinfo.zxid >> 32, leaderinfo
+            )
+            leadership.start_captured = False
+            connection.leadership = leadership
+            leadership.connections.append(connection)
 
     def _get_or_create_leadership(
-        self, capture: str, leader: int, epoch: int, offer: Sent
+        self, capture: str, leader: int, epoch: int, leaderinfo: Sent
     ) -> CapturedLeadership:
-        reign = self._leaderships.get((capture, leader, epoch))
-        if reign is None:
-            reign = CapturedLeadership(capture, leader, epoch, offer, self._position)
-            self._leaderships[capture, leader, epoch] = reign
+        """Return the leadership for a leader and epoch, creating it at its first LEADERINFO."""
+        leadership = self._leaderships.get((capture, leader, epoch))
+        if leadership is None:
+            leadership = CapturedLeadership(capture, leader, epoch, leaderinfo, self._position)
+            self._leaderships[capture, leader, epoch] = leadership
             if len(self._leaderships) > MAX_LEADERSHIPS:
                 self._leaderships.popitem(last=False)
             latest = self._latest_leaderships.get((capture, leader))
             if latest is None or epoch > latest.epoch:
-                self._latest_leaderships[capture, leader] = reign
-        return reign
+                self._latest_leaderships[capture, leader] = leadership
+        return leadership
 
-    # What learners say
+    # Packets from learners
 
-    def _on_learner_info(self, link: LearnerSyncState, event: Sent) -> None:
-        link.info_packet, link.info_position = event, self._position
-        if link.leader is not None:
-            self._awaiting_leaderinfo.setdefault((get_capture_name(event.track), link.leader), {})[
-                link.connection
-            ] = link
-
-    def _on_ackepoch(self, link: LearnerSyncState, event: Sent) -> None:
-        if event.zxid is not None and not is_unset(event.zxid):
-            link.learner_last_zxid = event.zxid
-        if (
-            link.leadership is not None
-            and event.epoch != -1
-            and link.learner is not None
-            and not link.is_observer
-        ):
-            link.leadership.epoch_ackers.add(link.learner)
-
-    def _on_ack(self, link: LearnerSyncState, event: Sent) -> None:
-        reign = link.leadership
-        if reign is None or event.zxid is None or link.learner is None or link.is_observer:
-            return
-        if event.zxid == reign.epoch << 32:
-            reign.newleader_ack_positions.setdefault(link.learner, self._position)
-        elif event.zxid > reign.last_committed or reign.acks.get_acks(event.zxid):
-            later = reign.synced_connections.get(link.learner, link)
-            is_late = (
-                later.info_position > link.info_position
-                and later.rollback
-                and event.zxid > later.rollback.zxid
+    def _on_learner_info(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Record a learner that has connected and now waits for LEADERINFO."""
+        connection.info_packet, connection.info_position = event, self._position
+        if connection.leader is not None:
+            waiting = self._awaiting_leaderinfo.setdefault(
+                (get_capture_name(event.track), connection.leader), {}
             )
-            ack = ProposalAck(event, link.learner, self._position, later.rollback if is_late else None)
-            reign.acks.add(event.zxid, ack)
+            waiting[connection.name] = connection
 
-    # What leaders do
+    def _on_ackepoch(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Count a follower's ACKEPOCH, unless it had already accepted the epoch (-1)."""
+        if event.zxid is not None and not is_unset(event.zxid):
+            connection.learner_last_zxid = event.zxid
+        if (
+            connection.leadership is not None
+            and event.epoch != -1
+            and connection.learner is not None
+            and not connection.is_observer
+        ):
+            connection.leadership.epoch_ackers.add(connection.learner)
 
-    def _on_leaderinfo(self, link: LearnerSyncState, event: Sent) -> None:
-        if event.zxid is None or link.leader is None:
+    def _on_ack(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Record a follower's ACK for NEWLEADER or for a proposal."""
+        leadership = connection.leadership
+        if leadership is None or event.zxid is None or connection.learner is None or connection.is_observer:
             return
-        capture, leader, epoch = get_capture_name(event.track), link.leader, event.zxid >> 32
+        if event.zxid == leadership.epoch << 32:
+            leadership.newleader_ack_positions.setdefault(connection.learner, self._position)
+        elif event.zxid > leadership.last_committed or leadership.acks.get_acks(event.zxid):
+            # An ACK on an old connection is revoked at once if a newer connection has rolled the learner back.
+            newest = leadership.synced_connections.get(connection.learner, connection)
+            rollback = newest.rollback if newest.info_position > connection.info_position else None
+            revoked_by = rollback if rollback and event.zxid > rollback.zxid else None
+            leadership.acks.add(
+                event.zxid, ProposalAck(event, connection.learner, self._position, revoked_by)
+            )
+
+    # Packets from leaders
+
+    def _on_leaderinfo(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Attach the connection to a leadership. For a new one, check that a quorum had sent FOLLOWERINFO."""
+        if event.zxid is None or connection.leader is None:
+            return
+        capture, leader, epoch = get_capture_name(event.track), connection.leader, event.zxid >> 32
         waiting = self._awaiting_leaderinfo.setdefault((capture, leader), {})
         latest = self._latest_leaderships.get((capture, leader))
-        if latest is not None and epoch < latest.epoch and link.info_position > latest.position:
+        if latest is not None and epoch < latest.epoch and connection.info_position > latest.position:
             self._report_superseded_epoch(latest, epoch, event)
-        fresh = (capture, leader, epoch) not in self._leaderships
-        reign = self._get_or_create_leadership(capture, leader, epoch, event)
-        if fresh:
-            came = [m for m in waiting.values() if not m.is_observer and m.info_packet is not None]
-            below = {
-                m.learner
-                for m in came
-                if m.info_packet and m.info_packet.zxid is not None and m.info_packet.zxid >> 32 < epoch
-            }
-            given = {sid for sid in below if sid is not None}
-            reign.start_captured = self.members.before_zxid(epoch << 32).is_quorum(
-                frozenset((*given, leader))
-            )
-            if not link.is_observer:
+        is_new = (capture, leader, epoch) not in self._leaderships
+        leadership = self._get_or_create_leadership(capture, leader, epoch, event)
+        if is_new:
+            followers = _find_followers_before_epoch(waiting.values(), epoch)
+            members = self.members.before_zxid(epoch << 32)
+            leadership.start_captured = members.is_quorum(frozenset((*followers, leader)))
+            if not connection.is_observer:
                 self._check_quorum(
-                    EPOCH_SUPPORT,
-                    self.members.before_zxid(epoch << 32),
-                    reign,
-                    given,
-                    event,
-                    "had come to it with an earlier epoch",
+                    EPOCH_SUPPORT, members, leadership, followers, event, QuorumResponse.FOLLOWERINFO
                 )
-        waiting.pop(link.connection, None)
-        link.leadership = reign
-        reign.connections.append(link)
+        waiting.pop(connection.name, None)
+        connection.leadership = leadership
+        leadership.connections.append(connection)
 
     def _report_superseded_epoch(self, later: CapturedLeadership, epoch: int, event: Sent) -> None:
-        if not self.context.judge(ONE_LEADER_PER_EPOCH, False):
-            self.report(
-                ONE_LEADER_PER_EPOCH,
-                server=later.leader,
-                observed=f"server {later.leader} acts as leader of epoch {epoch} ({event.type} {format_packet_zxid(event)}) after "
-                f"it had offered epoch {later.epoch}",
-                allowed=f"nothing in an epoch before {later.epoch}",
-                guard=f"epoch is the latest that the leader offered: {epoch} == {later.epoch}",
-                events=(later.leaderinfo, event),
-            )
+        """Report that a leader sent a packet in ``epoch`` after it had started a later leadership."""
+        violation = Violation(
+            SupersededEpoch(later.leader, epoch, later.epoch, event.type, event.zxid),
+            events=(later.leaderinfo, event),
+            server=later.leader,
+        )
+        self.context.record_failure(ONE_LEADER_PER_EPOCH, violation)
 
-    def _detect_superseded_epoch(self, reign: CapturedLeadership, cause: int | None, event: Sent) -> None:
-        """A leader that acts on what it read after it had offered a later epoch has two at once.
+    def _detect_superseded_epoch(
+        self, leadership: CapturedLeadership, trigger_position: int | None, event: Sent
+    ) -> None:
+        """Report a leader that reacts, in an old epoch, to a packet that was sent after it offered a later epoch.
 
-        Without such a cause, the bytes may be of an ended process, which the kernel sends for a long time.
+        The position of that triggering packet is essential. Without it, ``event`` could come from a dead process whose
+        socket buffer the kernel is still sending.
         """
-        latest = self._latest_leaderships.get((reign.capture, reign.leader))
+        latest = self._latest_leaderships.get((leadership.capture, leadership.leader))
         if (
             latest is not None
-            and latest.epoch > reign.epoch
-            and cause is not None
-            and cause > latest.position
+            and latest.epoch > leadership.epoch
+            and trigger_position is not None
+            and trigger_position > latest.position
         ):
-            self._report_superseded_epoch(latest, reign.epoch, event)
+            self._report_superseded_epoch(latest, leadership.epoch, event)
 
-    def _on_sync_packet(self, link: LearnerSyncState, event: Sent) -> None:
-        reign = link.leadership
-        link.sync_packet, link.history_end = event, event.zxid or 0
+    def _on_sync_packet(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Record a DIFF, TRUNC or SNAP. At a leadership's first one, check that a quorum had sent ACKEPOCH."""
+        leadership = connection.leadership
+        connection.sync_packet, connection.history_end = event, event.zxid or 0
         if event.type != "DIFF" and event.zxid is not None:
-            link.rollback = Rollback(event.zxid, event)
-        elif link.learner_last_zxid is not None:
-            link.rollback = Rollback(
-                link.learner_last_zxid, event, explain_unreported_log(self.members.switches)
+            connection.rollback = Rollback(event.zxid, event)
+        elif connection.learner_last_zxid is not None:
+            connection.rollback = Rollback(
+                connection.learner_last_zxid, event, explain_unreported_log(self.members.switches)
             )
-        if reign is None:
+        if leadership is None:
             return
-        if not reign.sync_started and not link.is_observer:
-            reign.sync_started = True
+        if not leadership.sync_started and not connection.is_observer:
+            leadership.sync_started = True
             self._check_quorum(
                 EPOCH_SUPPORT,
-                self.members.before_zxid(reign.epoch << 32),
-                reign,
-                reign.epoch_ackers,
+                self.members.before_zxid(leadership.epoch << 32),
+                leadership,
+                leadership.epoch_ackers,
                 event,
-                "had promised its epoch",
+                QuorumResponse.ACKEPOCH,
             )
-        earlier = event.zxid is not None and event.zxid >> 32 < reign.epoch and event.type != "TRUNC"
-        if earlier and (
-            reign.initial_history_packet is None
-            or (reign.initial_history_packet.zxid or 0) < (event.zxid or 0)
+        is_initial_history = (
+            event.zxid is not None and event.zxid >> 32 < leadership.epoch and event.type != "TRUNC"
+        )
+        if is_initial_history and (
+            leadership.initial_history_packet is None
+            or (leadership.initial_history_packet.zxid or 0) < (event.zxid or 0)
         ):
-            reign.initial_history_packet = event
-            self._commit_initial_history(reign, event)
+            leadership.initial_history_packet = event
+            self._commit_initial_history(leadership, event)
 
-    def _on_newleader(self, link: LearnerSyncState, event: Sent) -> None:
-        reign = link.leadership
-        if reign is None or link.learner is None:
+    def _on_newleader(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Check the epoch's leader and initial history, and apply the rollback of the finished synchronization."""
+        leadership = connection.leadership
+        if leadership is None or connection.learner is None:
             return
-        if not link.is_observer:
-            other = self._first_newleaders.setdefault(reign.epoch, (reign.leader, event))
-            if not self.context.judge(ONE_LEADER_PER_EPOCH, other[0] == reign.leader):
-                self.report(
-                    ONE_LEADER_PER_EPOCH,
-                    server=reign.leader,
-                    observed=f"servers {other[0]} and {reign.leader} both send NEWLEADER of epoch {reign.epoch}",
-                    allowed="one leader of an epoch",
-                    guard=f"leader of epoch {reign.epoch} is the same: {other[0]}, {reign.leader}",
-                    events=(other[1], event),
-                )
-            reign.history_end_by_learner[link.learner] = max(
-                link.history_end, reign.history_end_by_learner.get(link.learner, 0)
+        if not connection.is_observer:
+            first_leader, first = self._first_newleaders.setdefault(
+                leadership.epoch, (leadership.leader, event)
             )
-            self._revoke_acks_and_recheck(link, reign, link.learner)
-        self._check_initial_history(link, reign, event)
+            self.check(
+                ONE_LEADER_PER_EPOCH,
+                first_leader == leadership.leader,
+                lambda: Violation(
+                    TwoLeaders(leadership.epoch, first_leader, leadership.leader),
+                    events=(first, event),
+                    server=leadership.leader,
+                ),
+            )
+            leadership.history_end_by_learner[connection.learner] = max(
+                connection.history_end, leadership.history_end_by_learner.get(connection.learner, 0)
+            )
+            self._revoke_acks_and_recheck(connection, leadership, connection.learner)
+        self._check_initial_history(connection, leadership, event)
 
     def _revoke_acks_and_recheck(
-        self, link: LearnerSyncState, reign: CapturedLeadership, learner: int
+        self, connection: LearnerSyncState, leadership: CapturedLeadership, learner: int
     ) -> None:
-        """Make void what a learner lost by being synchronized, and look again at commits that relied on it.
+        """Revoke the ACKs that a learner's synchronization invalidated, and recheck the commits that counted them.
 
-        A commit that is decided before ``Leader.startForwarding`` stands before NEWLEADER on this connection, and it
-        may be older than the decision to synchronize so. Any other is later.
+        A commit decided before ``Leader.startForwarding`` precedes NEWLEADER on this connection and may be older than
+        the synchronization decision, so its finding is inconclusive. Any other commit is later.
         """
-        reign.synced_connections[learner] = link
-        for zxid in reign.acks.revoke_acks(learner, link.rollback) if link.rollback else ():
-            if zxid <= min(reign.last_committed, link.learner_last_zxid or 0) and reign.last_commit_packet:
-                early = (
-                    f"server {learner} may have had it when it was committed"
-                    if zxid <= link.last_committed
-                    else None
-                )
-                self._check_commit_quorum(reign, zxid, reign.last_commit_packet, early)
+        leadership.synced_connections[learner] = connection
+        for zxid in leadership.acks.revoke_acks(learner, connection.rollback) if connection.rollback else ():
+            if (
+                zxid <= min(leadership.last_committed, connection.learner_last_zxid or 0)
+                and leadership.last_commit_packet
+            ):
+                doubt = CommitMayPrecedeRollback(learner) if zxid <= connection.last_committed else None
+                self._check_commit_quorum(leadership, zxid, leadership.last_commit_packet, doubt)
 
-    def _check_initial_history(self, link: LearnerSyncState, reign: CapturedLeadership, event: Sent) -> None:
-        """Compare the history that a learner is given with the commits of earlier epochs."""
+    def _check_initial_history(
+        self, connection: LearnerSyncState, leadership: CapturedLeadership, event: Sent
+    ) -> None:
+        """Check that the history sent before NEWLEADER reaches the highest commit of all earlier epochs."""
         earlier = [
-            r
-            for r in self._leaderships.values()
-            if r.epoch < reign.epoch and r.last_commit_packet is not None and r.last_committed
+            other
+            for other in self._leaderships.values()
+            if other.epoch < leadership.epoch
+            and other.last_commit_packet is not None
+            and other.last_committed
         ]
-        if not earlier or link.sync_packet is None:
+        if not earlier or connection.sync_packet is None:
             return
-        lost = max(earlier, key=lambda r: r.last_committed)
-        self.context.discarded_ranges.append(range(link.history_end + 1, reign.epoch << 32))
-        if not self.context.judge(
-            LEADER_LOG_COMPLETENESS, link.history_end >= lost.last_committed, alias="InitialHistoryIntegrity"
-        ):
-            self.report(
-                LEADER_LOG_COMPLETENESS,
-                server=reign.leader,
-                observed=f"leader {reign.leader} of epoch {reign.epoch} gives server {link.learner} a history that "
-                f"ends at {hex(link.history_end)}, but {hex(lost.last_committed)} was committed in epoch {lost.epoch}",
-                allowed=f"a history with {hex(lost.last_committed)} in it",
-                guard=f"end of the initial history is not before what was committed: {hex(link.history_end)}, "
-                f"{hex(lost.last_committed)}",
-                events=tuple(e for e in (lost.last_commit_packet, link.sync_packet, event) if e is not None),
-                known_bug=self._match_known_bug(reign, lost.last_committed),
-                zxid=lost.last_committed,
-            )
+        previous = max(earlier, key=lambda other: other.last_committed)
+        committed = previous.last_committed
+        self.context.discarded_ranges.append(range(connection.history_end + 1, leadership.epoch << 32))
+        self.check(
+            LEADER_LOG_COMPLETENESS,
+            connection.history_end >= committed,
+            lambda: Violation(
+                IncompleteInitialHistory(
+                    leadership.leader,
+                    leadership.epoch,
+                    connection.learner,
+                    history_end=Hex(connection.history_end),
+                    committed_zxid=Hex(committed),
+                    committed_epoch=previous.epoch,
+                ),
+                events=tuple(filter(None, (previous.last_commit_packet, connection.sync_packet, event))),
+                server=leadership.leader,
+                known_bug=self._match_known_bug(leadership, committed),
+                zxid=committed,
+            ),
+            alias="InitialHistoryIntegrity",
+        )
 
-    def _match_known_bug(self, reign: CapturedLeadership, committed: int) -> str | None:
-        """The bug by which the leader lost what an earlier one had given it.
+    def _match_known_bug(self, leadership: CapturedLeadership, committed: int) -> str | None:
+        """Return the known bug that explains why a leader lacks a committed transaction, if any.
 
-        Had that one become active by its acknowledgement, or had it only taken over the epoch?
+        If an earlier leader had sent it the transaction, the bug is ZOOKEEPER-4646 when it acknowledged that leader's
+        NEWLEADER and the epoch became active, and ZOOKEEPER-4643 when it only adopted the epoch.
         """
-        before = [r for r in self._leaderships.values() if r.epoch < reign.epoch]
-        if any(ack.revoked_by for r in before for ack in r.acks.get_acks(committed)):
-            return SCARCE
-        had = [r for r in before if r.history_end_by_learner.get(reign.leader, 0) >= committed]
-        if any(r.is_active and reign.leader in r.newleader_ack_positions for r in had):
+        earlier = [other for other in self._leaderships.values() if other.epoch < leadership.epoch]
+        if any(ack.revoked_by for other in earlier for ack in other.acks.get_acks(committed)):
+            return STALE_ACK_BUG
+        senders = [
+            other for other in earlier if other.history_end_by_learner.get(leadership.leader, 0) >= committed
+        ]
+        if any(other.is_active and leadership.leader in other.newleader_ack_positions for other in senders):
             return "ZOOKEEPER-4646"
-        return "ZOOKEEPER-4643" if had else None
+        return "ZOOKEEPER-4643" if senders else None
 
-    def _commit_initial_history(self, reign: CapturedLeadership, event: Sent) -> None:
-        """The history of an active leader is committed."""
-        initial = reign.initial_history_packet
+    def _commit_initial_history(self, leadership: CapturedLeadership, event: Sent) -> None:
+        """Count the initial history as committed, once the leadership is active."""
+        initial = leadership.initial_history_packet
         if (
-            reign.is_active
+            leadership.is_active
             and initial is not None
             and initial.zxid is not None
-            and initial.zxid > reign.last_committed
+            and initial.zxid > leadership.last_committed
         ):
-            reign.last_committed, reign.last_commit_packet = initial.zxid, event
+            leadership.last_committed, leadership.last_commit_packet = initial.zxid, event
 
-    def _activate(self, reign: CapturedLeadership, event: Sent) -> None:
-        if reign.is_active:
+    def _activate(self, leadership: CapturedLeadership, event: Sent) -> None:
+        """Mark a leadership as active at its first UPTODATE or proposal, and check the quorum for NEWLEADER."""
+        if leadership.is_active:
             return
-        reign.is_active = True
+        leadership.is_active = True
         self._check_quorum(
             ACTIVATION_SUPPORT,
-            self.members.for_zxid(reign.epoch << 32),
-            reign,
-            reign.newleader_ack_positions,
+            self.members.for_zxid(leadership.epoch << 32),
+            leadership,
+            leadership.newleader_ack_positions,
             event,
-            "had acknowledged NEWLEADER",
+            QuorumResponse.NEWLEADER_ACK,
         )
-        self._commit_initial_history(reign, event)
+        self._commit_initial_history(leadership, event)
 
-    def _on_uptodate(self, link: LearnerSyncState, event: Sent) -> None:
-        reign = link.leadership
-        if reign is None or link.learner is None:
+    def _on_uptodate(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Treat UPTODATE to a follower as proof that the leader considers its epoch active."""
+        leadership = connection.leadership
+        if leadership is None or connection.learner is None:
             return
-        if not link.is_observer:
-            self._activate(reign, event)
-            self._detect_superseded_epoch(reign, reign.newleader_ack_positions.get(link.learner), event)
+        if not connection.is_observer:
+            self._activate(leadership, event)
+            self._detect_superseded_epoch(
+                leadership, leadership.newleader_ack_positions.get(connection.learner), event
+            )
 
-    def _on_proposal(self, link: LearnerSyncState, event: Sent) -> None:
+    def _on_proposal(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Extend the history sent to the learner. A proposal of the leader's own epoch implies activation."""
         self._check_same_checksum(event)
-        reign = link.leadership
+        leadership = connection.leadership
         if event.zxid is None:
             return
-        link.history_end = max(link.history_end, event.zxid)
-        if reign is not None and not link.is_observer and event.zxid >> 32 == reign.epoch:
-            self._activate(reign, event)
+        connection.history_end = max(connection.history_end, event.zxid)
+        if leadership is not None and not connection.is_observer and event.zxid >> 32 == leadership.epoch:
+            self._activate(leadership, event)
         if event.type in INFORM_TYPES:
-            self._on_commit(link, event)
+            self._on_commit(connection, event)
 
-    def _on_commit(self, link: LearnerSyncState, event: Sent) -> None:
-        reign, zxid = link.leadership, event.zxid
-        if reign is None or zxid is None or zxid >> 32 != reign.epoch:
+    def _on_commit(self, connection: LearnerSyncState, event: Sent) -> None:
+        """Check the quorum for a zxid of the leader's own epoch, on the first connection that commits it."""
+        leadership, zxid = connection.leadership, event.zxid
+        if leadership is None or zxid is None or zxid >> 32 != leadership.epoch:
             return
-        link.last_committed = max(zxid, link.last_committed)
-        if zxid <= reign.last_committed:
+        connection.last_committed = max(zxid, connection.last_committed)
+        if zxid <= leadership.last_committed:
             return
-        self._check_commit_quorum(reign, zxid, event)
-        self._detect_superseded_epoch(reign, self._find_quorum_ack_position(reign, zxid), event)
-        reign.last_committed, reign.last_commit_packet = zxid, event
-        reign.acks.evict_committed(zxid)
+        self._check_commit_quorum(leadership, zxid, event)
+        self._detect_superseded_epoch(leadership, self._find_quorum_ack_position(leadership, zxid), event)
+        leadership.last_committed, leadership.last_commit_packet = zxid, event
+        leadership.acks.evict_committed(zxid)
 
     def _check_commit_quorum(
-        self, reign: CapturedLeadership, zxid: int, event: Sent, doubt: str | None = None
+        self, leadership: CapturedLeadership, zxid: int, event: Sent, doubt: Doubt | None = None
     ) -> None:
-        """Decide whether a quorum had a committed transaction, by the acknowledgements that still count."""
-        acks, members = reign.acks.get_acks(zxid), self.members.for_zxid(zxid)
-        having = {reign.leader, *(ack.sid for ack in acks if ack.sid and not ack.revoked_by)}
-
-        found = None
-        if self._find_quorum_ack_position(reign, zxid) is not None and not members.is_quorum(
-            frozenset(having)
-        ):
-            found = build_under_replicated_finding(COMMIT_SUPPORT, members, zxid, having, acks, event)
-            found = replace(found, doubt=found.doubt or doubt)
+        """Check that the unrevoked ACKs for a committed transaction form a quorum with the leader."""
+        acks, members = leadership.acks.get_acks(zxid), self.members.for_zxid(zxid)
+        holders = frozenset((leadership.leader, *(ack.sid for ack in acks if ack.sid and not ack.revoked_by)))
+        violation = None
+        if self._find_quorum_ack_position(leadership, zxid) is not None and not members.is_quorum(holders):
+            violation = build_under_replicated_violation(members, zxid, holders, acks, event)
+            violation = violation._replace(doubt=violation.doubt or doubt)
         self._check_quorum(
-            COMMIT_SUPPORT, members, reign, having, event, f"had acknowledged {Hex(zxid)}", found
+            COMMIT_SUPPORT,
+            members,
+            leadership,
+            holders,
+            event,
+            QuorumResponse.PROPOSAL_ACK,
+            proposal_zxid=zxid,
+            violation=violation,
         )
 
-    def _find_quorum_ack_position(self, reign: CapturedLeadership, zxid: int) -> int | None:
-        """The position of the acknowledgement that made a quorum as ``Leader.processAck`` counts, void ones too."""
-        inside = {reign.leader}
-        for ack in reign.acks.get_acks(zxid):
-            inside.add(ack.sid or 0)
-            if self.members.for_zxid(zxid).is_quorum(frozenset(inside)):
+    def _find_quorum_ack_position(self, leadership: CapturedLeadership, zxid: int) -> int | None:
+        """Return the position of the ACK that completed a quorum, counting revoked ACKs like ``Leader.processAck``."""
+        ackers = {leadership.leader}
+        for ack in leadership.acks.get_acks(zxid):
+            ackers.add(ack.sid or 0)
+            if self.members.for_zxid(zxid).is_quorum(frozenset(ackers)):
                 return ack.position
         return None
 
     def _check_same_checksum(self, event: Sent) -> None:
-        if event.zxid is None or event.body is None or event.type not in PROPOSAL_TYPES:
+        """Check that a proposal has the same bytes as the first captured proposal with its zxid."""
+        zxid, body = event.zxid, event.body
+        if zxid is None or body is None or event.type not in PROPOSAL_TYPES:
             return
-        first = self._first_proposals.setdefault(event.zxid, event)
+        first = self._first_proposals.setdefault(zxid, event)
         if len(self._first_proposals) > MAX_CACHED_PROPOSALS:
             self._first_proposals.popitem(last=False)
-        if first is event or first.body is None:
+        first_body = first.body
+        if first is event or first_body is None:
             return
-        body, other = event.body, first.body
-        if may_differ_only_by_digest(body, other):
-            text = f"proposal {event.zxid} is sent with and without a digest"
-            self.context.add_anomaly("digest left out", text, first, event)
+        if may_differ_only_by_digest(body, first_body):
+            self.context.add_anomaly(AnomalyKind.DIGEST_OMITTED, DigestOmitted(zxid), first, event)
             return
-        if not self.context.judge(SAME_ZXID, body == other, alias="ProposalAgreement"):
-            self.report(
-                SAME_ZXID,
-                observed=f"{event.type} {event.zxid} of server {event.server} to {event.to} has other bytes than that "
-                f"of server {first.server} to {first.to}",
-                allowed="the same bytes for the same zxid",
-                guard=f"checksum and length are the same: {other}, {body}",
+        self.check(
+            SAME_ZXID,
+            body == first_body,
+            lambda: Violation(
+                ProposalMismatch(
+                    event.type, zxid, event.server, event.to, body, first.server, first.to, first_body
+                ),
                 events=(first, event),
-                zxid=event.zxid,
-            )
+                zxid=zxid,
+            ),
+            alias="ProposalAgreement",
+        )
 
     _LEADER_PACKET_HANDLERS: Mapping[str, Callable[[LeaderEpochRule, LearnerSyncState, Sent], None]] = {
         "LEADERINFO": _on_leaderinfo,
@@ -474,4 +509,17 @@ class LeaderEpochRule(CaptureQuorumRule):
         **dict.fromkeys(LEARNER_INFO_TYPES, _on_learner_info),
         "ACKEPOCH": _on_ackepoch,
         "ACK": _on_ack,
+    }
+
+
+def _find_followers_before_epoch(connections: Iterable[LearnerSyncState], epoch: int) -> set[int]:
+    """Return the followers whose FOLLOWERINFO reports an accepted epoch below ``epoch``."""
+    return {
+        connection.learner
+        for connection in connections
+        if connection.learner is not None
+        and not connection.is_observer
+        and (info := connection.info_packet) is not None
+        and info.zxid is not None
+        and info.zxid >> 32 < epoch
     }

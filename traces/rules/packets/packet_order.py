@@ -1,8 +1,8 @@
-"""Each connection of a learner with its leader, on the wire: the order of packets, and what they say of one another.
+"""Checks the packets on each leader-learner connection against the protocol's state machine.
 
-As ``LearnerHandler.run`` and ``Learner.syncWithLeader`` have it: the epoch is agreed on, the learner's history is made
-that of the leader, NEWLEADER ends it, and after UPTODATE proposals are acknowledged and committed one by one. Ordered
-by the number of the frame, which is right as far as one machine captured all of them.
+The stages follow ``LearnerHandler.run`` and ``Learner.syncWithLeader``: agree on the epoch, synchronize the learner's
+history, finish with NEWLEADER, and after UPTODATE acknowledge and commit proposals in order. Packets are ordered by
+frame number, which is correct if one machine captured all of them.
 """
 
 from __future__ import annotations
@@ -10,10 +10,22 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.event import Closed, Missing, Sent, Unrecognised
+from zabcheck.traces.event import Closed, Hex, Missing, Sent, Unrecognised
 from zabcheck.traces.membership.members import is_unset
-from zabcheck.traces.results.finding import Finding
-from zabcheck.traces.rules.base import Rule, declare_property
+from zabcheck.traces.results.details.anomalies import AckBeforeNewleader, AnomalyKind, UnusualEpochStart
+from zabcheck.traces.results.details.packets import (
+    AckOfUnsentZxid,
+    CommitPacketOutOfOrder,
+    IncompleteDiff,
+    PrematurePacket,
+    ProposalOfWrongEpoch,
+    ProposalPacketOutOfOrder,
+    UnexpectedPacket,
+    WrongAckEpoch,
+    WrongNewleaderZxid,
+    WrongSyncZxid,
+)
+from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.connections import (
     COMMIT_TYPES,
     INFORM_TYPES,
@@ -40,6 +52,7 @@ EPOCH_ANSWER = "EpochAnswer"
 
 _HISTORY_TYPES = PROPOSAL_TYPES | COMMIT_TYPES
 _BROADCAST_TYPES = _HISTORY_TYPES | {"PING", "REVALIDATE", "SYNC"}
+# For each stage of one side: the packet types that it may send, each with the next stage.
 LEADER_TRANSITIONS: dict[str, dict[str, str]] = {
     "connected": {"LEADERINFO": "epoch"},
     "epoch": dict.fromkeys(SYNC_TYPES, "history"),
@@ -47,14 +60,13 @@ LEADER_TRANSITIONS: dict[str, dict[str, str]] = {
     "established": dict.fromkeys(_HISTORY_TYPES | {"PING"}, "established") | {"UPTODATE": "broadcast"},
     "broadcast": dict.fromkeys(_BROADCAST_TYPES, "broadcast"),
 }
-"""The packets that a leader may send at each stage, each with the stage after it."""
 LEARNER_TRANSITIONS: dict[str, dict[str, str]] = {
     "connecting": dict.fromkeys(LEARNER_INFO_TYPES, "connected"),
     "connected": {"ACKEPOCH": "promised"},
     "promised": {"ACK": "acknowledged"},
     "acknowledged": dict.fromkeys(("ACK", "PING", "REQUEST", "REVALIDATE"), "acknowledged"),
 }
-"""The same of a learner."""
+# For each packet type that responds to the peer: the stages that the peer must have reached.
 REQUIRED_PEER_STAGES: dict[str, tuple[str, ...]] = {
     "LEADERINFO": ("connected", "promised", "acknowledged"),
     **dict.fromkeys(SYNC_TYPES, ("promised", "acknowledged")),
@@ -62,37 +74,29 @@ REQUIRED_PEER_STAGES: dict[str, tuple[str, ...]] = {
     "ACKEPOCH": ("epoch", "history", "established", "broadcast"),
     **dict.fromkeys(("REQUEST", "PING", "REVALIDATE"), ("broadcast",)),
 }
-"""The stages that the other side must have reached, for packets that answer it."""
 
 
 @dataclass(eq=False)
 class ConnectionProtocolState(LearnerConnection):
-    """A connection, and how far its two sides are."""
+    """A connection with the protocol stage of both sides and the zxids exchanged so far."""
 
     leader_stage: str = "connected"
     learner_stage: str = "connecting"
-    accepted_epoch: int | None = None
-    """the epoch that the learner had accepted before"""
-    leader_epoch: int | None = None
-    """that the leader offers"""
-    learner_last_zxid: int | None = None
-    """the last zxid of the learner"""
+    accepted_epoch: int | None = None  # from FOLLOWERINFO or OBSERVERINFO
+    leader_epoch: int | None = None  # from LEADERINFO
+    learner_last_zxid: int | None = None  # from ACKEPOCH
     sync_packet: Sent | None = None
-    previous_zxid: int | None = None
-    """the zxid that the next proposal must follow"""
-    may_overlap_snapshot: bool = False
-    """a snapshot was sent and no proposal yet: the first ones may be in it already"""
+    previous_zxid: int | None = None  # the next proposal must be its successor
+    may_overlap_snapshot: bool = False  # the first proposal after SNAP may already be in the snapshot
     proposed: ZxidRanges = field(default_factory=ZxidRanges)
-    outstanding: ZxidRanges = field(default_factory=ZxidRanges)
-    """proposed and not committed"""
+    outstanding: ZxidRanges = field(default_factory=ZxidRanges)  # proposed but not committed
     last_committed: int | None = None
     ack_seen: bool = False
-    """true if there was an acknowledgement"""
     last_packet: Sent | None = None
 
 
 class PacketOrderRule(Rule):
-    """The packets of each connection."""
+    """Checks the order and the zxids of the packets on each connection, independently of other connections."""
 
     properties = (
         declare_property(PACKET_ORDER, "a packet capture"),
@@ -115,14 +119,13 @@ class PacketOrderRule(Rule):
         declare_property(EPOCH_ANSWER, "a packet capture"),
     )
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
         self._connections = ConnectionTable(ConnectionProtocolState)
-        self._deferred = DeferredFindings(ledger)
+        self._deferred = DeferredFindings(context)
         self._epoch_starts = EpochStartTracker()
 
     def get_handlers(self) -> EventHandlers:
-        """The packets of quorum connections, and their gaps."""
         return {
             Sent: self._on_packet,
             Closed: self._on_closed,
@@ -131,256 +134,244 @@ class PacketOrderRule(Rule):
         }
 
     def finish(self) -> None:
-        """Nothing more comes."""
         self._deferred.finish()
 
     def _on_capture_gap(self, event: Missing | Unrecognised) -> None:
+        """Stop checking a connection whose stream has a gap or cannot be parsed."""
         self._deferred.on_track_loss(event.track)
-        if (link := self._connections.find_by_track(event.track)) is not None:
-            link.is_broken = True
+        if (connection := self._connections.find_by_track(event.track)) is not None:
+            connection.is_broken = True
 
     def _on_closed(self, event: Closed) -> None:
         self._deferred.on_track_progress(event.track)
         self._connections.close_direction(event.track)
 
     def _on_packet(self, event: Sent) -> None:
+        """Check a packet against its connection's stages, then dispatch on its type."""
         self._deferred.on_track_progress(event.track)
-        link = self._connections.get_or_create(event)
-        if link.is_broken:
+        connection = self._connections.get_or_create(event)
+        if connection.is_broken:
             return
-        by_leader = link.identify_sender(event)
-        if not self._check_and_advance_stage(link, event, by_leader=by_leader):
-            link.is_broken = True
+        by_leader = connection.identify_sender(event)
+        if not self._check_and_advance_stage(connection, event, by_leader=by_leader):
+            connection.is_broken = True
             return
-        step = (self._LEADER_PACKET_HANDLERS if by_leader else self._LEARNER_PACKET_HANDLERS).get(event.type)
-        if step is not None:
-            step(self, link, event)
-        link.last_packet = event
+        handler = (self._LEADER_PACKET_HANDLERS if by_leader else self._LEARNER_PACKET_HANDLERS).get(
+            event.type
+        )
+        if handler is not None:
+            handler(self, connection, event)
+        connection.last_packet = event
 
     def _check_and_advance_stage(
-        self, link: ConnectionProtocolState, event: Sent, *, by_leader: bool
+        self, connection: ConnectionProtocolState, event: Sent, *, by_leader: bool
     ) -> bool:
-        """True if a packet may come at this stage; what must have been said before may come to light later."""
-        here, there = link.leader_stage, link.learner_stage
-        if not by_leader:
-            here, there = there, here
-        allowed = (LEADER_TRANSITIONS if by_leader else LEARNER_TRANSITIONS)[here]
-        after = allowed.get(event.type)
-        if not self.context.judge(PACKET_ORDER, after is not None):
-            self.report(
-                PACKET_ORDER,
-                observed=f"{event.type} between {link}, sent when the sender had reached the stage {here!r}",
-                allowed=f"one of {', '.join(sorted(allowed))}",
-                guard=f"{event.type} belongs to the stage {here!r}: it does not",
-                events=_collect_events(link.last_packet, event),
-            )
+        """Advance the sender's stage, or report the packet and return false if that stage does not allow it."""
+        stage = connection.leader_stage if by_leader else connection.learner_stage
+        transitions = (LEADER_TRANSITIONS if by_leader else LEARNER_TRANSITIONS)[stage]
+        if not self.check(
+            PACKET_ORDER,
+            event.type in transitions,
+            lambda: Violation(
+                UnexpectedPacket(event.type, connection.ends, stage, frozenset(transitions)),
+                events=_collect_events(connection.last_packet, event),
+            ),
+        ):
             return False
-        both = by_leader and event.type in ("PING", "REVALIDATE")
-        needs = () if both else REQUIRED_PEER_STAGES.get(event.type, ())
-        if not needs or there in needs:
-            self.context.check_counts[PACKET_ORDER] += 1
-        else:
-            self._deferred.defer(
-                Finding(
-                    property=PACKET_ORDER,
-                    server=event.server,
-                    observed=f"{event.type} between {link}, sent when the other side had only reached the stage "
-                    f"{there!r}",
-                    allowed=f"{event.type} when the other side has reached the stage {needs[0]!r}",
-                    guard=f"stage of the other side, {there!r}, is one of {', '.join(needs)}",
-                    events=_collect_events(link.last_packet, event),
-                ),
-                [link.learner_track if by_leader else link.leader_track],
-            )
+        self._check_peer_stage(connection, event, by_leader=by_leader)
         if by_leader:
-            link.leader_stage = str(after)
+            connection.leader_stage = transitions[event.type]
         else:
-            link.learner_stage = str(after)
+            connection.learner_stage = transitions[event.type]
         return True
+
+    def _check_peer_stage(self, connection: ConnectionProtocolState, event: Sent, *, by_leader: bool) -> None:
+        """Check that the peer has sent the packet which this one responds to. A failure is deferred."""
+        peer_stage = connection.learner_stage if by_leader else connection.leader_stage
+        is_unconstrained = by_leader and event.type in ("PING", "REVALIDATE")  # both sides send these types
+        required = () if is_unconstrained else REQUIRED_PEER_STAGES.get(event.type, ())
+        if not required or peer_stage in required:
+            self.context.record_pass(PACKET_ORDER)
+            return
+        violation = Violation(
+            PrematurePacket(event.type, connection.ends, peer_stage, required),
+            events=_collect_events(connection.last_packet, event),
+        )
+        peer_track = connection.learner_track if by_leader else connection.leader_track
+        self._deferred.defer(PACKET_ORDER, violation, [peer_track])
 
     # Discovery
 
-    def _on_learner_info(self, link: ConnectionProtocolState, event: Sent) -> None:
-        link.accepted_epoch = None if event.zxid is None else event.zxid >> 32
+    def _on_learner_info(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        connection.accepted_epoch = None if event.zxid is None else event.zxid >> 32
 
-    def _on_leaderinfo(self, link: ConnectionProtocolState, event: Sent) -> None:
-        link.leader_epoch = None if event.zxid is None else event.zxid >> 32
+    def _on_leaderinfo(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        connection.leader_epoch = None if event.zxid is None else event.zxid >> 32
 
-    def _on_ackepoch(self, link: ConnectionProtocolState, event: Sent) -> None:
+    def _on_ackepoch(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Check that the learner refuses an older epoch, and reports -1 exactly for one that it already accepted."""
         if event.zxid is not None and not is_unset(event.zxid):
-            link.learner_last_zxid = event.zxid
-        accepted, epoch = link.accepted_epoch, link.leader_epoch
-        if accepted is None or epoch is None or event.epoch is None:
+            connection.learner_last_zxid = event.zxid
+        accepted, offered, reported = connection.accepted_epoch, connection.leader_epoch, event.epoch
+        if accepted is None or offered is None or reported is None:
             return
-        again = event.epoch == -1
-        if not self.context.judge(EPOCH_ANSWER, accepted <= epoch and again == (accepted == epoch)):
-            self.report(
-                EPOCH_ANSWER,
-                server=link.learner,
-                observed=f"server {link.learner} had accepted epoch {accepted} and answers epoch {epoch} "
-                f"with current epoch {event.epoch}",
-                allowed="no answer"
-                if accepted > epoch
-                else "current epoch -1"
-                if accepted == epoch
-                else "its current epoch",
-                guard=f"epoch -1 if and only if offered == accepted, and offered >= accepted: {epoch}, {accepted}",
-                events=_collect_events(link.last_packet, event),
-            )
+        self.check(
+            EPOCH_ANSWER,
+            accepted <= offered and (reported == -1) == (accepted == offered),
+            lambda: Violation(
+                WrongAckEpoch(connection.learner, accepted, offered, reported),
+                events=_collect_events(connection.last_packet, event),
+                server=connection.learner,
+            ),
+        )
 
     # Synchronization
 
-    def _on_sync_packet(self, link: ConnectionProtocolState, event: Sent) -> None:
-        link.sync_packet = event
-        zxid = event.zxid
-        link.previous_zxid = link.learner_last_zxid if event.type == "DIFF" else zxid
-        link.may_overlap_snapshot = event.type == "SNAP"
-        if link.learner_last_zxid is None or zxid is None or event.type == "SNAP":
+    def _on_sync_packet(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Check that a TRUNC is below the learner's last zxid and a DIFF is not."""
+        zxid, learner_zxid = event.zxid, connection.learner_last_zxid
+        connection.sync_packet = event
+        connection.previous_zxid = learner_zxid if event.type == "DIFF" else zxid
+        connection.may_overlap_snapshot = event.type == "SNAP"
+        if learner_zxid is None or zxid is None or event.type == "SNAP":
             return
-        had = link.learner_last_zxid
-        # A learner at zxid epoch:0 has no record of that, so it may be ahead without having anything to cut off.
-        fits = zxid < had if event.type == "TRUNC" else zxid >= had or had & 0xFFFFFFFF == 0
-        if not self.context.judge(SYNC_CONTENT, fits):
-            self.report(
-                SYNC_CONTENT,
-                server=link.leader,
-                observed=f"{event.type} {zxid} for server {link.learner}, whose last zxid is {hex(had)}",
-                allowed="TRUNC to an earlier zxid, DIFF to a later one, or SNAP",
-                guard=f"end of the {event.type} is {'before' if event.type == 'TRUNC' else 'not before'} the last "
-                f"zxid: {zxid}, {hex(had)}",
+        # Counter 0 has no record, so a learner at that zxid may be ahead without having anything to truncate.
+        diff_allowed = zxid >= learner_zxid or learner_zxid & 0xFFFFFFFF == 0
+        self.check(
+            SYNC_CONTENT,
+            zxid < learner_zxid if event.type == "TRUNC" else diff_allowed,
+            lambda: Violation(
+                WrongSyncZxid(event.type, zxid, connection.learner, Hex(learner_zxid)),
                 events=(event,),
-            )
-
-    def _on_newleader(self, link: ConnectionProtocolState, event: Sent) -> None:
-        end = None if link.sync_packet is None else link.sync_packet.zxid
-        if link.leader_epoch is not None and event.zxid is not None:
-            expected = link.leader_epoch << 32
-            if not self.context.judge(SYNC_CONTENT, event.zxid == expected):
-                self.report(
-                    SYNC_CONTENT,
-                    server=link.leader,
-                    observed=f"NEWLEADER {event.zxid} for server {link.learner} after LEADERINFO {hex(expected)}",
-                    allowed=f"NEWLEADER {hex(expected)}",
-                    guard=f"zxid of NEWLEADER is that of LEADERINFO: {event.zxid} == {hex(expected)}",
-                    events=(event,),
-                )
-        if (
-            link.sync_packet is None
-            or link.sync_packet.type != "DIFF"
-            or link.learner_last_zxid is None
-            or end is None
-            or end <= link.learner_last_zxid
-        ):
-            return
-        reached = link.learner_last_zxid if link.last_committed is None else link.last_committed
-        sync = link.sync_packet
-        if not self.context.judge(SYNC_CONTENT, reached >= end):
-            self.report(
-                SYNC_CONTENT,
-                server=link.leader,
-                observed=f"DIFF {end} for server {link.learner} is followed by transactions up to {hex(reached)} only",
-                allowed=f"all committed transactions up to {end} before NEWLEADER",
-                guard=f"last transaction committed before NEWLEADER is not before {end}: {hex(reached)}",
-                events=(sync, event),
-            )
-
-    # Proposals and what becomes of them
-
-    def _on_proposal(self, link: ConnectionProtocolState, event: Sent) -> None:
-        if event.zxid is None:
-            return
-        zxid, last = event.zxid, link.previous_zxid
-        known = (
-            last is None
-            or (link.may_overlap_snapshot and zxid <= last)
-            or self._epoch_starts.accept_successor(last, zxid)
+                server=connection.leader,
+            ),
         )
-        link.may_overlap_snapshot = False
-        if not self.context.judge(PROPOSAL_CONSISTENT, known):
-            self.report(
-                PROPOSAL_CONSISTENT,
-                server=link.leader,
-                observed=f"{event.type} {zxid} for server {link.learner} comes after {hex(last or 0)}",
-                allowed=f"{hex((last or 0) + 1)}, or the first of a later epoch",
-                guard=f"zxid is the one before and 1, or the first of a later epoch: {zxid}, {hex(last or 0)}",
-                events=_collect_events(link.sync_packet, link.last_packet, event),
-            )
-        self._check_proposal_epoch(link, event)
-        if last is not None and self._epoch_starts.is_unusual_epoch_start(last, zxid):
-            text = f"the first proposal of epoch {zxid >> 32} to server {link.learner} is {zxid}"
-            self.context.add_anomaly("epoch does not begin at 1", text, event)
-        link.previous_zxid = zxid
-        link.proposed.add(zxid)
-        if event.type in INFORM_TYPES:
-            self._on_commit(link, event)
-        else:
-            link.outstanding.add(zxid)
 
-    def _check_proposal_epoch(self, link: ConnectionProtocolState, event: Sent) -> None:
-        """After NEWLEADER all is of the leader's epoch, and nothing ever of a later one."""
-        if link.leader_epoch is None or event.zxid is None:
-            return
-        epoch, of = link.leader_epoch, event.zxid >> 32
-        old = link.leader_stage == "history"
-        if not self.context.judge(PROPOSAL_CONSISTENT, of <= epoch if old else of == epoch):
-            self.report(
-                PROPOSAL_CONSISTENT,
-                server=link.leader,
-                observed=f"{event.type} {event.zxid} for server {link.learner} in epoch {epoch}",
-                allowed=f"proposals of epoch {epoch}{' or earlier' if old else ''}",
-                guard=f"epoch of the proposal {'<=' if old else '=='} epoch of the leader: {of}, {epoch}",
-                events=(event,),
-            )
-
-    def _on_commit(self, link: ConnectionProtocolState, event: Sent) -> None:
-        if event.zxid is None:
-            return
+    def _on_newleader(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Check that NEWLEADER carries the epoch of LEADERINFO and follows a complete DIFF."""
         zxid = event.zxid
-        inform = event.type in INFORM_TYPES
-        oldest = link.outstanding.oldest
-        if not self.context.judge(COMMIT_CONSISTENT, oldest is None if inform else zxid == oldest):
-            self.report(
-                COMMIT_CONSISTENT,
-                server=link.leader,
-                observed=f"{event.type} {zxid} for server {link.learner}, whose oldest uncommitted proposal is "
-                f"{'none' if oldest is None else hex(oldest)}",
-                allowed="nothing to commit" if oldest is None else f"COMMIT {hex(oldest)}",
-                guard=f"zxid is that of the oldest uncommitted proposal: {zxid}, "
-                f"{'none' if oldest is None else hex(oldest)}",
-                events=_collect_events(link.last_packet, event),
-            )
-        if zxid in link.outstanding:
-            link.outstanding.remove_through(zxid)
-        link.last_committed = max(zxid, link.last_committed or 0)
-
-    def _on_ack(self, link: ConnectionProtocolState, event: Sent) -> None:
-        if event.zxid is None:
-            return
-        zxid = event.zxid
-        newleader = link.leader_epoch is not None and zxid == link.leader_epoch << 32
-        sent = link.leader_stage in ("established", "broadcast") if newleader else zxid in link.proposed
-        if sent:
-            self.context.check_counts[ACK_CONSISTENT] += 1
-        else:
-            self._deferred.defer(
-                Finding(
-                    property=ACK_CONSISTENT,
-                    server=link.learner,
-                    observed=f"server {link.learner} acknowledges {zxid}, which leader {link.leader} had not sent it",
-                    allowed="ACK of the leader's epoch after NEWLEADER, or of a proposal that was sent",
-                    guard=f"{zxid} is among what was sent on this connection: it is not",
-                    events=_collect_events(link.last_packet, event),
+        if connection.leader_epoch is not None and zxid is not None:
+            expected = connection.leader_epoch << 32
+            self.check(
+                SYNC_CONTENT,
+                zxid == expected,
+                lambda: Violation(
+                    WrongNewleaderZxid(connection.learner, zxid, Hex(expected)),
+                    events=(event,),
+                    server=connection.leader,
                 ),
-                [link.leader_track],
             )
-        if not link.ack_seen:
-            link.ack_seen = True
-            if not newleader:
-                text = (
-                    f"the first acknowledgement of server {link.learner} in epoch {link.leader_epoch} is of {zxid}, "
-                    "not of NEWLEADER, so the leader does not count it (ZOOKEEPER-4685)"
-                )
-                self.context.add_anomaly("acknowledged before NEWLEADER", text, event)
+        self._check_diff_complete(connection, event)
+
+    def _check_diff_complete(self, connection: ConnectionProtocolState, newleader: Sent) -> None:
+        """Check that a non-empty DIFF has committed everything up to its announced zxid before NEWLEADER."""
+        diff, learner_zxid = connection.sync_packet, connection.learner_last_zxid
+        if diff is None or diff.type != "DIFF" or learner_zxid is None:
+            return
+        end = diff.zxid
+        if end is None or end <= learner_zxid:
+            return
+        reached = learner_zxid if connection.last_committed is None else connection.last_committed
+        self.check(
+            SYNC_CONTENT,
+            reached >= end,
+            lambda: Violation(
+                IncompleteDiff(connection.learner, end, Hex(reached)),
+                events=(diff, newleader),
+                server=connection.leader,
+            ),
+        )
+
+    # Broadcast
+
+    def _on_proposal(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Check that a PROPOSAL or INFORM is the successor of the previous zxid on the connection."""
+        zxid, previous = event.zxid, connection.previous_zxid
+        if zxid is None:
+            return
+        is_in_order = (
+            previous is None
+            or (connection.may_overlap_snapshot and zxid <= previous)
+            or self._epoch_starts.accept_successor(previous, zxid)
+        )
+        connection.may_overlap_snapshot = False
+        self.check(
+            PROPOSAL_CONSISTENT,
+            is_in_order,
+            lambda: Violation(
+                ProposalPacketOutOfOrder(event.type, connection.learner, zxid, Hex(previous or 0)),
+                events=_collect_events(connection.sync_packet, connection.last_packet, event),
+                server=connection.leader,
+            ),
+        )
+        self._check_proposal_epoch(connection, event)
+        if previous is not None and self._epoch_starts.is_unusual_epoch_start(previous, zxid):
+            self.context.add_anomaly(
+                AnomalyKind.UNUSUAL_EPOCH_START, UnusualEpochStart(connection.learner, zxid), event
+            )
+        connection.previous_zxid = zxid
+        connection.proposed.add(zxid)
+        if event.type in INFORM_TYPES:
+            self._on_commit(connection, event)
+        else:
+            connection.outstanding.add(zxid)
+
+    def _check_proposal_epoch(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Check that a proposal is from the leader's epoch or, before NEWLEADER, from an earlier one."""
+        epoch, zxid = connection.leader_epoch, event.zxid
+        if epoch is None or zxid is None:
+            return
+        before_newleader = connection.leader_stage == "history"
+        self.check(
+            PROPOSAL_CONSISTENT,
+            zxid >> 32 <= epoch if before_newleader else zxid >> 32 == epoch,
+            lambda: Violation(
+                ProposalOfWrongEpoch(event.type, connection.learner, zxid, epoch, before_newleader),
+                events=(event,),
+                server=connection.leader,
+            ),
+        )
+
+    def _on_commit(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Check that a COMMIT is for the oldest outstanding proposal, and that none is outstanding at an INFORM."""
+        zxid, oldest = event.zxid, connection.outstanding.oldest
+        if zxid is None:
+            return
+        self.check(
+            COMMIT_CONSISTENT,
+            oldest is None if event.type in INFORM_TYPES else zxid == oldest,
+            lambda: Violation(
+                CommitPacketOutOfOrder(
+                    event.type, connection.learner, zxid, None if oldest is None else Hex(oldest)
+                ),
+                events=_collect_events(connection.last_packet, event),
+                server=connection.leader,
+            ),
+        )
+        if zxid in connection.outstanding:
+            connection.outstanding.remove_through(zxid)
+        connection.last_committed = max(zxid, connection.last_committed or 0)
+
+    def _on_ack(self, connection: ConnectionProtocolState, event: Sent) -> None:
+        """Check that an ACK is for a NEWLEADER or proposal sent on the connection. A failure is deferred."""
+        zxid = event.zxid
+        if zxid is None:
+            return
+        acks_newleader = connection.leader_epoch is not None and zxid == connection.leader_epoch << 32
+        newleader_sent = connection.leader_stage in ("established", "broadcast")
+        if newleader_sent if acks_newleader else zxid in connection.proposed:
+            self.context.record_pass(ACK_CONSISTENT)
+        else:
+            violation = Violation(
+                AckOfUnsentZxid(connection.leader, connection.learner, zxid),
+                events=_collect_events(connection.last_packet, event),
+                server=connection.learner,
+            )
+            self._deferred.defer(ACK_CONSISTENT, violation, [connection.leader_track])
+        if not connection.ack_seen and not acks_newleader:
+            early_ack = AckBeforeNewleader(connection.learner, connection.leader_epoch, zxid)
+            self.context.add_anomaly(AnomalyKind.ACK_BEFORE_NEWLEADER, early_ack, event)
+        connection.ack_seen = True
 
     _LEADER_PACKET_HANDLERS: Mapping[
         str, Callable[[PacketOrderRule, ConnectionProtocolState, Sent], None]
@@ -401,5 +392,5 @@ class PacketOrderRule(Rule):
 
 
 def _collect_events(*events: Sent | None) -> tuple[Sent, ...]:
-    """The events that there are, each once."""
+    """Return the arguments in order, without ``None`` and without duplicates."""
     return tuple({id(e): e for e in events if e is not None}.values())

@@ -1,6 +1,7 @@
-"""Quorums on the wire: the servers that gave a leader their word, and those that may have given it unheard.
+"""Checks a leader's quorums in a packet capture that may be incomplete.
 
-A capture may lack connections, or have some that cannot be read. Then a quorum that is not seen is not decided.
+A capture may lack connections or contain unreadable ones. A quorum check is left undecided whenever the voters that
+could have responded unobserved would complete the quorum.
 """
 
 from __future__ import annotations
@@ -9,9 +10,11 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Ballot, Closed, Hex, Missing, Sent, Unrecognised
-from zabcheck.traces.results.finding import Finding
-from zabcheck.traces.rules.ack_tracker import AckTracker, Rollback, format_sids
-from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.readers.pcap.parser import is_opaque_connection
+from zabcheck.traces.results.details.anomalies import AnomalyKind, QuorumUndecided
+from zabcheck.traces.results.details.packets import PacketWithoutQuorum, QuorumResponse
+from zabcheck.traces.rules.ack_tracker import AckTracker, Rollback
+from zabcheck.traces.rules.base import Rule, Violation
 from zabcheck.traces.rules.connections import ConnectionTable, LearnerConnection
 from zabcheck.traces.rules.packets.deferred_findings import DeferredFindings, get_capture_name
 
@@ -22,196 +25,206 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.base import ValidationContext
 
 MAX_SERVER_PAIRS = 20_000
-"""Pairs of servers that are remembered, since a connection of theirs was seen."""
-OPAQUE_PROTOCOLS = ("TLS", "SASL")
-"""Words that tell that a connection could not be understood, but may be one of servers."""
+# A pseudo-track that never makes progress. Quorum findings wait for it, so that a later reconfiguration drops them.
 MEMBERSHIP_TRACK = "the ensemble"
-"""The track on which a change of the ensemble would show: findings about quorums wait for it to the end."""
 
 
 @dataclass(eq=False)
 class LearnerSyncState(LearnerConnection):
-    """A connection, and what the learner brought."""
+    """A connection with the learner's reported state and the history that the leader has sent on it."""
 
-    info_packet: Sent | None = None
-    info_position: int = 0
-    """the number of its FOLLOWERINFO among all packets"""
+    info_packet: Sent | None = None  # FOLLOWERINFO or OBSERVERINFO
+    info_position: int = 0  # index of `info_packet` among all packets
     leadership: CapturedLeadership | None = None
-    unattributed_leaderinfo: Sent | None = None
-    """LEADERINFO, if it was not known then who the leader is"""
+    unattributed_leaderinfo: Sent | None = None  # seen before both ends were identified
     sync_packet: Sent | None = None
-    history_end: int = 0
-    """the last zxid of the history that it was given so far"""
-    learner_last_zxid: int | None = None
-    """the last zxid that the learner reported"""
+    history_end: int = 0  # the last zxid sent to the learner so far
+    learner_last_zxid: int | None = None  # from ACKEPOCH
     rollback: Rollback | None = None
-    """the earlier zxid to which it was synchronized"""
     last_committed: int = 0
-    """the last zxid that it was told to commit"""
 
 
 @dataclass(eq=False)
 class CapturedLeadership:
-    """A leader's time with one epoch."""
+    """One leader's term in one epoch, over all of its connections in a capture.
+
+    A *position* is a packet's index among all captured packets.
+    """
 
     capture: str
     leader: int
     epoch: int
-    leaderinfo: Sent
-    position: int
-    start_captured: bool = False
-    """true if its beginning was seen: a quorum came to it"""
+    leaderinfo: Sent  # the first one
+    position: int  # at which the leadership was first seen
+    start_captured: bool = False  # a quorum's FOLLOWERINFO packets were seen before the first LEADERINFO
     connections: list[LearnerSyncState] = field(default_factory=list)
     epoch_ackers: set[int] = field(default_factory=set)
     sync_started: bool = False
-    """true if a learner was synchronized"""
-    history_end_by_learner: dict[int, int] = field(default_factory=dict)
-    """the end of the history with which a server got NEWLEADER"""
-    newleader_ack_positions: dict[int, int] = field(default_factory=dict)
-    """the number of each server's acknowledgement of NEWLEADER among all packets"""
+    history_end_by_learner: dict[int, int] = field(default_factory=dict)  # at the time of its NEWLEADER
+    newleader_ack_positions: dict[int, int] = field(default_factory=dict)  # by sid
     is_active: bool = False
-    initial_history_packet: Sent | None = None
-    """the DIFF or SNAP with the latest zxid of an earlier epoch: what the leader began with"""
+    initial_history_packet: Sent | None = None  # the DIFF or SNAP with the highest zxid of an earlier epoch
     acks: AckTracker = field(default_factory=AckTracker)
-    synced_connections: dict[int, LearnerSyncState] = field(default_factory=dict)
-    """the latest connection on which a server got NEWLEADER"""
+    synced_connections: dict[int, LearnerSyncState] = field(
+        default_factory=dict
+    )  # by sid, at its latest NEWLEADER
     last_committed: int = 0
-    last_commit_packet: Sent | None = None
-    """the packet that showed that so much is committed"""
-    undecided_properties: set[str] = field(default_factory=set)
-    """properties of which it was told that they are not decided"""
+    last_commit_packet: Sent | None = None  # the evidence for `last_committed`
+    undecided_properties: set[str] = field(default_factory=set)  # already flagged by an anomaly
 
 
 class CaptureQuorumRule(Rule):
-    """The part of a rule over all connections that knows whom a capture lets hear."""
+    """Base class for rules that check quorums in a capture. Tracks which servers the capture can observe."""
 
-    def __init__(self, ledger: ValidationContext) -> None:
-        super().__init__(ledger)
+    def __init__(self, context: ValidationContext) -> None:
+        super().__init__(context)
         self._connections = ConnectionTable(LearnerSyncState)
-        self._deferred = DeferredFindings(ledger)
+        self._deferred = DeferredFindings(context)
+        # By capture and leader, then by connection name.
         self._awaiting_leaderinfo: dict[tuple[str, int], dict[str, LearnerSyncState]] = {}
         self._captured_pairs: set[tuple[str, frozenset[int | None]]] = set()
+        # By capture and sid (None if unidentified): the position of the latest unreadable connection.
         self._unreadable_positions: dict[tuple[str, int | None], int] = {}
-        """servers with a connection that cannot be read, by capture, and where; ``None`` for one of unknown servers"""
-        self._position = 0
+        self._position = 0  # the number of packets seen so far
         self._reconfigured = False
 
     def finish(self) -> None:
-        """Nothing more comes."""
         self._deferred.finish()
 
-    # What is seen
-
     def _record_server_pair(self, event: Ballot | Sent) -> None:
+        """Record that the capture observes traffic between the sender and the receiver."""
         if event.server is not None and event.to is not None and len(self._captured_pairs) < MAX_SERVER_PAIRS:
             self._captured_pairs.add((get_capture_name(event.track), frozenset((event.server, event.to))))
 
     def _on_capture_gap(self, event: Missing | Unrecognised) -> None:
+        """Mark a connection as broken or, if it was never parsed, its server as having unreadable traffic."""
         self._deferred.on_track_loss(event.track)
-        link = self._connections.find_by_track(event.track)
-        if link is not None:
-            link.is_broken = True
-        elif event.track.count("/") > 1 and (
-            isinstance(event, Missing) or any(w in event.what for w in OPAQUE_PROTOCOLS)
-        ):
+        connection = self._connections.find_by_track(event.track)
+        if connection is not None:
+            connection.is_broken = True
+        elif event.track.count("/") > 1 and (isinstance(event, Missing) or is_opaque_connection(event)):
             self._mark_unreadable(get_capture_name(event.track), event.server)
 
     def _mark_unreadable(self, capture: str, sid: int | None) -> None:
-        """From now on it is known that a server said something that cannot be read; ``None`` is any server."""
+        """Record unreadable traffic from a server (``None``: any voter), and drop the findings it could explain."""
         self._unreadable_positions[capture, sid] = self._position
-        for each in self.members.before_zxid().voters if sid is None else (sid,):
-            self._deferred.on_track_loss(_make_unseen_track_name(capture, each))
+        for voter in self.members.before_zxid().voters if sid is None else (sid,):
+            self._deferred.on_track_loss(_make_unseen_track_name(capture, voter))
 
     def _on_closed(self, event: Closed) -> None:
-        """End a connection. A learner that came and left still counts (``Leader.getEpochToPropose``)."""
+        """Close one direction. A learner that has disconnected still counts (``Leader.getEpochToPropose``)."""
         self._deferred.on_track_progress(event.track)
         self._connections.close_direction(event.track)
 
-    def _find_unobserved_voters(self, reign: CapturedLeadership) -> frozenset[int]:
-        """Voters that may have given their word without being heard."""
-        capture, leader = reign.capture, reign.leader
-        broken = {m.learner for m in reign.connections if m.is_broken}
-        heard = self._find_readable_learners(reign)
+    def _find_unobserved_voters(self, leadership: CapturedLeadership) -> frozenset[int]:
+        """Return the voters that may have responded to the leader without the capture showing it."""
+        capture, leader = leadership.capture, leadership.leader
+        broken = {connection.learner for connection in leadership.connections if connection.is_broken}
+        readable = self._find_readable_learners(leadership)
         return frozenset(
             sid
             for sid in self.members.before_zxid().voters
             if sid in broken
             or any(
-                self._unreadable_positions.get((capture, who), -1) >= reign.position for who in (sid, None)
+                self._unreadable_positions.get((capture, sender), -1) >= leadership.position
+                for sender in (sid, None)
             )
-            or (sid not in heard and not self._would_be_captured(capture, sid, leader))
+            or (sid not in readable and not self._would_be_captured(capture, sid, leader))
         )
 
     @staticmethod
-    def _find_readable_learners(reign: CapturedLeadership) -> set[int | None]:
-        """The learners that have a connection with the leader that can be read."""
-        return {m.learner for m in reign.connections} - {m.learner for m in reign.connections if m.is_broken}
+    def _find_readable_learners(leadership: CapturedLeadership) -> set[int | None]:
+        """Return the learners whose connections to the leader are all readable."""
+        return {connection.learner for connection in leadership.connections} - {
+            connection.learner for connection in leadership.connections if connection.is_broken
+        }
 
     def _would_be_captured(self, capture: str, sid: int, leader: int) -> bool:
-        """True if a connection of the two would have been captured and understood: it was in other cases."""
-        met = (capture, frozenset((sid, leader))) in self._captured_pairs
-        return met and not any((capture, who) in self._unreadable_positions for who in (sid, None))
+        """Return whether traffic between a server and the leader was captured before and none was unreadable."""
+        pair_captured = (capture, frozenset((sid, leader))) in self._captured_pairs
+        return pair_captured and not any(
+            (capture, sender) in self._unreadable_positions for sender in (sid, None)
+        )
 
     def _check_quorum(
         self,
-        name: str,
+        property_name: str,
         members: RecordedEnsemble,
-        reign: CapturedLeadership,
-        given: Iterable[int],
+        leadership: CapturedLeadership,
+        responders: Iterable[int],
         event: Sent,
-        what: str,
-        finding: Finding | None = None,
+        response: QuorumResponse,
+        *,
+        proposal_zxid: int | None = None,
+        violation: Violation | None = None,
     ) -> None:
-        """Decide whether enough servers gave their word, if all that may have are heard."""
-        inside = frozenset((*given, reign.leader))
-        if members.is_quorum(inside):
-            self.context.check_counts[name] += 1
+        """Check that the leader and ``responders`` formed a quorum when the leader sent ``event``.
+
+        The check is left undecided if the capture could have missed the remaining responses. A failure is deferred
+        until the other voters' tracks prove that nothing was lost. ``violation`` replaces the default description.
+        """
+        supporters = frozenset((*responders, leadership.leader))
+        if members.is_quorum(supporters):
+            self.context.record_pass(property_name)
             return
-        unseen = self._find_unobserved_voters(reign)
         if self._reconfigured:
-            self._flag_undecided(name, reign, event, "the ensemble was reconfigured")
+            self._flag_undecided(
+                QuorumUndecided(property_name, leadership.epoch, reconfigured=True), leadership, event
+            )
             return
-        if members.is_quorum(inside | unseen) or (event.type != "LEADERINFO" and not reign.start_captured):
-            lacks = f"what {format_sids(unseen - inside)} said" if unseen - inside else "its beginning"
-            self._flag_undecided(name, reign, event, f"the capture does not show {lacks}")
+        unobserved = self._find_unobserved_voters(leadership) - supporters
+        if members.is_quorum(supporters | unobserved) or (
+            event.type != "LEADERINFO" and not leadership.start_captured
+        ):
+            undecided = QuorumUndecided(property_name, leadership.epoch, unobserved_voters=unobserved)
+            self._flag_undecided(undecided, leadership, event)
             return
-        self._deferred.defer(
-            finding
-            or Finding(
-                property=name,
-                server=reign.leader,
-                observed=f"leader {reign.leader} of epoch {reign.epoch} sends {event.type} {format_packet_zxid(event)} when "
-                f"{format_sids(inside)} {what}, itself counted",
-                allowed=f"{event.type} after a quorum {what}",
-                guard=f"a quorum of {format_sids(members.voters)} is within {format_sids(inside)}",
-                events=(reign.leaderinfo, event),
+        violation = violation or Violation(
+            PacketWithoutQuorum(
+                leadership.leader,
+                leadership.epoch,
+                event.type,
+                event.zxid,
+                response,
+                supporters,
+                frozenset(members.voters),
+                None if proposal_zxid is None else Hex(proposal_zxid),
             ),
-            [m.learner_track for m in reign.connections if not m.is_broken and m.learner not in inside]
-            + [
-                m.learner_track
-                for m in self._awaiting_leaderinfo.get((reign.capture, reign.leader), {}).values()
-                if m.learner not in inside
-            ]
-            + [
-                _make_unseen_track_name(reign.capture, sid)
-                for sid in members.voters
-                if sid not in self._find_readable_learners(reign)
-            ]
-            + [MEMBERSHIP_TRACK],
+            events=(leadership.leaderinfo, event),
+            server=leadership.leader,
+        )
+        self._deferred.defer(
+            property_name, violation, self._list_awaited_tracks(members, leadership, supporters)
         )
 
-    def _flag_undecided(self, name: str, reign: CapturedLeadership, event: Sent, why: str) -> None:
-        if name not in reign.undecided_properties:
-            reign.undecided_properties.add(name)
-            text = f"{name} of epoch {reign.epoch} is not decided: {why}"
-            self.context.add_anomaly("undecided", text, event)
+    def _list_awaited_tracks(
+        self, members: RecordedEnsemble, leadership: CapturedLeadership, supporters: frozenset[int]
+    ) -> list[str]:
+        """Return the tracks on which a later gap could hide the responses that are missing from a quorum."""
+        connections = [
+            *(connection for connection in leadership.connections if not connection.is_broken),
+            *self._awaiting_leaderinfo.get((leadership.capture, leadership.leader), {}).values(),
+        ]
+        readable = self._find_readable_learners(leadership)
+        return [
+            *(connection.learner_track for connection in connections if connection.learner not in supporters),
+            *(
+                _make_unseen_track_name(leadership.capture, sid)
+                for sid in members.voters
+                if sid not in readable
+            ),
+            MEMBERSHIP_TRACK,
+        ]
+
+    def _flag_undecided(
+        self, undecided: QuorumUndecided, leadership: CapturedLeadership, event: Sent
+    ) -> None:
+        """Add an anomaly for an undecided quorum check, at most once per property and leadership."""
+        if undecided.property_name not in leadership.undecided_properties:
+            leadership.undecided_properties.add(undecided.property_name)
+            self.context.add_anomaly(AnomalyKind.UNDECIDED, undecided, event)
 
 
 def _make_unseen_track_name(capture: str, sid: int) -> str:
-    """The track that stands for the connections of a server that were not seen."""
+    """Return the name of the pseudo-track that stands for a server's connections that were not captured."""
     return f"{capture}: server {sid}"
-
-
-def format_packet_zxid(event: Sent) -> str:
-    """The zxid of a packet, if it has one."""
-    return "" if event.zxid is None else str(Hex(event.zxid))

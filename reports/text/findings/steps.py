@@ -1,0 +1,23 @@
+"""Sentences for findings in a recording of the model's own steps."""
+
+from zabcheck.reports.text.findings.base import describe_finding
+from zabcheck.traces.results.details import steps
+from zabcheck.traces.results.finding import FindingText
+
+
+@describe_finding.register
+def _describe_step_rejected(detail: steps.StepRejected) -> FindingText:
+    return FindingText(
+        observed=f"event {detail.number} of {detail.track} is {detail.step}",
+        allowed=f"there, on this track: {', '.join(detail.alternatives) or 'nothing'}",
+        guard="; ".join(detail.reasons),
+    )
+
+
+@describe_finding.register
+def _describe_model_property_violated(detail: steps.ModelPropertyViolated) -> FindingText:
+    return FindingText(
+        observed=f"{detail.name} is false: {detail.location}",
+        allowed=detail.description,
+        guard="the property must hold in every state of the run",
+    )

@@ -1,0 +1,143 @@
+"""Kinds and details of anomalies: observations that an operator should know but that violate no property."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+import msgspec
+
+if TYPE_CHECKING:
+    from zabcheck.traces.event import Hex, ModeName
+    from zabcheck.traces.results.details.doubts import CaptureLossCause
+    from zabcheck.traces.results.details.kinds import FindingDetail
+
+
+class AnomalyKind(StrEnum):
+    """The kinds of anomalies. The values appear in JSON reports, so they must not change."""
+
+    START_REFUSED = "start refused"
+    LEADER_NOT_JOINED = "leader not joined"
+    EPOCH_NOT_ACTIVATED = "epoch not activated"
+    SYNC_NOT_COMPLETED = "synchronization not completed"
+    EPOCH_EXHAUSTED = "epoch full"
+    LOADED_DIGEST_MISMATCH = "different tree"
+    UNUSUAL_EPOCH_START = "epoch does not begin at 1"
+    ACK_BEFORE_NEWLEADER = "acknowledged before NEWLEADER"
+    DIGEST_OMITTED = "digest left out"
+    UNDECIDED = "undecided"
+    # The remaining members are the values of `Alarm.what`.
+    LOG_THREAD_DIED = "log thread died"
+    DIGEST_MISMATCH = "digest mismatch"
+    FOREIGN_ACK = "foreign acknowledgement"
+    REPLAY_FAILED = "replay failed"
+    NULL_PROPOSAL = "null proposal"
+    FAILED_CHECK = "failed check"
+    DUPLICATE_ID = "same id"
+    OUT_OF_MEMORY = "out of memory"
+    INVALID_SNAPSHOT = "invalid snapshot"
+
+
+class AnomalyDetail(msgspec.Struct, frozen=True):
+    """Base class of the typed facts of an anomaly."""
+
+
+class ServerAlarm(AnomalyDetail, frozen=True):
+    """An error that a server reported in its own log."""
+
+    server: int | None
+    message: str
+
+
+class StartRefused(AnomalyDetail, frozen=True):
+    """A server that refused to start because of its disk or configuration."""
+
+    server: int | None
+    reason: str
+
+
+class LeaderNotJoined(AnomalyDetail, frozen=True):
+    """A learner that left its role before the leader had begun to synchronize it."""
+
+    server: int | None
+
+
+class EpochNotActivated(AnomalyDetail, frozen=True):
+    """A leader that left its role before a quorum had acknowledged NEWLEADER."""
+
+    server: int | None
+
+
+class SyncNotCompleted(AnomalyDetail, frozen=True):
+    """A learner that left its role between DIFF, TRUNC or SNAP and UPTODATE."""
+
+    server: int | None
+    mode: ModeName
+
+
+class EpochExhausted(AnomalyDetail, frozen=True):
+    """A leader that stepped down because the 32-bit counter in its zxids rolled over."""
+
+    server: int | None
+    location: str
+    # Formatted wall-clock times; None if the log has no timestamps.
+    time: str | None = None
+    predicted_next_time: str | None = None
+
+
+class UnreadableSnapshot(AnomalyDetail, frozen=True):
+    """A snapshot file that the server cannot load."""
+
+    server: int | None
+    zxid: Hex
+
+
+class LoadedDigestMismatch(AnomalyDetail, frozen=True):
+    """Two servers that loaded data trees with different digests at the same zxid."""
+
+    zxid: Hex
+    server: int | None
+    digest: int | None
+    other_server: int | None
+    other_digest: int | None
+
+
+class UnusualEpochStart(AnomalyDetail, frozen=True):
+    """An epoch whose first proposal has a counter other than 1."""
+
+    learner: int | None
+    zxid: Hex
+
+
+class AckBeforeNewleader(AnomalyDetail, frozen=True):
+    """A learner whose first ACK is for a proposal instead of NEWLEADER (ZOOKEEPER-4685)."""
+
+    learner: int | None
+    epoch: int | None
+    zxid: Hex
+
+
+class DigestOmitted(AnomalyDetail, frozen=True):
+    """A proposal that was sent both with and without its digest."""
+
+    zxid: Hex
+
+
+class FindingDropped(AnomalyDetail, frozen=True):
+    """A deferred finding that was dropped, because the missing packet may simply not have been captured."""
+
+    property_name: str
+    finding: FindingDetail
+    cause: CaptureLossCause
+
+
+class QuorumUndecided(AnomalyDetail, frozen=True):
+    """A quorum check that a capture cannot decide.
+
+    If neither ``reconfigured`` nor ``unobserved_voters`` is set, the capture lacks the start of the epoch.
+    """
+
+    property_name: str
+    epoch: int
+    reconfigured: bool = False
+    unobserved_voters: frozenset[int] = frozenset()

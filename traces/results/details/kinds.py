@@ -1,0 +1,95 @@
+"""The kinds of findings, and the base class of their details."""
+
+from __future__ import annotations
+
+from enum import Enum, auto
+from typing import ClassVar
+
+import msgspec
+
+
+class FindingKind(Enum):
+    """The ways in which a recording can violate a property. The detail class of the same name documents each."""
+
+    # Server logs
+    UNEXPECTED_VOTE = auto()
+    UNSUPPORTED_DECISION = auto()
+    ROLE_CONTRADICTS_LEADER = auto()
+    UNSENT_VOTE = auto()
+    TRUNC_IGNORED = auto()
+    VOTE_DIFFERS_FROM_DISK = auto()
+    WRONG_FIRST_VOTE = auto()
+    VOTE_ZXID_DECREASED = auto()
+    EPOCH_DECREASED = auto()
+    SYNC_DIFFERS_FROM_VOTE = auto()
+    EPOCH_ACTIVATED_TWICE = auto()
+    ACTIVATION_WITHOUT_QUORUM = auto()
+    UNCONNECTED_SUPPORTERS = auto()
+    ACKED_HISTORY_LOST = auto()
+    TOO_FEW_NEWLEADERS = auto()
+    ACKED_EPOCH_LOST = auto()
+    WRONG_SYNC_DECISION = auto()
+    UNMATCHED_SYNC = auto()
+    UNKNOWN_LEARNER_ZXID = auto()
+    PROPOSAL_OUT_OF_ORDER = auto()
+    COMMIT_OUT_OF_ORDER = auto()
+    APPLY_OUT_OF_ORDER = auto()
+    COMMIT_WITHOUT_QUORUM = auto()
+    UNDER_REPLICATED_COMMIT = auto()
+    DIGEST_MISMATCH = auto()
+
+    # Data directories
+    RECORD_MISMATCH = auto()
+    LOG_GAP = auto()
+    INCONSISTENT_EPOCH_FILES = auto()
+    EPOCH_START_MISMATCH = auto()
+    EPOCH_END_MISMATCH = auto()
+    RECORD_OF_UNACTIVATED_EPOCH = auto()
+    COMMIT_ON_TOO_FEW_DISKS = auto()
+    COMMIT_MISSING_FROM_HISTORY = auto()
+    UNDER_REPLICATED_COMMIT_LOST = auto()
+    COMMIT_TRUNCATED_BY_LEADER = auto()
+
+    # Packet captures
+    UNEXPECTED_PACKET = auto()
+    PREMATURE_PACKET = auto()
+    WRONG_ACK_EPOCH = auto()
+    WRONG_SYNC_ZXID = auto()
+    WRONG_NEWLEADER_ZXID = auto()
+    INCOMPLETE_DIFF = auto()
+    PROPOSAL_PACKET_OUT_OF_ORDER = auto()
+    PROPOSAL_OF_WRONG_EPOCH = auto()
+    COMMIT_PACKET_OUT_OF_ORDER = auto()
+    ACK_OF_UNSENT_ZXID = auto()
+    PACKET_WITHOUT_QUORUM = auto()
+    SUPERSEDED_EPOCH = auto()
+    TWO_LEADERS = auto()
+    INCOMPLETE_INITIAL_HISTORY = auto()
+    PROPOSAL_MISMATCH = auto()
+
+    # Clients
+    REPLY_ZXID_DECREASED = auto()
+    REPLY_BEHIND_CHANGE = auto()
+    NODE_ZXID_DECREASED = auto()
+    WRITE_OUT_OF_ORDER = auto()
+    VERSION_MISMATCH = auto()
+    VALUE_MISMATCH = auto()
+    WRITE_MISMATCH = auto()
+    READ_OF_UNRELATED_RECORD = auto()
+    DUPLICATE_LOCK_NODE = auto()
+    UNUSED_LOCK = auto()
+    CLAIM_VERSION_DECREASED = auto()
+    STALE_FINAL_VERSION = auto()
+    OVERLAPPING_CLAIMS = auto()
+    BARRIER_PASSED_EARLY = auto()
+    DUPLICATE_NAME = auto()
+
+    # Steps of the model
+    STEP_REJECTED = auto()
+    MODEL_PROPERTY_VIOLATED = auto()
+
+
+class FindingDetail(msgspec.Struct, frozen=True):
+    """Base class of the typed facts of a finding, with one subclass for each `FindingKind`."""
+
+    kind: ClassVar[FindingKind]

@@ -1,0 +1,32 @@
+"""Properties that are checked on recordings."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from zabcheck.model.properties import RECORDING_GLOSSARY
+
+
+@dataclass(frozen=True)
+class TraceProperty:
+    """A property that is checked on recordings, with the evidence that the check requires."""
+
+    name: str
+    sentence: str
+    """the statement of the property"""
+    needs: str
+    """the evidence that a recording must contain, such as a packet capture"""
+    shows: str = ""
+    """the form that the property takes in that evidence"""
+    of_members: bool = True
+    """true if the check depends on the ensemble's membership, and so on its configuration"""
+
+    @property
+    def old_names(self) -> list[str]:
+        """The former names of the property, which are still accepted as aliases."""
+        return [old for old, new in RECORDING_GLOSSARY.former.items() if new == self.name]
+
+    def __or__(self, other: TraceProperty) -> TraceProperty:
+        """Merge two declarations of the same property that rely on different evidence."""
+        shows = f"{self.shows} {other.shows}".strip()
+        return replace(self, needs=f"{self.needs}; or {other.needs}", shows=shows)
