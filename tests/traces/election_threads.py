@@ -1,7 +1,7 @@
-"""FastLeaderElection as its threads run it, preempted anywhere: what servers log that elect leaders for a while.
+"""Simulates FastLeaderElection's threads under arbitrary preemption, and records the resulting server logs.
 
-A server has three threads: one looks for a leader, one receives and answers, one sends; each may stand still between
-any two of its steps, for as long as it likes. So log lines come late, and votes in orders that are seldom seen.
+Each server has an election thread, a receiver and a sender. Each is a generator that may be delayed indefinitely at any
+``yield``. This produces late log lines and rare orders of votes.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.traces import event as e
+from zabcheck.traces.event import Base, ElectionBegan, EpochSet, Loaded, Looking, Notified, RoleTaken, Started
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -22,7 +22,7 @@ SIDS = (1, 2, 3)
 
 
 class Vote(NamedTuple):
-    """Ordered as votes are."""
+    """A vote, with its fields in the order of FastLeaderElection's total order."""
 
     epoch: int
     zxid: int
@@ -40,169 +40,175 @@ class Message(NamedTuple):
 
 @dataclass
 class Peer:
-    """One process."""
+    """One server process."""
 
     sid: int
-    world: World
+    simulator: ElectionSimulator
     epoch: int
     zxid: int
     state: str = "looking"
-    clock: int = 0
+    logical_clock: int = 0
     proposal: Vote = NO_VOTE
-    current: tuple[Vote, int] = (NO_VOTE, -1)
+    current_vote: tuple[Vote, int] = (NO_VOTE, -1)
     in_role: bool = False
     arrived: deque[tuple[int, Message]] = field(default_factory=deque)
     queue: deque[tuple[int, Message]] = field(default_factory=deque)
     to_send: deque[tuple[int, Message]] = field(default_factory=deque)
 
-    def log(self, kind: type[e.Base], **fields: object) -> None:
-        self.world.story.add(f"s{self.sid}/log", kind, **fields)
+    def log(self, kind: type[Base], **fields: object) -> None:
+        self.simulator.story.add(f"s{self.sid}/log", kind, **fields)
 
-    def own(self) -> Vote:
+    def make_own_vote(self) -> Vote:
         return Vote(self.epoch, self.zxid, self.sid)
 
-    def main(self) -> Iterator[None]:
+    def run_main(self) -> Iterator[None]:
         """``QuorumPeer.run``"""
         while True:
-            self.log(e.Looking)
+            self.log(Looking)
             yield
-            self.clock += 1
-            self.proposal = self.own()
+            self.logical_clock += 1
+            self.proposal = self.make_own_vote()
             yield
-            self.log(e.ElectionBegan, zxid=self.zxid)
+            self.log(ElectionBegan, zxid=self.zxid)
             yield
-            yield from self.look()
-            self.log(e.RoleTaken, role=self.state)
+            yield from self.look_for_leader()
+            self.log(RoleTaken, role=self.state)
             self.in_role = True
             while self.in_role:
                 yield
             self.state = "looking"
             yield
 
-    def tell(self) -> Iterator[None]:
+    def send_notifications(self) -> Iterator[None]:
         for sid in SIDS:
-            self.to_send.append((sid, Message(self.proposal, self.clock, "looking")))
+            self.to_send.append((sid, Message(self.proposal, self.logical_clock, "looking")))
             yield
 
-    def look(self) -> Iterator[None]:
+    def look_for_leader(self) -> Iterator[None]:
         """``FastLeaderElection.lookForLeader``"""
-        votes: dict[int, Message] = {}
-        settled: dict[int, Message] = {}
-        yield from self.tell()
+        recvset: dict[int, Message] = {}
+        outofelection: dict[int, Message] = {}
+        yield from self.send_notifications()
         while True:
             if not self.queue:
-                if self.world.random.random() < 0.02:
-                    yield from self.tell()
+                if self.simulator.random.random() < 0.02:
+                    yield from self.send_notifications()
                 yield
                 continue
-            sender, n = self.queue.popleft()
+            sender, message = self.queue.popleft()
             yield
-            if n.state != "looking":
-                if n.round == self.clock:
-                    votes[sender] = n
-                    if self.agrees(votes, n, by_epoch=False) and self.leads(votes, n):
-                        yield from self.settle(n.vote, n.round)
+            if message.state != "looking":
+                if message.round == self.logical_clock:
+                    recvset[sender] = message
+                    if self.has_quorum(recvset, message, by_epoch=False) and self.check_leader(
+                        recvset, message
+                    ):
+                        yield from self.leave_instance(message.vote, message.round)
                         return
-                settled[sender] = n
-                if self.agrees(settled, n, by_epoch=True) and self.leads(settled, n):
-                    self.clock = n.round
-                    yield from self.settle(n.vote, n.round)
+                outofelection[sender] = message
+                if self.has_quorum(outofelection, message, by_epoch=True) and self.check_leader(
+                    outofelection, message
+                ):
+                    self.logical_clock = message.round
+                    yield from self.leave_instance(message.vote, message.round)
                     return
                 continue
-            if n.round < self.clock:
+            if message.round < self.logical_clock:
                 continue
-            if n.round > self.clock:
-                self.clock = n.round
-                votes.clear()
+            if message.round > self.logical_clock:
+                self.logical_clock = message.round
+                recvset.clear()
                 yield
-                self.proposal = self.world.better(n.vote, self.own())
+                self.proposal = self.simulator.choose_vote(message.vote, self.make_own_vote())
                 yield
-                yield from self.tell()
-            elif self.world.better(n.vote, self.proposal) != self.proposal:
-                self.proposal = n.vote
+                yield from self.send_notifications()
+            elif self.simulator.choose_vote(message.vote, self.proposal) != self.proposal:
+                self.proposal = message.vote
                 yield
-                yield from self.tell()
-            votes[sender] = n
-            mine = Message(self.proposal, self.clock, "looking")
-            if sum(vote == mine for vote in votes.values()) * 2 > len(SIDS):
-                yield from self.wait()
+                yield from self.send_notifications()
+            recvset[sender] = message
+            own_message = Message(self.proposal, self.logical_clock, "looking")
+            if sum(vote == own_message for vote in recvset.values()) * 2 > len(SIDS):
+                yield from self.finalize_wait()
                 if not self.queue:
-                    yield from self.settle(self.proposal, self.clock)
+                    yield from self.leave_instance(self.proposal, self.logical_clock)
                     return
 
-    def wait(self) -> Iterator[None]:
-        """True if a better vote comes for a while: it is then in the queue, behind others (``finalizeWait``)."""
+    def finalize_wait(self) -> Iterator[None]:
+        """Wait for ``finalizeWait``. If a better vote arrives, requeue it and return at once."""
         while True:
             yield
             if self.queue:
-                sender, n = self.queue.popleft()
+                sender, message = self.queue.popleft()
                 yield
-                if self.world.better(n.vote, self.proposal) != self.proposal:
-                    self.queue.append((sender, n))
+                if self.simulator.choose_vote(message.vote, self.proposal) != self.proposal:
+                    self.queue.append((sender, message))
                     return
-            elif self.world.random.random() < 0.1:
+            elif self.simulator.random.random() < 0.1:
                 return
 
-    def agrees(self, votes: dict[int, Message], n: Message, *, by_epoch: bool) -> bool:
+    def has_quorum(self, votes: dict[int, Message], message: Message, *, by_epoch: bool) -> bool:
         def same(other: Message) -> bool:
             if other.state == "looking":
-                return (other.vote, other.round) == (n.vote, n.round)
-            return other.vote.leader == n.vote.leader and (not by_epoch or other.vote.epoch == n.vote.epoch)
+                return (other.vote, other.round) == (message.vote, message.round)
+            return other.vote.leader == message.vote.leader and (
+                not by_epoch or other.vote.epoch == message.vote.epoch
+            )
 
         return sum(map(same, votes.values())) * 2 > len(SIDS)
 
-    def leads(self, votes: dict[int, Message], n: Message) -> bool:
-        leader = n.vote.leader
+    def check_leader(self, votes: dict[int, Message], message: Message) -> bool:
+        leader = message.vote.leader
         if leader == self.sid:
-            return self.clock == n.round
+            return self.logical_clock == message.round
         return leader in votes and votes[leader].state == "leading"
 
-    def settle(self, vote: Vote, round_: int) -> Iterator[None]:
+    def leave_instance(self, vote: Vote, round_: int) -> Iterator[None]:
         self.state = "leading" if vote.leader == self.sid else "following"
         yield
         self.queue.clear()
         yield
-        self.current = (vote, round_)
+        self.current_vote = (vote, round_)
         yield
 
-    def receive(self) -> Iterator[None]:
+    def run_receiver(self) -> Iterator[None]:
         """``WorkerReceiver.run``"""
         while True:
             yield
             if not self.arrived:
                 continue
-            sender, n = self.arrived.popleft()
-            shown = self.state
+            sender, message = self.arrived.popleft()
+            logged_state = self.state
             yield
-            epoch, zxid, leader = n.vote
+            epoch, zxid, leader = message.vote
             self.log(
-                e.Notified,
+                Notified,
                 sender=sender,
-                state=n.state,
+                state=message.state,
                 leader=leader,
                 zxid=zxid,
                 epoch=epoch,
-                round=n.round % 2**64,
-                my_state=shown,
+                round=message.round % 2**64,
+                my_state=logged_state,
             )
             yield
             if self.state == "looking":
                 yield
-                self.queue.append((sender, n))
+                self.queue.append((sender, message))
                 yield
-                if n.state == "looking" and n.round < self.clock:
+                if message.state == "looking" and message.round < self.logical_clock:
                     vote = self.proposal
                     yield
-                    round_ = self.clock
+                    round_ = self.logical_clock
                     yield
                     self.to_send.append((sender, Message(vote, round_, self.state)))
-            elif n.state == "looking":
-                vote, round_ = self.current
+            elif message.state == "looking":
+                vote, round_ = self.current_vote
                 yield
                 self.to_send.append((sender, Message(vote, round_, self.state)))
 
-    def send(self) -> Iterator[None]:
-        """``WorkerSender.run``: the last message for each waits until it is sent."""
+    def run_sender(self) -> Iterator[None]:
+        """``WorkerSender.run``: only the latest unsent message for each peer is kept."""
         while True:
             yield
             if self.to_send:
@@ -211,31 +217,31 @@ class Peer:
                 if to == self.sid:
                     self.arrived.append((to, message))
                 else:
-                    self.world.waiting[self.sid, to] = message
+                    self.simulator.in_flight[self.sid, to] = message
 
 
 @dataclass
-class World:
-    """Servers that are killed, come back, and give up their roles."""
+class ElectionSimulator:
+    """A random scheduler for three servers that also restarts them and ends their roles."""
 
     random: Random
     story: Story
-    better: Callable[[Vote, Vote], Vote] = max
+    choose_vote: Callable[[Vote, Vote], Vote] = max
     peers: dict[int, Peer] = field(default_factory=dict)
     threads: dict[tuple[int, str], Iterator[None]] = field(default_factory=dict)
-    waiting: dict[tuple[int, int], Message] = field(default_factory=dict)
-    latest: dict[tuple[int, int], Message] = field(default_factory=dict)
+    in_flight: dict[tuple[int, int], Message] = field(default_factory=dict)
+    last_delivered: dict[tuple[int, int], Message] = field(default_factory=dict)
 
     def start(self, sid: int, epoch: int, zxid: int) -> None:
         peer = self.peers[sid] = Peer(sid, self, epoch, zxid)
-        peer.current = (peer.own(), -1)
-        peer.log(e.Started, release="3.8.0")
-        peer.log(e.Loaded, zxid=zxid)
-        for name in ("main", "receive", "send"):
+        peer.current_vote = (peer.make_own_vote(), -1)
+        peer.log(Started, release="3.8.0")
+        peer.log(Loaded, zxid=zxid)
+        for name in ("run_main", "run_receiver", "run_sender"):
             self.threads[sid, name] = getattr(peer, name)()
-        for (source, to), message in self.latest.items():
+        for (source, to), message in self.last_delivered.items():
             if to == sid:
-                self.waiting.setdefault((source, to), message)
+                self.in_flight.setdefault((source, to), message)
 
     def run(self, steps: int) -> None:
         for sid in SIDS:
@@ -248,10 +254,10 @@ class World:
             (chosen,) = self.random.choices(names, [speed[name] for name in names])
             next(self.threads[chosen])
             chance = self.random.random()
-            if self.waiting and chance < 0.1:
+            if self.in_flight and chance < 0.1:
                 self.deliver()
             elif chance > 0.999:
-                self.lead()
+                self.start_epochs()
             elif chance > 0.998:
                 peer = self.peers[self.random.choice(SIDS)]
                 peer.in_role = False
@@ -260,23 +266,23 @@ class World:
                 self.start(peer.sid, peer.epoch, peer.zxid)
 
     def deliver(self) -> None:
-        link = self.random.choice(list(self.waiting))
-        self.latest[link] = message = self.waiting.pop(link)
+        link = self.random.choice(list(self.in_flight))
+        self.last_delivered[link] = message = self.in_flight.pop(link)
         self.peers[link[1]].arrived.append((link[0], message))
 
-    def lead(self) -> None:
-        """A leader with a quorum of followers begins an epoch, and proposes a little."""
+    def start_epochs(self) -> None:
+        """Let each leader with a quorum of followers start a new epoch, possibly with one transaction."""
         for leader in self.peers.values():
             followers = [
                 p
                 for p in self.peers.values()
-                if p.in_role and p.state == "following" and p.current[0].leader == leader.sid
+                if p.in_role and p.state == "following" and p.current_vote[0].leader == leader.sid
             ]
             if leader.in_role and leader.state == "leading" and followers:
                 epoch = max(p.epoch for p in self.peers.values()) + 1
-                begins = max(leader.zxid, *(p.zxid for p in followers))
-                zxid = self.random.choice((begins, (epoch << 32) + 1))
+                initial_zxid = max(leader.zxid, *(p.zxid for p in followers))
+                zxid = self.random.choice((initial_zxid, (epoch << 32) + 1))
                 for peer in (leader, *followers):
-                    peer.log(e.EpochSet, epoch=epoch)
+                    peer.log(EpochSet, epoch=epoch)
                     peer.epoch, peer.zxid = epoch, zxid
-                    peer.current = (peer.current[0]._replace(epoch=epoch), peer.current[1])
+                    peer.current_vote = (peer.current_vote[0]._replace(epoch=epoch), peer.current_vote[1])

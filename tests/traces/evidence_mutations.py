@@ -1,4 +1,4 @@
-"""Recordings of which only one kind of evidence was collected."""
+"""Mutations that remove whole sources of evidence from a recording."""
 
 from __future__ import annotations
 
@@ -11,19 +11,21 @@ if TYPE_CHECKING:
     from pathlib import Path
     from random import Random
 
-PARTS = {
+# The files of each source. Configuration files are never removed.
+PATTERNS_BY_SOURCE = {
     "log": ("s*/zookeeper*.log",),
     "disk": ("s*/version-2", "disk-images"),
     "client": ("client-ops.jsonl",),
     "wire": ("*.pcap",),
 }
-"""The files of each kind of evidence in the folder of a recording. Configurations stay in any case."""
 
 
-def keep(folder: Path, *kinds: str) -> None:
-    """Remove all evidence that is not of these kinds."""
-    for kind, patterns in PARTS.items():
-        for path in [p for pattern in patterns for p in folder.glob(pattern)] if kind not in kinds else ():
+def keep_sources(folder: Path, *sources: str) -> None:
+    """Delete the files of all other sources."""
+    for source, patterns in PATTERNS_BY_SOURCE.items():
+        for path in (
+            [p for pattern in patterns for p in folder.glob(pattern)] if source not in sources else ()
+        ):
             if path.is_dir():
                 shutil.rmtree(path)
             else:
@@ -32,29 +34,29 @@ def keep(folder: Path, *kinds: str) -> None:
 
 @mutation("log", "Only the logs were collected.", legal=True, loses=True)
 def only_logs(folder: Path, random: Random) -> bool:
-    keep(folder, "log")
+    keep_sources(folder, "log")
     return True
 
 
 @mutation("disk", "Only the disks were collected.", legal=True, loses=True)
 def only_disks(folder: Path, random: Random) -> bool:
-    keep(folder, "disk")
+    keep_sources(folder, "disk")
     return True
 
 
-@mutation("client", "Only what the clients saw was collected.", legal=True, loses=True)
+@mutation("client", "Only the client history was collected.", legal=True, loses=True)
 def only_the_client_history(folder: Path, random: Random) -> bool:
-    keep(folder, "client")
+    keep_sources(folder, "client")
     return True
 
 
 @mutation("wire", "Only the packets were captured.", legal=True, loses=True)
 def only_the_capture(folder: Path, random: Random) -> bool:
-    keep(folder, "wire")
+    keep_sources(folder, "wire")
     return True
 
 
-@mutation("wire", "Logs and packets, and nothing of disks and clients.", legal=True, loses=True)
+@mutation("wire", "Only the logs and the capture were collected.", legal=True, loses=True)
 def only_logs_and_capture(folder: Path, random: Random) -> bool:
-    keep(folder, "log", "wire")
+    keep_sources(folder, "log", "wire")
     return True

@@ -1,400 +1,452 @@
-"""Text logs that no correct ensemble writes: a line is changed, removed or added so that it contradicts others."""
+"""Illegal mutations of server logs: a line is changed, removed or added so that it contradicts other evidence."""
 
 from __future__ import annotations
 
 import re
 from typing import TYPE_CHECKING
 
-from tests.traces import artefacts as a
+from tests.traces import artefacts
 from tests.traces.mutation import mutation
 
 if TYPE_CHECKING:
     from pathlib import Path
     from random import Random
 
-COUNTER = a.COUNTER
-NOBODY = 77
-LAST_VOTE = (
-    "it is the last vote of its sender that was seen there, which may be behind the end of the sender's log"
-)
+COUNTER = artefacts.COUNTER
+UNKNOWN_SID = 77
+LAST_VOTE = "the sender's last vote on a track may come after the end of the sender's log"
 
 
 # Activations
 
 
-@mutation("log", "One server is no quorum of three or five.")
+@mutation("log", "One server is not a quorum of three or five.")
 def activation_without_quorum(folder: Path, random: Random) -> bool:
-    place = a.pick(random, a.places(folder, a.ACTIVATED))
-    if place:
-        a.set_group(folder, place, "sids", str(place.sid))
-    return place is not None
+    line_match = artefacts.pick(random, artefacts.places(folder, artefacts.ACTIVATED))
+    if line_match:
+        artefacts.set_group(folder, line_match, "sids", str(line_match.sid))
+    return line_match is not None
 
 
-@mutation("log", "Acknowledgements of observers do not count, and the leader alone is no quorum.")
+@mutation("log", "Observers' ACKs do not count, and the leader alone is not a quorum.")
 def activation_with_observers(folder: Path, random: Random) -> bool:
-    observers = [sid for sid, (_, votes) in a.configured(folder).items() if not votes]
-    place = a.pick(random, a.places(folder, a.ACTIVATED) if observers else [])
-    if place:
-        a.set_group(folder, place, "sids", ", ".join(map(str, (place.sid, *observers))))
-    return place is not None
+    observers = [sid for sid, (_, votes) in artefacts.configured(folder).items() if not votes]
+    line_match = artefacts.pick(random, artefacts.places(folder, artefacts.ACTIVATED) if observers else [])
+    if line_match:
+        artefacts.set_group(folder, line_match, "sids", ", ".join(map(str, (line_match.sid, *observers))))
+    return line_match is not None
 
 
-@mutation("log", "A leader counts its own acknowledgement with the first one of others.")
+@mutation("log", "A leader always counts its own acknowledgement of NEWLEADER.")
 def activation_without_the_leader(folder: Path, random: Random) -> bool:
-    place = a.pick(random, a.places(folder, a.ACTIVATED))
-    if place:
-        others = [sid for sid in a.voters(folder) if sid != place.sid]
-        a.set_group(folder, place, "sids", ", ".join(map(str, others)))
-    return place is not None
+    line_match = artefacts.pick(random, artefacts.places(folder, artefacts.ACTIVATED))
+    if line_match:
+        others = [sid for sid in artefacts.voters(folder) if sid != line_match.sid]
+        artefacts.set_group(folder, line_match, "sids", ", ".join(map(str, others)))
+    return line_match is not None
 
 
-@mutation("log", "Two servers activate one epoch, each with a quorum: the two quorums share a server.")
+@mutation("log", "Two leaders cannot activate one epoch, because their quorums would intersect.")
 def activation_repeated_by_another(folder: Path, random: Random) -> bool:
-    found = a.places(folder, a.ACTIVATED)
-    pairs = [(p, q) for p in found for q in found if p.sid != q.sid and p.hex("zxid") < q.hex("zxid")]
-    pair = a.pick(random, pairs)
+    matches = artefacts.places(folder, artefacts.ACTIVATED)
+    pairs = [(p, q) for p in matches for q in matches if p.sid != q.sid and p.hex("zxid") < q.hex("zxid")]
+    pair = artefacts.pick(random, pairs)
     if pair:
-        a.set_group(folder, pair[1], "zxid", pair[0]["zxid"])
+        artefacts.set_group(folder, pair[1], "zxid", pair[0]["zxid"])
     return pair is not None
 
 
 @mutation(
-    "log", "The epoch has records, which a leader proposes only after its activation, and later ones follow."
+    "log", "The epoch has records and later epochs follow, but a leader only proposes after activation."
 )
 def activation_removed(folder: Path, random: Random) -> bool:
-    found = a.places(folder, a.ACTIVATED)
-    epochs = {zxid >> 32 for zxid in a.all_zxids(folder)}
-    last = max((p.hex("zxid") for p in found), default=0)
-    place = a.pick(random, [p for p in found if p.hex("zxid") >> 32 in epochs and p.hex("zxid") < last])
-    if place:
-        text = a.lines(folder, place.sid)
-        del text[place.number]
-        a.write_lines(folder, place.sid, text)
-    return place is not None
+    matches = artefacts.places(folder, artefacts.ACTIVATED)
+    epochs = {zxid >> 32 for zxid in artefacts.all_zxids(folder)}
+    last = max((p.hex("zxid") for p in matches), default=0)
+    line_match = artefacts.pick(
+        random, [p for p in matches if p.hex("zxid") >> 32 in epochs and p.hex("zxid") < last]
+    )
+    if line_match:
+        lines = artefacts.lines(folder, line_match.sid)
+        del lines[line_match.number]
+        artefacts.write_lines(folder, line_match.sid, lines)
+    return line_match is not None
 
 
-@mutation("log", "A leader counts only whom it serves, and prints who comes to it; the supporter did not.")
+@mutation("log", "A leader logs each learner that connects, and only counts connected learners.")
 def supporter_never_came(folder: Path, random: Random) -> bool:
-    place = a.pick(random, a.places(folder, a.ACTIVATED))
-    if place is None:
+    line_match = artefacts.pick(random, artefacts.places(folder, artefacts.ACTIVATED))
+    if line_match is None:
         return False
-    supporter = random.choice([sid for sid in map(int, place["sids"].split(",")) if sid != place.sid])
-    text = a.lines(folder, place.sid)
-    begun = max(n for n in range(place.number) if re.search(a.TAKEN, text[n]))
-    came = re.compile(rf"Follower sid: {supporter} : info")
-    kept = [t for n, t in enumerate(text) if not (begun < n < place.number and came.search(t))]
-    a.write_lines(folder, place.sid, kept)
+    supporter = random.choice(
+        [sid for sid in map(int, line_match["sids"].split(",")) if sid != line_match.sid]
+    )
+    lines = artefacts.lines(folder, line_match.sid)
+    role_start = max(n for n in range(line_match.number) if re.search(artefacts.TAKEN, lines[n]))
+    followerinfo = re.compile(rf"Follower sid: {supporter} : info")
+    kept = [
+        t for n, t in enumerate(lines) if not (role_start < n < line_match.number and followerinfo.search(t))
+    ]
+    artefacts.write_lines(folder, line_match.sid, kept)
     return True
 
 
 @mutation(
     "log",
-    "Who acknowledges NEWLEADER has received it, and prints so; the supporter's log goes on without it.",
+    "A server that acknowledges NEWLEADER logs that it received it.",
 )
 def supporter_never_got_newleader(folder: Path, random: Random) -> bool:
-    place = a.pick(random, a.places(folder, a.ACTIVATED))
-    if place is None:
+    line_match = artefacts.pick(random, artefacts.places(folder, artefacts.ACTIVATED))
+    if line_match is None:
         return False
-    supporter = random.choice([sid for sid in map(int, place["sids"].split(",")) if sid != place.sid])
-    text = a.lines(folder, supporter)
-    kept = [t for t in text if "Learner received NEWLEADER message" not in t]
-    a.write_lines(folder, supporter, kept)
-    return len(kept) < len(text)
+    supporter = random.choice(
+        [sid for sid in map(int, line_match["sids"].split(",")) if sid != line_match.sid]
+    )
+    lines = artefacts.lines(folder, supporter)
+    kept = [t for t in lines if "Learner received NEWLEADER message" not in t]
+    artefacts.write_lines(folder, supporter, kept)
+    return len(kept) < len(lines)
 
 
 # Votes
 
 
-def _first_votes(folder: Path, *, after_start: bool | None = None) -> list[a.Election]:
+def _find_elections_with_own_vote(
+    folder: Path, *, after_start: bool | None = None
+) -> list[artefacts.Election]:
     return [
-        e for e in a.elections(folder) if e.own and (after_start is None or e.first_of_life == after_start)
+        election
+        for election in artefacts.elections(folder)
+        if election.own and (after_start is None or election.first_of_life == after_start)
     ]
 
 
-@mutation(
-    "log", "The first vote is for the last zxid that the server has; after a start it printed that before."
-)
+@mutation("log", "The first vote after a start carries the zxid that the server logged when loading.")
 def own_vote_with_more_than_loaded(folder: Path, random: Random) -> bool:
-    election = a.pick(random, _first_votes(folder, after_start=True))
+    election = artefacts.pick(random, _find_elections_with_own_vote(folder, after_start=True))
     if election:
         vote = election.own[0]
-        a.set_group(folder, vote, "zxid", f"{vote.hex('zxid') + 3:x}")
+        artefacts.set_group(folder, vote, "zxid", f"{vote.hex('zxid') + 3:x}")
     return election is not None
 
 
-@mutation("log", "What is read from disk at the start is what the election begins with.")
+@mutation("log", "The first election starts with the zxid that was loaded from disk.")
 def loaded_less_than_proposed(folder: Path, random: Random) -> bool:
-    elections = [e for e in _first_votes(folder, after_start=True) if e.began.hex("zxid") & COUNTER > 1]
-    election = a.pick(random, elections)
+    elections = [
+        election
+        for election in _find_elections_with_own_vote(folder, after_start=True)
+        if election.began.hex("zxid") & COUNTER > 1
+    ]
+    election = artefacts.pick(random, elections)
     if election is None:
         return False
     loads = [
-        p for p in a.places(folder, a.LOADED) if p.sid == election.sid and p.number < election.began.number
+        p
+        for p in artefacts.places(folder, artefacts.LOADED)
+        if p.sid == election.sid and p.number < election.began.number
     ]
-    a.set_group(folder, loads[-1], "zxid", f"{loads[-1].hex('zxid') - 1:x}")
+    artefacts.set_group(folder, loads[-1], "zxid", f"{loads[-1].hex('zxid') - 1:x}")
     return True
 
 
-@mutation("log", "A server proposes itself first, whoever else there is.")
+@mutation("log", "A server always proposes itself first.")
 def first_vote_for_another(folder: Path, random: Random) -> bool:
-    election = a.pick(random, _first_votes(folder))
+    election = artefacts.pick(random, _find_elections_with_own_vote(folder))
     if election:
-        others = [sid for sid in a.voters(folder) if sid != election.sid]
-        a.set_group(folder, election.own[0], "leader", str(random.choice(others)))
+        others = [sid for sid in artefacts.voters(folder) if sid != election.sid]
+        artefacts.set_group(folder, election.own[0], "leader", str(random.choice(others)))
     return election is not None
 
 
-@mutation("log", "A server takes over only votes that it was told of, and nobody has this number.")
+@mutation("log", "A server only adopts votes that it received, and no server has this sid.")
 def own_vote_for_nobody(folder: Path, random: Random) -> bool:
-    election = a.pick(random, [e for e in _first_votes(folder) if len(e.own) > 1])
+    election = artefacts.pick(
+        random, [election for election in _find_elections_with_own_vote(folder) if len(election.own) > 1]
+    )
     if election:
-        a.set_group(folder, random.choice(election.own[1:]), "leader", str(NOBODY))
+        artefacts.set_group(folder, random.choice(election.own[1:]), "leader", str(UNKNOWN_SID))
     return election is not None
 
 
-@mutation("log", "Votes only get better in a round, and what a server sends to itself comes in order.")
+@mutation("log", "Votes only improve within a round, and a server's own votes arrive in order.")
 def own_vote_gets_worse(folder: Path, random: Random) -> bool:
     options = [
-        e for e in _first_votes(folder) if len(e.own) > 1 and e.own[0]["leader"] != e.own[-1]["leader"]
-        and e.own[0]["round"] == e.own[-1]["round"]
-    ]  # fmt: skip
-    election = a.pick(random, options)
+        election
+        for election in _find_elections_with_own_vote(folder)
+        if len(election.own) > 1
+        and election.own[0]["leader"] != election.own[-1]["leader"]
+        and election.own[0]["round"] == election.own[-1]["round"]
+    ]
+    election = artefacts.pick(random, options)
     if election:
-        text = a.lines(folder, election.sid)
-        text.insert(election.own[-1].number + 1, text[election.own[0].number])
-        a.write_lines(folder, election.sid, text)
+        lines = artefacts.lines(folder, election.sid)
+        lines.insert(election.own[-1].number + 1, lines[election.own[0].number])
+        artefacts.write_lines(folder, election.sid, lines)
     return election is not None
 
 
-@mutation(
-    "log", "A round is one more than the last, or that of a notification; nobody sent one of this round."
-)
+@mutation("log", "A round is the previous one plus 1, or that of a received notification.")
 def own_votes_of_a_later_round(folder: Path, random: Random) -> bool:
-    election = a.pick(random, [e for e in _first_votes(folder) if e.taken])
+    election = artefacts.pick(
+        random, [election for election in _find_elections_with_own_vote(folder) if election.taken]
+    )
     if election is None:
         return False
-    text = a.lines(folder, election.sid)
+    lines = artefacts.lines(folder, election.sid)
     for vote in election.own:
         start, end = vote.match.span("round")
-        text[vote.number] = text[vote.number][:start] + f"{vote.hex('round') + 9:x}" + text[vote.number][end:]
-    a.write_lines(folder, election.sid, text)
+        lines[vote.number] = (
+            lines[vote.number][:start] + f"{vote.hex('round') + 9:x}" + lines[vote.number][end:]
+        )
+    artefacts.write_lines(folder, election.sid, lines)
     return True
 
 
-@mutation(
-    "log", "The epoch on disk only grows, and the server voted with a later one, or activated it, before."
-)
+@mutation("log", "The epoch on disk never decreases, and the server already used a later one.")
 def own_vote_of_an_earlier_epoch(folder: Path, random: Random) -> bool:
     highest: dict[int, int] = {}
     options = []
-    for election in _first_votes(folder):
+    for election in _find_elections_with_own_vote(folder):
         vote = election.own[0]
         if highest.get(election.sid, 0):
             options.append(election)
         highest[election.sid] = max(highest.get(election.sid, 0), vote.hex("epoch"))
-    election = a.pick(random, options)
+    election = artefacts.pick(random, options)
     if election:
-        a.set_group(folder, election.own[0], "epoch", "0")
+        artefacts.set_group(folder, election.own[0], "epoch", "0")
     return election is not None
 
 
-@mutation("log", "Who supports an epoch has written it to disk, and votes with it from then on.")
+@mutation("log", "A supporter has persisted the epoch, and votes with it from then on.")
 def supporter_votes_with_the_epoch_before(folder: Path, random: Random) -> bool:
     epochs: dict[int, set[int]] = {}
-    for place in a.places(folder, a.ACTIVATED):
-        for sid in map(int, place["sids"].split(",")):
-            epochs.setdefault(sid, set()).add(place.hex("zxid") >> 32)
-    options = [e for e in _first_votes(folder) if e.own[0].hex("epoch") in epochs.get(e.sid, ())]
-    election = a.pick(random, options)
+    for line_match in artefacts.places(folder, artefacts.ACTIVATED):
+        for sid in map(int, line_match["sids"].split(",")):
+            epochs.setdefault(sid, set()).add(line_match.hex("zxid") >> 32)
+    options = [
+        election
+        for election in _find_elections_with_own_vote(folder)
+        if election.own[0].hex("epoch") in epochs.get(election.sid, ())
+    ]
+    election = artefacts.pick(random, options)
     if election:
-        text = a.lines(folder, election.sid)
+        lines = artefacts.lines(folder, election.sid)
         for vote in election.own:
             if int(vote["leader"]) == election.sid:
                 start, end = vote.match.span("epoch")
                 lower = f"{vote.hex('epoch') - 1:x}"
-                text[vote.number] = text[vote.number][:start] + lower + text[vote.number][end:]
-        a.write_lines(folder, election.sid, text)
+                lines[vote.number] = lines[vote.number][:start] + lower + lines[vote.number][end:]
+        artefacts.write_lines(folder, election.sid, lines)
     return election is not None
 
 
-@mutation("log", "A supporter has the epoch's initial history on disk: it cannot come back with less.")
+@mutation("log", "A supporter has the epoch's initial history on disk, so it cannot restart with less.")
 def supporter_returns_with_less(folder: Path, random: Random) -> bool:
     options = []
-    for election in _first_votes(folder, after_start=True):
-        for epoch, sids, history in _histories(folder):
+    for election in _find_elections_with_own_vote(folder, after_start=True):
+        for epoch, sids, history in _list_activations(folder):
             vote = election.own[0]
             if election.sid in sids and epoch <= vote.hex("epoch") and history & COUNTER > 1:
                 options.append((election, history))
-    option = a.pick(random, options)
+    option = artefacts.pick(random, options)
     if option is None:
         return False
     election, history = option
     loads = [
-        p for p in a.places(folder, a.LOADED) if p.sid == election.sid and p.number < election.began.number
+        p
+        for p in artefacts.places(folder, artefacts.LOADED)
+        if p.sid == election.sid and p.number < election.began.number
     ]
-    text = a.lines(folder, election.sid)
+    lines = artefacts.lines(folder, election.sid)
     own = [v for v in election.own if int(v["leader"]) == election.sid]
-    for place in (loads[-1], election.began, *own):
-        start, end = place.match.span("zxid")
-        text[place.number] = text[place.number][:start] + f"{history - 1:x}" + text[place.number][end:]
-    a.write_lines(folder, election.sid, text)
+    for line_match in (loads[-1], election.began, *own):
+        start, end = line_match.match.span("zxid")
+        lines[line_match.number] = (
+            lines[line_match.number][:start] + f"{history - 1:x}" + lines[line_match.number][end:]
+        )
+    artefacts.write_lines(folder, election.sid, lines)
     return True
 
 
-def _histories(folder: Path) -> list[tuple[int, set[int], int]]:
-    """Of every activation the epoch, the supporters and the end of the history that it began with."""
-    found = []
-    inputs = a.places(folder, a.INPUTS)
-    taken = a.places(folder, a.TAKEN)
-    for place in a.places(folder, a.ACTIVATED):
-        begun = max((t.number for t in taken if t.sid == place.sid and t.number < place.number), default=0)
-        first = next((i for i in inputs if i.sid == place.sid and begun < i.number < place.number), None)
+def _list_activations(folder: Path) -> list[tuple[int, set[int], int]]:
+    """Return the epoch, the supporters and the last zxid of the initial history for each activation."""
+    matches = []
+    inputs = artefacts.places(folder, artefacts.INPUTS)
+    taken = artefacts.places(folder, artefacts.TAKEN)
+    for line_match in artefacts.places(folder, artefacts.ACTIVATED):
+        role_start = max(
+            (t.number for t in taken if t.sid == line_match.sid and t.number < line_match.number), default=0
+        )
+        first = next(
+            (i for i in inputs if i.sid == line_match.sid and role_start < i.number < line_match.number), None
+        )
         if first:
-            sids = set(map(int, place["sids"].split(",")))
-            found.append((place.hex("zxid") >> 32, sids, first.hex("last")))
-    return found
+            sids = set(map(int, line_match["sids"].split(",")))
+            matches.append((line_match.hex("zxid") >> 32, sids, first.hex("last")))
+    return matches
 
 
-@mutation("log", "Without any vote of another server there is no quorum for anybody.")
+@mutation("log", "No candidate has a quorum without a vote from another server.")
 def decision_without_votes(folder: Path, random: Random) -> bool:
-    election = a.pick(random, [e for e in _first_votes(folder) if e.taken and e.heard])
+    election = artefacts.pick(
+        random,
+        [election for election in _find_elections_with_own_vote(folder) if election.taken and election.heard],
+    )
     if election is None or election.taken is None:
         return False
-    text = a.lines(folder, election.sid)
-    before = [n for n in range(election.began.number) if re.search(f"{a.STARTED}|{a.TAKEN}", text[n])]
-    begun, ended = max(before, default=0), election.taken.number
+    lines = artefacts.lines(folder, election.sid)
+    before = [
+        n
+        for n in range(election.began.number)
+        if re.search(f"{artefacts.STARTED}|{artefacts.TAKEN}", lines[n])
+    ]
+    role_start, ended = max(before, default=0), election.taken.number
     kept = []
-    for number, line in enumerate(text):
-        note = re.search(a.NOTE, line) if begun < number < ended else None
+    for number, line in enumerate(lines):
+        note = re.search(artefacts.NOTE, line) if role_start < number < ended else None
         if note is None or int(note["sender"]) == election.sid:
             kept.append(line)
-    a.write_lines(folder, election.sid, kept)
+    artefacts.write_lines(folder, election.sid, kept)
     return True
 
 
-@mutation("log", "A server leads when a quorum votes for it; these vote for another, itself among them.")
+@mutation("log", "A server only leads if a quorum votes for it, but it voted for another server itself.")
 def follower_leads(folder: Path, random: Random) -> bool:
     options = [
-        e for e in _first_votes(folder)
-        if e.taken and e.taken["role"] == "following" and int(e.own[-1]["leader"]) != e.sid
-    ]  # fmt: skip
-    election = a.pick(random, options)
+        election
+        for election in _find_elections_with_own_vote(folder)
+        if election.taken
+        and election.taken["role"] == "following"
+        and int(election.own[-1]["leader"]) != election.sid
+    ]
+    election = artefacts.pick(random, options)
     if election and election.taken:
-        text = a.lines(folder, election.sid)
+        lines = artefacts.lines(folder, election.sid)
         number = election.taken.number
-        for n in range(number, min(number + 4, len(text))):
-            text[n] = re.sub(r"following$", "leading", re.sub(r"- FOLLOWING$", "- LEADING", text[n]))
-        a.write_lines(folder, election.sid, text)
+        for n in range(number, min(number + 4, len(lines))):
+            lines[n] = re.sub(r"following$", "leading", re.sub(r"- FOLLOWING$", "- LEADING", lines[n]))
+        artefacts.write_lines(folder, election.sid, lines)
     return election is not None
 
 
 @mutation(
     "log",
-    "A notification arrives as it was sent, and its sender's own copy of the vote has another zxid.",
+    "Notifications arrive unchanged, and the sender's own copy has another zxid.",
     missed=LAST_VOTE,
 )
 def received_vote_with_another_zxid(folder: Path, random: Random) -> bool:
-    votes = [v for e in a.elections(folder) for v in e.heard if v["state"] == "LOOKING"]
-    vote = a.pick(random, votes)
+    votes = [v for election in artefacts.elections(folder) for v in election.heard if v["state"] == "LOOKING"]
+    vote = artefacts.pick(random, votes)
     if vote:
-        a.set_group(folder, vote, "zxid", f"{vote.hex('zxid') + (9 << 32) + 1:x}")
+        artefacts.set_group(folder, vote, "zxid", f"{vote.hex('zxid') + (9 << 32) + 1:x}")
     return vote is not None
 
 
 @mutation(
     "log",
-    "A notification arrives as it was sent, and its sender never voted for this one in this round.",
+    "Notifications arrive unchanged, and the sender never cast this vote in this round.",
     missed=LAST_VOTE,
 )
 def received_vote_for_another(folder: Path, random: Random) -> bool:
-    sent = {(v.sid, v["leader"], v["round"]) for e in a.elections(folder) for v in e.own}
+    sent = {
+        (v.sid, v["leader"], v["round"]) for election in artefacts.elections(folder) for v in election.own
+    }
     options = [
         (v, str(sid))
-        for e in a.elections(folder)
-        for v in e.heard
-        for sid in a.voters(folder)
+        for election in artefacts.elections(folder)
+        for v in election.heard
+        for sid in artefacts.voters(folder)
         if v["state"] == "LOOKING" and (int(v["sender"]), str(sid), v["round"]) not in sent
     ]
-    option = a.pick(random, options)
+    option = artefacts.pick(random, options)
     if option:
-        a.set_group(folder, option[0], "leader", option[1])
+        artefacts.set_group(folder, option[0], "leader", option[1])
     return option is not None
 
 
 # Synchronization
 
 
-@mutation("log", "A DIFF ends where the leader's committed proposals, or its database, end.")
+@mutation("log", "A DIFF ends at the end of the leader's committed log or database.")
 def diff_ends_elsewhere(folder: Path, random: Random) -> bool:
-    place = a.pick(random, a.places(folder, a.DIFF))
-    if place:
-        a.set_group(folder, place, "zxid", f"{place.hex('zxid') + 7:x}")
-    return place is not None
+    line_match = artefacts.pick(random, artefacts.places(folder, artefacts.DIFF))
+    if line_match:
+        artefacts.set_group(folder, line_match, "zxid", f"{line_match.hex('zxid') + 7:x}")
+    return line_match is not None
 
 
-@mutation("log", "A learner with the leader's last zxid gets an empty DIFF, never the whole database.")
+@mutation("log", "A learner that has the leader's last zxid gets an empty DIFF, never a SNAP.")
 def snap_for_a_learner_in_step(folder: Path, random: Random) -> bool:
-    inputs = {(p.sid, p["learner"]) for p in a.places(folder, a.INPUTS) if p["last"] == p["peer"]}
-    diffs = [p for p in a.places(folder, a.DIFF) if (p.sid, p["learner"]) in inputs]
-    place = a.pick(random, [p for p in diffs if "  for peer" not in p.match[0]])
-    if place:
-        value = place["zxid"]
-        text = (
+    inputs = {
+        (p.sid, p["learner"]) for p in artefacts.places(folder, artefacts.INPUTS) if p["last"] == p["peer"]
+    }
+    diffs = [p for p in artefacts.places(folder, artefacts.DIFF) if (p.sid, p["learner"]) in inputs]
+    line_match = artefacts.pick(random, [p for p in diffs if "  for peer" not in p.match[0]])
+    if line_match:
+        value = line_match["zxid"]
+        lines = (
             f"Sending snapshot last zxid of peer is 0x{value}, zxid of leader is 0x{value}, "
             f"send zxid of db as 0x{value}, 1 concurrent snapshot sync, snapshot sync was exempt from throttle"
         )
-        a.edit_line(folder, place, lambda line: line[: place.match.start()] + text)
-    return place is not None
+        artefacts.edit_line(folder, line_match, lambda line: line[: line_match.match.start()] + lines)
+    return line_match is not None
 
 
-@mutation("log", "What a learner gets is what a leader sent; no leader sent this zxid.")
+@mutation("log", "A learner only receives packets that a leader sent, and none sent this zxid.")
 def diff_arrives_with_another_zxid(folder: Path, random: Random) -> bool:
-    place = a.pick(random, a.places(folder, r"Getting a diff from the leader 0x(?P<zxid>[0-9a-f]+)"))
-    if place:
-        a.set_group(folder, place, "zxid", f"{place.hex('zxid') + 5:x}")
-    return place is not None
+    line_match = artefacts.pick(
+        random, artefacts.places(folder, r"Getting a diff from the leader 0x(?P<zxid>[0-9a-f]+)")
+    )
+    if line_match:
+        artefacts.set_group(folder, line_match, "zxid", f"{line_match.hex('zxid') + 5:x}")
+    return line_match is not None
 
 
-@mutation("log", "What a learner gets is what a leader sent; it sent a DIFF.")
+@mutation("log", "A learner only receives packets that a leader sent, and the leader sent a DIFF.")
 def diff_arrives_as_snapshot(folder: Path, random: Random) -> bool:
-    place = a.pick(random, a.places(folder, r"(?P<what>Getting a diff from the) leader"))
-    if place:
-        a.set_group(folder, place, "what", "Getting a snapshot from")
-    return place is not None
+    line_match = artefacts.pick(random, artefacts.places(folder, r"(?P<what>Getting a diff from the) leader"))
+    if line_match:
+        artefacts.set_group(folder, line_match, "what", "Getting a snapshot from")
+    return line_match is not None
 
 
-@mutation("log", "A leader cuts back to the last zxid that it has committed itself.")
+@mutation("log", "A leader truncates a learner's log to its own last committed zxid.")
 def trunc_arrives_with_another_zxid(folder: Path, random: Random) -> bool:
-    found = a.places(folder, r"Truncating log to get in sync with the leader 0x(?P<zxid>[0-9a-f]+)")
-    place = a.pick(random, found)
-    if place:
-        a.set_group(folder, place, "zxid", f"{place.hex('zxid') - 3:x}")
-    return place is not None
+    matches = artefacts.places(folder, r"Truncating log to get in sync with the leader 0x(?P<zxid>[0-9a-f]+)")
+    line_match = artefacts.pick(random, matches)
+    if line_match:
+        artefacts.set_group(folder, line_match, "zxid", f"{line_match.hex('zxid') - 3:x}")
+    return line_match is not None
 
 
-@mutation("log", "A learner reports the zxid that it voted with; it never had this one.")
+@mutation("log", "A learner reports the zxid that it voted with, and it never had this one.")
 def peer_last_changed(folder: Path, random: Random) -> bool:
-    had = {(e.sid, e.began.hex("zxid")) for e in a.elections(folder)}
+    election_zxids = {(election.sid, election.began.hex("zxid")) for election in artefacts.elections(folder)}
     options = [
         p
-        for p in a.places(folder, a.INPUTS)
-        if int(p["learner"]) in a.voters(folder) and (int(p["learner"]), p.hex("peer") + 3) not in had
+        for p in artefacts.places(folder, artefacts.INPUTS)
+        if int(p["learner"]) in artefacts.voters(folder)
+        and (int(p["learner"]), p.hex("peer") + 3) not in election_zxids
     ]
-    place = a.pick(random, options)
-    if place:
-        a.set_group(folder, place, "peer", f"{place.hex('peer') + 3:x}")
-    return place is not None
+    line_match = artefacts.pick(random, options)
+    if line_match:
+        artefacts.set_group(folder, line_match, "peer", f"{line_match.hex('peer') + 3:x}")
+    return line_match is not None
 
 
-@mutation("log", "A leader begins with the history that it was elected with.")
+@mutation("log", "A leader starts from the history with which it was elected.")
 def leader_begins_with_less(folder: Path, random: Random) -> bool:
-    firsts = []
-    for place in a.places(folder, a.TAKEN):
-        if place["role"] == "leading":
-            later = [i for i in a.places(folder, a.INPUTS) if i.sid == place.sid and i.number > place.number]
+    first_inputs = []
+    for line_match in artefacts.places(folder, artefacts.TAKEN):
+        if line_match["role"] == "leading":
+            later = [
+                i
+                for i in artefacts.places(folder, artefacts.INPUTS)
+                if i.sid == line_match.sid and i.number > line_match.number
+            ]
             if later and later[0].hex("last") & COUNTER > 1:
-                firsts.append(later[0])
-    place = a.pick(random, firsts)
-    if place:
-        a.set_group(folder, place, "last", f"{place.hex('last') - 1:x}")
-    return place is not None
+                first_inputs.append(later[0])
+    line_match = artefacts.pick(random, first_inputs)
+    if line_match:
+        artefacts.set_group(folder, line_match, "last", f"{line_match.hex('last') - 1:x}")
+    return line_match is not None

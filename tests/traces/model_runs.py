@@ -1,4 +1,4 @@
-"""Random runs of the model `zookeeper`, and the packets that a capture of all their connections would show."""
+"""Runs of the `zookeeper` model, converted to the packet capture that they would produce."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ if TYPE_CHECKING:
 
     Queues = dict[tuple[int, int], tuple[Packet | End, ...]]
 
-COMPLETE = "LeaderLogCompleteness"
-FAULTS = 0.04
-"""The share of steps at which a fault is preferred; at the others it happens when nothing else can."""
+LEADER_LOG_COMPLETENESS = "LeaderLogCompleteness"
+# The probability that a step prefers a fault. Otherwise a fault is only taken if nothing else is enabled.
+FAULT_PROBABILITY = 0.04
 
-CHANGES = 0.1
-"""The share of steps at which the order of preference changes. In between some threads are slow, as in real life."""
+# The probability that a step reshuffles the priorities of the transitions. In between, some threads starve.
+RESHUFFLE_PROBABILITY = 0.1
 
 
-def fields(scope: Scope, sender: int, packet: Packet) -> dict[str, Any]:
-    """A packet of the model with the fields that it has on the wire."""
+def to_event_fields(scope: Scope, sender: int, packet: Packet) -> dict[str, Any]:
+    """Return the fields of the `Sent` event for a packet of the model."""
     name = type(packet).__name__.upper()
     match packet:
         case messages.FollowerInfo(epoch):
@@ -58,25 +58,23 @@ def fields(scope: Scope, sender: int, packet: Packet) -> dict[str, Any]:
 
 @dataclass
 class Capture:
-    """The packets between the servers of a run, seen from outside."""
+    """The packets that the servers of a run exchange, as a capture would show them."""
 
     scope: Scope
     events: list[Base] = field(default_factory=list)
-    queues: Queues = field(default_factory=dict)
-    """by sender and receiver, what is in transit"""
+    queues: Queues = field(default_factory=dict)  # packets in transit, by sender and receiver
     connections: dict[frozenset[int], str] = field(default_factory=dict)
-    lengths: Counter[str] = field(default_factory=Counter)
-    """by track, its events so far"""
+    lengths: Counter[str] = field(default_factory=Counter)  # by track
 
-    def look(self, state: Any, at: str) -> None:
-        """See what has been sent since the last look: the ends of the queues that were not there."""
+    def observe(self, state: Any, at: str) -> None:
+        """Record the packets that were appended to the queues since the previous state."""
         before, self.queues = (
             self.queues,
             {(sender, to): link.value for to, links in state.links.items() for sender, link in links.items()},
         )
         for (sender, to), queue in self.queues.items():
             old = before.get((sender, to), queue)
-            if queue == old[1:]:  # one has arrived
+            if queue == old[1:]:  # a packet was delivered
                 continue
             for packet in queue[len(old) :] if queue[: len(old)] == old else queue:
                 if not isinstance(packet, messages.End):
@@ -86,23 +84,23 @@ class Capture:
                 self.close(pair, at)
 
     def send(self, sender: int, to: int, packet: Packet, at: str) -> None:
-        """Add a packet; FOLLOWERINFO is the first of a new connection."""
+        """Record a packet. FOLLOWERINFO opens a new connection."""
         pair = frozenset((sender, to))
         if isinstance(packet, messages.FollowerInfo):
             if pair in self.connections:
                 self.close(pair, at)
             self.connections[pair] = f"wire/{len(self.events)}"
-        self.add(Sent, (sender, to), at, to=to, **fields(self.scope, sender, packet))
+        self.add(Sent, (sender, to), at, to=to, **to_event_fields(self.scope, sender, packet))
 
     def close(self, pair: frozenset[int], at: str) -> None:
-        """End a connection, in both directions."""
+        """Close both directions of a connection."""
         one, other = pair
         self.add(Closed, (one, other), at)
         self.add(Closed, (other, one), at)
         del self.connections[pair]
 
     def add(self, kind: type[Base], ends: tuple[int, int], at: str, **more: Any) -> None:
-        """Add an event to the track of a direction, from the first of the two ends to the second."""
+        """Append an event to the track from ``ends[0]`` to ``ends[1]``."""
         name = self.connections[frozenset(ends)]
         track = f"{name}/{ends[0]}-{ends[1]}"
         self.events.append(
@@ -113,32 +111,37 @@ class Capture:
 
 @dataclass
 class Run:
-    """A run of the model: what was taken, what a capture of it shows, and what only the model knows."""
+    """A run of the model: its steps, its capture, and whether the model itself considers it unsafe."""
 
     scope: Scope
-    walk: Stepper = field(init=False)
+    stepper: Stepper = field(init=False)
     capture: Capture = field(init=False)
     steps: list[str] = field(default_factory=list)
+    # Whether a committed transaction was ever on too few disks, or missing from a serving leader or follower.
     is_unsafe: bool = False
-    """true if a committed transaction was ever on too few disks, or unknown to a leader or follower that served"""
 
     def __post_init__(self) -> None:
-        self.walk, self.capture = Stepper(model, self.scope, (COMPLETE,)), Capture(self.scope)
-        self.state = self.walk.initial[0]
-        self.capture.look(self.walk.evaluator.load_proxy(self.state), "")
+        self.stepper, self.capture = (
+            Stepper(model, self.scope, (LEADER_LOG_COMPLETENESS,)),
+            Capture(self.scope),
+        )
+        self.state = self.stepper.initial[0]
+        self.capture.observe(self.stepper.evaluator.load_proxy(self.state), "")
 
     def take(self, name: str, after: State) -> None:
-        """Go on to the state after a step."""
+        """Advance to the state after a step."""
         self.steps.append(name)
         self.state = after
-        view = self.walk.evaluator.load_proxy(after)
-        self.capture.look(view, f"step {len(self.steps)}")
+        view = self.stepper.evaluator.load_proxy(after)
+        self.capture.observe(view, f"step {len(self.steps)}")
         self.is_unsafe |= (
-            is_scarce(view) or is_left_out(view) or not self.walk.get_status(after, COMPLETE).holds
+            has_under_replicated_commit(view)
+            or has_follower_missing_commit(view)
+            or not self.stepper.get_status(after, LEADER_LOG_COMPLETENESS).holds
         )
 
     def outcome(self) -> Outcome:
-        """The findings of the rules for the packets."""
+        """Validate the capture."""
         voters = frozenset(self.scope.voters)
         validator = Validator(
             build_recorded_ensemble(voters, frozenset(self.scope.sids) - voters, release=self.scope.release)
@@ -147,9 +150,9 @@ class Run:
         return validator.build_outcome()
 
 
-def is_scarce(state: Any) -> bool:
-    """True if a committed transaction is on too few disks, those not counted that a TRUNC on its way will cut."""
-    cuts = {
+def has_under_replicated_commit(state: Any) -> bool:
+    """Return whether a committed transaction is on too few disks, once all TRUNC packets in transit have arrived."""
+    truncations = {
         to: min(
             (p.zxid for link in links.values() for p in link.value if isinstance(p, messages.Trunc)),
             default=None,
@@ -161,48 +164,52 @@ def is_scarce(state: Any) -> bool:
             frozenset(
                 sid
                 for sid in state.scope.voters
-                if state.servers[sid].disk.has(txn.zxid) and not ((cut := cuts[sid]) and cut < txn.zxid)
+                if state.servers[sid].disk.has(txn.zxid)
+                and not ((truncation := truncations[sid]) and truncation < txn.zxid)
             )
         )
         for txn in state.ghosts.committed.value
     )
 
 
-def is_left_out(state: Any) -> bool:
-    """True if a follower serves without a transaction that was committed in an earlier epoch, as by ZOOKEEPER-4925."""
+def has_follower_missing_commit(state: Any) -> bool:
+    """Return whether a follower serves without a transaction committed in an earlier epoch, as in ZOOKEEPER-4925."""
     return any(
-        txn.zxid.epoch < me.current_epoch and not me.disk.has(txn.zxid)
-        for me in (state.servers[sid] for sid in state.scope.voters)
-        if me.is_learner and me.phase is Phase.BROADCAST and not me.steps and me.to_log.is_empty
+        txn.zxid.epoch < server.current_epoch and not server.disk.has(txn.zxid)
+        for server in (state.servers[sid] for sid in state.scope.voters)
+        if server.is_learner
+        and server.phase is Phase.BROADCAST
+        and not server.steps
+        and server.to_log.is_empty
         for txn in state.ghosts.committed.value
     )
 
 
 def random_run(scope: Scope, seed: str, length: int) -> Run:
-    """Take at most ``length`` steps that change something."""
+    """Take up to ``length`` random steps that change the state."""
     random, run = Random(seed), Run(scope)
-    instances = list(run.walk.evaluator.selection.transitions)
+    instances = list(run.stepper.evaluator.selection.transitions)
     faults = {instance: model.transitions[instance.name].fault for instance in instances}
     random.shuffle(instances)
     while len(run.steps) < length:
-        if random.random() < CHANGES:
+        if random.random() < RESHUFFLE_PROBABILITY:
             random.shuffle(instances)
-        rare = random.random() < FAULTS
-        ways = (
-            (run.walk.format_step(instance), after)
-            for instance in sorted(instances, key=lambda instance: faults[instance] is not rare)
-            for _, after in run.walk.evaluator.successors(run.state, instance)
+        prefer_fault = random.random() < FAULT_PROBABILITY
+        successors = (
+            (run.stepper.format_step(instance), after)
+            for instance in sorted(instances, key=lambda instance: faults[instance] is not prefer_fault)
+            for _, after in run.stepper.evaluator.successors(run.state, instance)
         )
-        taken = next((way for way in ways if way[1] != run.state), None)
-        if taken is None:
+        chosen = next((successor for successor in successors if successor[1] != run.state), None)
+        if chosen is None:
             break
-        run.take(*taken)
+        run.take(*chosen)
     return run
 
 
 def scheduled_run(scope: Scope, steps: Iterable[str]) -> Run:
-    """Take the steps with these names."""
+    """Take the named steps in order."""
     run = Run(scope)
     for name in steps:
-        run.take(name, run.walk.take_step(run.state, name).state)
+        run.take(name, run.stepper.take_step(run.state, name).state)
     return run

@@ -1,4 +1,4 @@
-"""A mutation of a recording, and its declaration."""
+"""The `Mutation` type, and the decorator that registers one."""
 
 from __future__ import annotations
 
@@ -15,18 +15,15 @@ Kind = Literal["log", "disk", "client", "wire", "event"]
 
 @dataclass(frozen=True)
 class Mutation:
-    """A way to change a recording, with the reason why the result can, or cannot, be one of a correct ensemble."""
+    """A change to a recording, with the argument for why a correct ensemble can or cannot produce the result."""
 
     name: str
     kind: Kind
     legal: bool
     why: str
-    apply: Callable[[Path, Random], bool]
-    """changes the folder; false if there is nothing there that can be changed so"""
-    loses: bool = False
-    """evidence is taken away, so that a legal result may be undecided"""
-    missed: str = ""
-    """the reason why some, or all, that must be rejected are not"""
+    apply: Callable[[Path, Random], bool]  # edits the folder in place; returns false if not applicable
+    loses: bool = False  # removes evidence, so a legal result may be inconclusive
+    missed: str = ""  # why the validator misses some or all of these illegal mutants
 
 
 MUTATIONS: list[Mutation] = []
@@ -35,7 +32,7 @@ MUTATIONS: list[Mutation] = []
 def mutation(
     kind: Kind, why: str, *, legal: bool = False, loses: bool = False, missed: str = ""
 ) -> Callable[[Callable[[Path, Random], bool]], Callable[[Path, Random], bool]]:
-    """Make a function a mutation; its name becomes that of the class."""
+    """Register a function as a mutation. Its name, with hyphens, names the mutation and seeds its random choices."""
 
     def declare(apply: Callable[[Path, Random], bool]) -> Callable[[Path, Random], bool]:
         name = apply.__name__.replace("_", "-")

@@ -1,7 +1,6 @@
-"""All mutations, and what the validator says of a recording after one of them.
+"""Applies mutations to the test recordings and validates the results.
 
-Each class has its own argument why what it makes can or cannot be a recording of a correct ensemble. None of the
-arguments is that the validator says so.
+Each mutation is classified as legal or illegal by an argument from the protocol, never by the validator's verdict.
 """
 
 from __future__ import annotations
@@ -32,6 +31,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome, Verdict
 
 RECORDINGS = Path(__file__).parents[1] / "data" / "recordings"
+# Importing these modules fills `MUTATIONS`.
 MODULES = (
     log_mutations,
     harmless_log_mutations,
@@ -41,12 +41,11 @@ MODULES = (
     event_mutations,
     evidence_mutations,
 )
-"""Where mutations are declared; importing them has filled `MUTATIONS`."""
 
 
 @dataclass(frozen=True)
 class Mutant:
-    """A recording after a mutation, and the verdict on it."""
+    """A mutated recording and its validation result."""
 
     recording: str
     mutation: Mutation
@@ -56,7 +55,7 @@ class Mutant:
 
 
 def unpacked(folder: Path) -> list[Path]:
-    """The recordings of the test data, each in its own folder, the smallest first."""
+    """Extract the test recordings into ``folder`` and return their paths, smallest first."""
     for packed in sorted(RECORDINGS.glob("*.tar.gz"), key=lambda p: p.stat().st_size):
         with tarfile.open(packed) as archive:
             archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.2 has none
@@ -67,18 +66,18 @@ def unpacked(folder: Path) -> list[Path]:
 
 
 def validate(folder: Path) -> Outcome:
-    """The verdicts of the validator on a folder, every view of it."""
-    whole = open_recording([str(folder)])
+    """Validate every view of a recording and merge the outcomes, without shrinking the findings."""
+    recording = open_recording([str(folder)])
     outcomes = []
-    for view in range(whole.view_count):
-        validator = Validator(whole.members)
-        validator.feed(whole.read_events(view))
+    for view in range(recording.view_count):
+        validator = Validator(recording.members)
+        validator.feed(recording.read_events(view))
         outcomes.append(validator.build_outcome())
     return merge_outcomes(outcomes)
 
 
 def mutant(recording: Path, mutation: Mutation, seed: int, scratch: Path) -> Mutant | None:
-    """Apply a mutation to a copy of a recording in ``scratch``; nothing if there is nothing to change."""
+    """Mutate a copy of a recording in ``scratch`` and validate it. Return ``None`` if the mutation does not apply."""
     copy = scratch / recording.name
     shutil.rmtree(copy, ignore_errors=True)
     shutil.copytree(recording, copy)
@@ -91,13 +90,13 @@ def mutant(recording: Path, mutation: Mutation, seed: int, scratch: Path) -> Mut
 def mutants(
     recordings: Iterable[Path], mutations: Iterable[Mutation], seeds: int, scratch: Path
 ) -> Iterable[Mutant]:
-    """Every mutation of every recording, with each seed."""
+    """Yield a mutant for each applicable combination of recording, mutation and seed."""
     for recording in recordings:
-        for each in mutations:
+        for mutation in mutations:
             for seed in range(seeds):
-                made = mutant(recording, each, seed, scratch)
-                if made is not None:
-                    yield made
+                result = mutant(recording, mutation, seed, scratch)
+                if result is not None:
+                    yield result
 
 
 __all__ = ["MUTATIONS", "Mutant", "Mutation", "mutant", "mutants", "unpacked", "validate"]

@@ -1,4 +1,4 @@
-"""Logs of ensembles in trouble, as servers of release 3.8.0 write them: a folder for each server, a few lines each."""
+"""Short ZooKeeper 3.8.0 logs of ensembles in various outages, with one directory per server."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 ZOO_CFG = "".join(f"server.{sid}=10.0.0.{sid}:2888:3888\n" for sid in (1, 2, 3))
-BEGIN = datetime(2026, 3, 1, 4, 0, 0)  # noqa: DTZ001 - logs name no zone
+BEGIN = datetime(2026, 3, 1, 4, 0, 0)  # noqa: DTZ001 - logs have no time zone
 REFUSED = "java.net.ConnectException: Connection refused"
 
 
 @dataclass
 class ServerLog:
-    """The log of one server; ``second`` is its clock, from `BEGIN` on."""
+    """A builder for one server's log. ``second`` is its clock, relative to `BEGIN`."""
 
     sid: int
     second: float = 0
@@ -77,7 +77,7 @@ class ServerLog:
 
 
 def serving(first: int = 0) -> dict[int, ServerLog]:
-    """Three servers; 3 leads epoch 1, and the first proposal is ``first``."""
+    """Return the logs of three serving servers. Server 3 leads epoch 1, whose first proposal is ``first``."""
     logs = {sid: ServerLog(sid) for sid in (1, 2, 3)}
     for sid, log in logs.items():
         log.start()
@@ -94,7 +94,7 @@ def serving(first: int = 0) -> dict[int, ServerLog]:
 
 
 def healthy() -> dict[int, ServerLog]:
-    """All is well."""
+    """All servers serve."""
     return serving()
 
 
@@ -108,7 +108,7 @@ def no_quorum() -> dict[int, ServerLog]:
 
 
 def firewall() -> dict[int, ServerLog]:
-    """Nobody reaches anybody."""
+    """No server can reach any other."""
     logs = {sid: ServerLog(sid) for sid in (1, 2, 3)}
     for sid, log in logs.items():
         log.start()
@@ -136,7 +136,7 @@ def unresolved() -> dict[int, ServerLog]:
 
 
 def promised_epoch() -> dict[int, ServerLog]:
-    """Server 1 came back with the epoch files of another ensemble."""
+    """Server 1 restarted with the epoch files of another ensemble."""
     logs = serving()
     log = logs[1]
     log.second = 60
@@ -154,7 +154,7 @@ def promised_epoch() -> dict[int, ServerLog]:
 
 
 def wrong_id() -> dict[int, ServerLog]:
-    """The third server has a number that no line of zoo.cfg has."""
+    """The third server has an id that is not in zoo.cfg."""
     logs = serving()
     log = logs[3] = ServerLog(103)
     log.say("QuorumPeerMain", "Starting quorum peer, myid=103")
@@ -164,7 +164,7 @@ def wrong_id() -> dict[int, ServerLog]:
 
 
 def damaged_disk() -> dict[int, ServerLog]:
-    """Server 2 cannot read its log any more; the others go on."""
+    """Server 2 cannot read its transaction log; the others continue."""
     logs = serving()
     log = logs[2]
     log.second = 60
@@ -180,7 +180,7 @@ def damaged_disk() -> dict[int, ServerLog]:
 
 
 def full_disk() -> dict[int, ServerLog]:
-    """The disk of server 1 ran full while it followed."""
+    """The disk of server 1 filled up while it was following."""
     logs = serving()
     log = logs[1]
     log.second = 60
@@ -211,7 +211,7 @@ def emptied() -> dict[int, ServerLog]:
 
 
 def stopped() -> dict[int, ServerLog]:
-    """The servers were stopped one after the other: the last one looks for a leader for a moment."""
+    """The servers were stopped one after another, so the last one is briefly LOOKING."""
     logs = serving()
     for sid, second in ((1, 60), (2, 61)):
         log = logs[sid]
@@ -237,16 +237,16 @@ CASES = {
 
 
 def write(name: str, folder: Path) -> Path:
-    """The logs of a case, in a folder of its name."""
+    """Write the logs of the named case to a subdirectory of that name."""
     return save(CASES[name](), folder / name)
 
 
 def save(logs: dict[int, ServerLog], folder: Path) -> Path:
-    """Logs as files, each in a folder with the ``myid`` of its server."""
+    """Write each log to its own directory, with the server's ``myid``."""
     folder.mkdir()
     (folder / "zoo.cfg").write_text(ZOO_CFG)
-    for place, log in logs.items():
-        (folder / f"s{place}").mkdir()
-        (folder / f"s{place}" / "myid").write_text(f"{log.sid}\n")
-        (folder / f"s{place}" / "zookeeper.log").write_text("".join(log.lines))
+    for position, log in logs.items():
+        (folder / f"s{position}").mkdir()
+        (folder / f"s{position}" / "myid").write_text(f"{log.sid}\n")
+        (folder / f"s{position}" / "zookeeper.log").write_text("".join(log.lines))
     return folder

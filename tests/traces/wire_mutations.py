@@ -1,4 +1,4 @@
-"""Changes of packet captures: of what servers say to each other, and of how the frames of it were captured."""
+"""Illegal mutations of the packets in a capture, and legal mutations of how their frames were captured."""
 
 from __future__ import annotations
 
@@ -6,8 +6,7 @@ import struct
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from tests.traces import artefacts as a
-from tests.traces import packets as p
+from tests.traces import artefacts, packets
 from tests.traces.mutation import mutation
 
 if TYPE_CHECKING:
@@ -18,141 +17,150 @@ if TYPE_CHECKING:
     from tests.traces.packets import Message
 
 
-def _apply(
+def _mutate_messages(
     folder: Path, random: Random, change: Callable[[list[Message], Random, Path], list[Message] | None]
 ) -> bool:
-    path = p.capture(folder)
+    path = packets.capture(folder)
     if path is None:
         return False
-    found = change(p.messages(path), random, folder)
-    if found is not None:
-        p.write_messages(path, found)
-    return found is not None
+    messages = change(packets.messages(path), random, folder)
+    if messages is not None:
+        packets.write_messages(path, messages)
+    return messages is not None
 
 
-def _of(found: list[Message], *types: str) -> list[int]:
-    return [n for n, m in enumerate(found) if m.type in types]
+def _find_indexes(messages: list[Message], *types: str) -> list[int]:
+    return [n for n, m in enumerate(messages) if m.type in types]
 
 
-def _moved(
-    places: Callable[[list[Message]], list[int]], by: int
+def _shift_zxid(
+    find_indexes: Callable[[list[Message]], list[int]], offset: int
 ) -> Callable[[list[Message], Random, Path], list[Message] | None]:
-    """Give one of some packets a later zxid."""
+    """Return a change that adds ``offset`` to the zxid of one of the selected packets."""
 
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        number = a.pick(random, places(found))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        number = artefacts.pick(random, find_indexes(messages))
         if number is None:
             return None
-        return _set(found, number, found[number].with_zxid(found[number].zxid + by))
+        return _replace_at(messages, number, messages[number].with_zxid(messages[number].zxid + offset))
 
     return change
 
 
-def _without(found: list[Message], numbers: set[int]) -> list[Message]:
-    return [m for n, m in enumerate(found) if n not in numbers]
+def _remove_at(messages: list[Message], numbers: set[int]) -> list[Message]:
+    return [m for n, m in enumerate(messages) if n not in numbers]
 
 
-def _set(found: list[Message], number: int, message: Message) -> list[Message]:
-    return [*found[:number], message, *found[number + 1 :]]
+def _replace_at(messages: list[Message], number: int, message: Message) -> list[Message]:
+    return [*messages[:number], message, *messages[number + 1 :]]
 
 
-def _by_voters(found: list[Message], folder: Path) -> set[int]:
-    """Connections of followers."""
-    voting = {host for host, votes in a.configured(folder).values() if votes}
-    return {m.number for m in found if m.kind == "packet" and m.learner[0] in voting}
+def _find_follower_connections(messages: list[Message], folder: Path) -> set[int]:
+    """Return the numbers of the connections whose learner is a voter."""
+    voting = {host for host, votes in artefacts.configured(folder).values() if votes}
+    return {m.number for m in messages if m.kind == "packet" and m.learner[0] in voting}
 
 
-def _connections(found: list[Message], type_: str) -> dict[int, list[int]]:
-    """The packets of a type on each connection."""
-    made: dict[int, list[int]] = {}
-    for number in _of(found, type_):
-        made.setdefault(found[number].number, []).append(number)
-    return made
+def _group_by_connection(messages: list[Message], type_: str) -> dict[int, list[int]]:
+    """Return the indexes of the packets of one type, by connection."""
+    indexes: dict[int, list[int]] = {}
+    for number in _find_indexes(messages, type_):
+        indexes.setdefault(messages[number].number, []).append(number)
+    return indexes
 
 
-def _broadcast(found: list[Message], type_: str) -> list[tuple[int, int, int]]:
-    """Three packets of a type that follow each other on a connection after UPTODATE, with successive zxids."""
-    told = {found[n].number: n for n in _of(found, "UPTODATE")}
+def _find_broadcast_triples(messages: list[Message], type_: str) -> list[tuple[int, int, int]]:
+    """Return the indexes of each run of three packets with consecutive zxids on a connection, after UPTODATE."""
+    uptodate_indexes = {messages[n].number: n for n in _find_indexes(messages, "UPTODATE")}
     triples = []
-    for connection, numbers in _connections(found, type_).items():
-        later = [n for n in numbers if n > told.get(connection, len(found))]
+    for connection, numbers in _group_by_connection(messages, type_).items():
+        later = [n for n in numbers if n > uptodate_indexes.get(connection, len(messages))]
         triples += [
-            t for t in zip(later, later[1:], later[2:], strict=False)
-            if found[t[1]].zxid == found[t[0]].zxid + 1 and found[t[2]].zxid == found[t[1]].zxid + 1
-        ]  # fmt: skip
+            t
+            for t in zip(later, later[1:], later[2:], strict=False)
+            if messages[t[1]].zxid == messages[t[0]].zxid + 1
+            and messages[t[2]].zxid == messages[t[1]].zxid + 1
+        ]
     return triples
 
 
 # Broadcast
 
 
-@mutation("wire", "A leader alone is no quorum, and all acknowledgements of others come later.")
+@mutation("wire", "A leader alone is not a quorum, and all ACKs arrive after the commit.")
 def commit_before_the_acknowledgements(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
         options = []
-        for number in _of(found, "COMMIT"):
-            commit = found[number]
+        for number in _find_indexes(messages, "COMMIT"):
+            commit = messages[number]
             proposal = next(
-                (n for n in range(number, -1, -1)
-                 if found[n].type == "PROPOSAL" and found[n].number == commit.number and found[n].zxid == commit.zxid),
+                (
+                    n
+                    for n in range(number, -1, -1)
+                    if messages[n].type == "PROPOSAL"
+                    and messages[n].number == commit.number
+                    and messages[n].zxid == commit.zxid
+                ),
                 None,
-            )  # fmt: skip
-            between = [] if proposal is None else found[proposal:number]
+            )
+            between = [] if proposal is None else messages[proposal:number]
             acks = [m for m in between if m.type == "ACK" and m.zxid == commit.zxid]
             others = [m for m in between if m.number == commit.number and m.type == "COMMIT"]
-            first = not any(m.type == "COMMIT" and m.zxid == commit.zxid for m in found[:number])
+            first = not any(m.type == "COMMIT" and m.zxid == commit.zxid for m in messages[:number])
             if proposal is not None and acks and not others and first:
-                early = [m for m in found[:proposal] if m.type == "ACK" and m.zxid == commit.zxid]
+                early = [m for m in messages[:proposal] if m.type == "ACK" and m.zxid == commit.zxid]
                 if not early:
                     options.append((number, proposal))
-        option = a.pick(random, options)
+        option = artefacts.pick(random, options)
         if option is None:
             return None
         number, proposal = option
-        moved = replace(found[number], time=found[proposal].time)
-        return [*found[: proposal + 1], moved, *found[proposal + 1 : number], *found[number + 1 :]]
+        moved = replace(messages[number], time=messages[proposal].time)
+        return [*messages[: proposal + 1], moved, *messages[proposal + 1 : number], *messages[number + 1 :]]
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "Only the leader is left to have logged the proposal, and it is committed.")
+@mutation("wire", "The proposal is committed although only the leader can have logged it.")
 def acknowledgements_removed(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        triple = a.pick(random, _broadcast(found, "COMMIT"))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        triple = artefacts.pick(random, _find_broadcast_triples(messages, "COMMIT"))
         if triple is None:
             return None
-        zxid = found[triple[0]].zxid
-        return _without(found, {n for n in _of(found, "ACK") if found[n].zxid == zxid})
+        zxid = messages[triple[0]].zxid
+        return _remove_at(messages, {n for n in _find_indexes(messages, "ACK") if messages[n].zxid == zxid})
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "Exactly this proposal must be acknowledged by a quorum: one of a later zxid does not do.")
+@mutation("wire", "A quorum must acknowledge this very proposal; an ACK of a later one is not enough.")
 def acknowledgement_of_the_next_instead(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        triple = a.pick(random, _broadcast(found, "COMMIT"))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        triple = artefacts.pick(random, _find_broadcast_triples(messages, "COMMIT"))
         if triple is None:
             return None
-        zxid = found[triple[0]].zxid
-        return [m.with_zxid(zxid + 1) if m.type == "ACK" and m.zxid == zxid else m for m in found]
+        zxid = messages[triple[0]].zxid
+        return [m.with_zxid(zxid + 1) if m.type == "ACK" and m.zxid == zxid else m for m in messages]
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "Acknowledgements of observers do not count, and nobody else acknowledges.")
+@mutation("wire", "Observers' ACKs do not count, and no follower acknowledges.")
 def acknowledged_by_observers_only(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        voters = _by_voters(found, folder)
-        observers = {m.number for m in found if m.type == "OBSERVERINFO"}
-        triples = [t for t in _broadcast(found, "COMMIT") if found[t[0]].number in voters]
-        informed = {found[n].zxid: n for n in _of(found, "INFORM") if found[n].number in observers}
-        triple = a.pick(random, [t for t in triples if found[t[0]].zxid in informed])
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        voters = _find_follower_connections(messages, folder)
+        observers = {m.number for m in messages if m.type == "OBSERVERINFO"}
+        triples = [t for t in _find_broadcast_triples(messages, "COMMIT") if messages[t[0]].number in voters]
+        informed = {
+            messages[n].zxid: n for n in _find_indexes(messages, "INFORM") if messages[n].number in observers
+        }
+        triple = artefacts.pick(random, [t for t in triples if messages[t[0]].zxid in informed])
         if triple is None:
             return None
-        zxid = found[triple[0]].zxid
-        observer = found[informed[zxid]]
+        zxid = messages[triple[0]].zxid
+        observer = messages[informed[zxid]]
         changed = []
-        for message in found:
+        for message in messages:
             if message.type == "ACK" and message.zxid == zxid and message.number in voters:
                 continue
             changed.append(message)
@@ -161,231 +169,266 @@ def acknowledged_by_observers_only(folder: Path, random: Random) -> bool:
                 changed.append(replace(observer, source=observer.target, target=observer.source, data=ack))
         return changed
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "A follower gets every proposal of the epoch, in order, once it is in step.")
+@mutation("wire", "A synchronized follower receives every proposal of the epoch, in order.")
 def proposal_left_out(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        triple = a.pick(random, _broadcast(found, "PROPOSAL"))
-        return None if triple is None else _without(found, {triple[1]})
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        triple = artefacts.pick(random, _find_broadcast_triples(messages, "PROPOSAL"))
+        return None if triple is None else _remove_at(messages, {triple[1]})
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
 @mutation("wire", "Proposals come in the order of their zxids.")
 def proposals_exchanged(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        triple = a.pick(random, _broadcast(found, "PROPOSAL"))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        triple = artefacts.pick(random, _find_broadcast_triples(messages, "PROPOSAL"))
         if triple is None:
             return None
-        one, two = found[triple[0]], found[triple[1]]
-        return _set(
-            _set(found, triple[0], replace(one, data=two.data)), triple[1], replace(two, data=one.data)
+        one, two = messages[triple[0]], messages[triple[1]]
+        return _replace_at(
+            _replace_at(messages, triple[0], replace(one, data=two.data)),
+            triple[1],
+            replace(two, data=one.data),
         )
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
 @mutation("wire", "Commits come in the order of the proposals.")
 def commits_exchanged(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        triple = a.pick(random, _broadcast(found, "COMMIT"))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        triple = artefacts.pick(random, _find_broadcast_triples(messages, "COMMIT"))
         if triple is None:
             return None
-        one, two = found[triple[0]], found[triple[1]]
-        return _set(
-            _set(found, triple[0], replace(one, data=two.data)), triple[1], replace(two, data=one.data)
+        one, two = messages[triple[0]], messages[triple[1]]
+        return _replace_at(
+            _replace_at(messages, triple[0], replace(one, data=two.data)),
+            triple[1],
+            replace(two, data=one.data),
         )
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "The oldest proposal is committed first: none is left out.")
+@mutation("wire", "The oldest outstanding proposal is committed first.")
 def commit_left_out(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        triple = a.pick(random, _broadcast(found, "COMMIT"))
-        return None if triple is None else _without(found, {triple[1]})
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        triple = artefacts.pick(random, _find_broadcast_triples(messages, "COMMIT"))
+        return None if triple is None else _remove_at(messages, {triple[1]})
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "Nothing is committed that was not proposed.")
+@mutation("wire", "Only proposals are committed.")
 def commit_of_what_was_never_proposed(folder: Path, random: Random) -> bool:
-    return _apply(folder, random, _moved(lambda found: _of(found, "COMMIT"), 1000))
+    return _mutate_messages(
+        folder, random, _shift_zxid(lambda messages: _find_indexes(messages, "COMMIT"), 1000)
+    )
 
 
-@mutation("wire", "A follower acknowledges what it was sent.")
+@mutation("wire", "A follower only acknowledges proposals that it received.")
 def acknowledgement_of_what_was_never_sent(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        options = [n for n in _of(found, "ACK") if found[n].zxid & a.COUNTER]
-        number = a.pick(random, options)
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        options = [n for n in _find_indexes(messages, "ACK") if messages[n].zxid & artefacts.COUNTER]
+        number = artefacts.pick(random, options)
         return (
             None
             if number is None
-            else _set(found, number, found[number].with_zxid(found[number].zxid + 1000))
+            else _replace_at(messages, number, messages[number].with_zxid(messages[number].zxid + 1000))
         )
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-def _flipped(message: Message) -> Message | None:
-    """A proposal with another value."""
+def _flip_value_bit(message: Message) -> Message | None:
+    """Return the proposal with one bit of the znode's data flipped, or ``None`` if it has no data."""
     payload = message.payload()
-    span = a.value_span(payload)
+    span = artefacts.value_span(payload)
     if span is None:
         return None
     at = span[0]
     return message.with_payload(payload[:at] + bytes([payload[at] ^ 1]) + payload[at + 1 :])
 
 
-@mutation("wire", "All followers get the same transaction under a zxid.")
+@mutation("wire", "All followers receive the same transaction for a zxid.")
 def proposal_changed_for_one(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        many = [found[n].zxid for n in _of(found, "PROPOSAL")]
-        options = [n for n in _of(found, "PROPOSAL") if many.count(found[n].zxid) > 1 and _flipped(found[n])]
-        number = a.pick(random, options)
-        changed = None if number is None else _flipped(found[number])
-        return None if changed is None else _set(found, number, changed)
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        proposed_zxids = [messages[n].zxid for n in _find_indexes(messages, "PROPOSAL")]
+        options = [
+            n
+            for n in _find_indexes(messages, "PROPOSAL")
+            if proposed_zxids.count(messages[n].zxid) > 1 and _flip_value_bit(messages[n])
+        ]
+        number = artefacts.pick(random, options)
+        changed = None if number is None else _flip_value_bit(messages[number])
+        return None if changed is None else _replace_at(messages, number, changed)
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "What was proposed is what is in the logs; this value is in none.")
+@mutation("wire", "The logs contain the proposed bytes, but none has this data.")
 def proposal_changed_for_all(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        logged = a.all_zxids(folder)
-        options = [n for n in _of(found, "PROPOSAL") if found[n].zxid in logged and _flipped(found[n])]
-        number = a.pick(random, options)
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        logged = artefacts.all_zxids(folder)
+        options = [
+            n
+            for n in _find_indexes(messages, "PROPOSAL")
+            if messages[n].zxid in logged and _flip_value_bit(messages[n])
+        ]
+        number = artefacts.pick(random, options)
         if number is None:
             return None
-        zxid = found[number].zxid
+        zxid = messages[number].zxid
         return [
-            (_flipped(m) or m) if m.type in ("PROPOSAL", "INFORM") and m.zxid == zxid else m for m in found
+            (_flip_value_bit(m) or m) if m.type in ("PROPOSAL", "INFORM") and m.zxid == zxid else m
+            for m in messages
         ]
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
 @mutation("wire", "A leader proposes in its own epoch only.")
 def proposal_of_another_epoch(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        triple = a.pick(random, _broadcast(found, "PROPOSAL"))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        triple = artefacts.pick(random, _find_broadcast_triples(messages, "PROPOSAL"))
         if triple is None:
             return None
-        message = found[triple[2]]
+        message = messages[triple[2]]
         zxid = message.zxid + (1 << 32)
-        return _set(
-            found, triple[2], message.with_zxid(zxid).with_payload(a.with_zxid(message.payload(), zxid))
+        return _replace_at(
+            messages,
+            triple[2],
+            message.with_zxid(zxid).with_payload(artefacts.with_zxid(message.payload(), zxid)),
         )
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
 # Discovery and synchronization
 
 
-@mutation("wire", "NEWLEADER is of the epoch that LEADERINFO offered.")
+@mutation("wire", "NEWLEADER carries the epoch that LEADERINFO offered.")
 def leaderinfo_of_another_epoch(folder: Path, random: Random) -> bool:
-    return _apply(folder, random, _moved(lambda found: _of(found, "LEADERINFO"), (1 << 32)))
+    return _mutate_messages(
+        folder, random, _shift_zxid(lambda messages: _find_indexes(messages, "LEADERINFO"), (1 << 32))
+    )
 
 
-@mutation("wire", "NEWLEADER is of the epoch that LEADERINFO offered, and so is its acknowledgement.")
+@mutation("wire", "NEWLEADER and its ACK carry the epoch that LEADERINFO offered.")
 def newleader_of_another_epoch(folder: Path, random: Random) -> bool:
-    return _apply(folder, random, _moved(lambda found: _of(found, "NEWLEADER"), (1 << 32)))
+    return _mutate_messages(
+        folder, random, _shift_zxid(lambda messages: _find_indexes(messages, "NEWLEADER"), (1 << 32))
+    )
 
 
-@mutation("wire", "Whoever has accepted a later epoch does not answer an earlier one.")
+@mutation("wire", "A learner that has accepted a later epoch does not acknowledge an earlier one.")
 def followerinfo_of_a_later_epoch(folder: Path, random: Random) -> bool:
-    return _apply(folder, random, _moved(lambda found: _of(found, "FOLLOWERINFO", "OBSERVERINFO"), (9 << 32)))
+    return _mutate_messages(
+        folder,
+        random,
+        _shift_zxid(lambda messages: _find_indexes(messages, "FOLLOWERINFO", "OBSERVERINFO"), (9 << 32)),
+    )
 
 
-@mutation("wire", "A DIFF is for who has less, and this learner has more than its end.")
+@mutation("wire", "A DIFF is for a learner that is behind, but this one is ahead of its end.")
 def diff_for_a_learner_that_is_ahead(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        diffs = {found[n].number: found[n].zxid for n in _of(found, "DIFF")}
-        number = a.pick(random, [n for n in _of(found, "ACKEPOCH") if found[n].number in diffs])
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        diffs = {messages[n].number: messages[n].zxid for n in _find_indexes(messages, "DIFF")}
+        number = artefacts.pick(
+            random, [n for n in _find_indexes(messages, "ACKEPOCH") if messages[n].number in diffs]
+        )
         if number is None:
             return None
-        return _set(found, number, found[number].with_zxid(diffs[found[number].number] + 5))
+        return _replace_at(messages, number, messages[number].with_zxid(diffs[messages[number].number] + 5))
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "A leader serves when a quorum has acknowledged NEWLEADER; nobody did.")
+@mutation("wire", "A leader only serves after a quorum has acknowledged NEWLEADER.")
 def newleader_acknowledged_by_nobody(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        zxid = a.pick(random, sorted({found[n].zxid for n in _of(found, "NEWLEADER")}))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        zxid = artefacts.pick(
+            random, sorted({messages[n].zxid for n in _find_indexes(messages, "NEWLEADER")})
+        )
         if zxid is None:
             return None
-        return _without(found, {n for n in _of(found, "ACK") if found[n].zxid == zxid})
+        return _remove_at(messages, {n for n in _find_indexes(messages, "ACK") if messages[n].zxid == zxid})
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation(
-    "wire", "A leader serves a learner after it has acknowledged NEWLEADER, and proposes after a quorum has."
-)
+@mutation("wire", "A leader only sends UPTODATE after the learner has acknowledged NEWLEADER.")
 def uptodate_before_newleader(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        number = a.pick(random, _of(found, "UPTODATE"))
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        number = artefacts.pick(random, _find_indexes(messages, "UPTODATE"))
         if number is None:
             return None
         before = next(
-            n for n in range(number, -1, -1)
-            if found[n].type == "NEWLEADER" and found[n].number == found[number].number
-        )  # fmt: skip
-        return [*found[:before], found[number], *found[before:number], *found[number + 1 :]]
+            n
+            for n in range(number, -1, -1)
+            if messages[n].type == "NEWLEADER" and messages[n].number == messages[number].number
+        )
+        return [*messages[:before], messages[number], *messages[before:number], *messages[number + 1 :]]
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
-@mutation("wire", "A DIFF brings all up to the end that it names.")
+@mutation("wire", "A DIFF delivers all transactions up to its announced zxid.")
 def diff_that_brings_less(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
         options = []
-        for number in _of(found, "DIFF"):
-            same = found[number].number
+        for number in _find_indexes(messages, "DIFF"):
+            connection = messages[number].number
             until = next(
-                (n for n in _of(found, "NEWLEADER") if n > number and found[n].number == same), number
+                (
+                    n
+                    for n in _find_indexes(messages, "NEWLEADER")
+                    if n > number and messages[n].number == connection
+                ),
+                number,
             )
-            brought = {
+            diff_indexes = {
                 n
                 for n in range(number, until)
-                if found[n].number == same and found[n].type in ("PROPOSAL", "COMMIT")
+                if messages[n].number == connection and messages[n].type in ("PROPOSAL", "COMMIT")
             }
-            if brought:
-                zxid = max(found[n].zxid for n in brought)
-                options.append({n for n in brought if found[n].zxid == zxid})
-        option = a.pick(random, options)
-        return None if option is None else _without(found, option)
+            if diff_indexes:
+                zxid = max(messages[n].zxid for n in diff_indexes)
+                options.append({n for n in diff_indexes if messages[n].zxid == zxid})
+        option = artefacts.pick(random, options)
+        return None if option is None else _remove_at(messages, option)
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
 @mutation(
     "wire",
-    "A vote arrives as it was sent, and its sender's log has no such vote.",
-    missed="it is the last vote on its connection, which may be behind the end of the sender's log",
+    "Votes arrive unchanged, and the sender's log has no such vote.",
+    missed="the last vote on a connection may come after the end of the sender's log",
 )
 def vote_that_was_never_sent(folder: Path, random: Random) -> bool:
-    def change(found: list[Message], random: Random, folder: Path) -> list[Message] | None:
-        options = [n for n, m in enumerate(found) if m.kind == "vote" and _is_looking(m)]
-        number = a.pick(random, options)
+    def change(messages: list[Message], random: Random, folder: Path) -> list[Message] | None:
+        options = [n for n, m in enumerate(messages) if m.kind == "vote" and _is_looking(m)]
+        number = artefacts.pick(random, options)
         if number is None:
             return None
-        data = found[number].data
-        at = 12  # behind state and leader
+        data = messages[number].data
+        at = 12  # skip the state and the leader
         zxid = int(struct.unpack_from(">q", data, at)[0]) + (5 << 32) + 7
-        return _set(
-            found, number, replace(found[number], data=data[:at] + struct.pack(">q", zxid) + data[at + 8 :])
+        return _replace_at(
+            messages,
+            number,
+            replace(messages[number], data=data[:at] + struct.pack(">q", zxid) + data[at + 8 :]),
         )
 
-    return _apply(folder, random, change)
+    return _mutate_messages(folder, random, change)
 
 
 def _is_looking(message: Message) -> bool:
-    """True if these bytes are one notification of a server that looks for a leader; its length came before."""
+    """Return whether a message is exactly one LOOKING notification, without its length prefix."""
     data = message.data
     if len(data) < 44:
         return False
@@ -393,58 +436,58 @@ def _is_looking(message: Message) -> bool:
     return bool(state == 0 and version == 2 and len(data) == 44 + length)
 
 
-# How it was captured
+# Legal mutations
 
 
 @mutation("wire", "Nothing was captured.", legal=True, loses=True)
 def capture_removed(folder: Path, random: Random) -> bool:
-    path = p.capture(folder)
+    path = packets.capture(folder)
     if path:
         path.unlink()
     return path is not None
 
 
-@mutation("wire", "TCP keeps bytes and no boundaries.", legal=True)
+@mutation("wire", "TCP preserves bytes but not message boundaries.", legal=True)
 def segments_cut_elsewhere(folder: Path, random: Random) -> bool:
-    path = p.capture(folder)
+    path = packets.capture(folder)
     if path:
-        p.write_messages(path, p.messages(path), random)
+        packets.write_messages(path, packets.messages(path), random)
     return path is not None
 
 
-@mutation("wire", "What is not acknowledged in time is sent again.", legal=True)
+@mutation("wire", "TCP retransmits segments that are not acknowledged in time.", legal=True)
 def segments_sent_again(folder: Path, random: Random) -> bool:
-    return _frames(
-        folder, lambda found: [f for frame in found for f in [frame] * random.choice((1, 1, 1, 2))]
+    return _mutate_frames(
+        folder, lambda frames: [f for frame in frames for f in [frame] * random.choice((1, 1, 1, 2))]
     )
 
 
-@mutation("wire", "Two frames may overtake each other on the way.", legal=True)
+@mutation("wire", "The network may reorder frames.", legal=True)
 def segments_out_of_order(folder: Path, random: Random) -> bool:
-    def change(found: list[p.Frame]) -> list[p.Frame]:
-        made = list(found)
-        for number in range(len(made) - 1):
-            one, two = made[number], made[number + 1]
+    def change(frames: list[packets.Frame]) -> list[packets.Frame]:
+        reordered = list(frames)
+        for number in range(len(reordered) - 1):
+            one, two = reordered[number], reordered[number + 1]
             if (
                 (one.source, one.target) == (two.source, two.target)
                 and one.data
                 and two.data
                 and random.random() < 0.3
             ):
-                made[number], made[number + 1] = two, one
-        return made
+                reordered[number], reordered[number + 1] = two, one
+        return reordered
 
-    return _frames(folder, change)
+    return _mutate_frames(folder, change)
 
 
-@mutation("wire", "The capture was begun late.", legal=True, loses=True)
+@mutation("wire", "The capture started late.", legal=True, loses=True)
 def capture_cut_at_the_beginning(folder: Path, random: Random) -> bool:
-    return _frames(folder, lambda found: found[random.randrange(1, len(found)) :])
+    return _mutate_frames(folder, lambda frames: frames[random.randrange(1, len(frames)) :])
 
 
-@mutation("wire", "The capture was ended early.", legal=True, loses=True)
+@mutation("wire", "The capture stopped early.", legal=True, loses=True)
 def capture_cut_at_the_end(folder: Path, random: Random) -> bool:
-    path = p.capture(folder)
+    path = packets.capture(folder)
     if path:
         data = path.read_bytes()
         path.write_bytes(data[: random.randrange(len(data) // 8, len(data))])
@@ -454,43 +497,45 @@ def capture_cut_at_the_end(folder: Path, random: Random) -> bool:
 @mutation("wire", "A busy machine does not capture every frame.", legal=True, loses=True)
 def frames_not_captured(folder: Path, random: Random) -> bool:
     rate = random.choice((0.001, 0.01, 0.1))
-    return _frames(folder, lambda found: [f for f in found if random.random() > rate])
+    return _mutate_frames(folder, lambda frames: [f for f in frames if random.random() > rate])
 
 
 @mutation("wire", "Only the frames at one server were captured.", legal=True, loses=True)
 def captured_at_one_server(folder: Path, random: Random) -> bool:
-    host = random.choice([host for host, _ in a.configured(folder).values()])
-    return _frames(folder, lambda found: [f for f in found if host in (f.source[0], f.target[0])])
+    host = random.choice([host for host, _ in artefacts.configured(folder).values()])
+    return _mutate_frames(folder, lambda frames: [f for f in frames if host in (f.source[0], f.target[0])])
 
 
-@mutation("wire", "Other programs talk on the same network.", legal=True)
+@mutation("wire", "Other programs use the same network.", legal=True)
 def other_traffic(folder: Path, random: Random) -> bool:
-    path = p.capture(folder)
+    path = packets.capture(folder)
     if path is None:
         return False
-    found = p.messages(path)
+    messages = packets.messages(path)
     ends = ("127.0.0.11", 40000), ("127.0.0.12", 80)
-    time = found[0].time
-    talk = [
-        p.Message(time, *ends, 9999, "begin"),
-        p.Message(time, *ends, 9999, "vote", b"GET / HTTP/1.1\r\nHost: example\r\n\r\n"),
-        p.Message(time, ends[1], ends[0], 9999, "vote", b"HTTP/1.1 200 OK\r\n\r\n"),
-        p.Message(time, *ends, 9999, "end"),
+    time = messages[0].time
+    http_exchange = [
+        packets.Message(time, *ends, 9999, "begin"),
+        packets.Message(time, *ends, 9999, "vote", b"GET / HTTP/1.1\r\nHost: example\r\n\r\n"),
+        packets.Message(time, ends[1], ends[0], 9999, "vote", b"HTTP/1.1 200 OK\r\n\r\n"),
+        packets.Message(time, *ends, 9999, "end"),
     ]
-    p.write_messages(path, [*talk, *found])
+    packets.write_messages(path, [*http_exchange, *messages])
     return True
 
 
-@mutation("wire", "Clocks order nothing.", legal=True)
+@mutation("wire", "Timestamps do not order events.", legal=True)
 def clock_of_the_capture_shifted(folder: Path, random: Random) -> bool:
-    by = random.randrange(1000, 100_000)
-    return _frames(folder, lambda found: [replace(f, time=(f.time[0] + by, f.time[1])) for f in found])
+    offset = random.randrange(1000, 100_000)
+    return _mutate_frames(
+        folder, lambda frames: [replace(f, time=(f.time[0] + offset, f.time[1])) for f in frames]
+    )
 
 
-def _frames(folder: Path, change: Callable[[list[p.Frame]], list[p.Frame]]) -> bool:
-    path = p.capture(folder)
+def _mutate_frames(folder: Path, change: Callable[[list[packets.Frame]], list[packets.Frame]]) -> bool:
+    path = packets.capture(folder)
     if path is None:
         return False
-    header, found = p.frames(path)
-    p.write_frames(path, header, change(found))
+    header, frames = packets.frames(path)
+    packets.write_frames(path, header, change(frames))
     return True

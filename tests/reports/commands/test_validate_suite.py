@@ -1,4 +1,4 @@
-"""A rejected recording in CI: one finding for one cause, with its story."""
+"""The CI suite for a rejected recording has one failure per cause."""
 
 from __future__ import annotations
 
@@ -11,19 +11,18 @@ RECORDINGS = Path(__file__).parents[3] / "src/zabcheck/recordings"
 LOST = Path("lost-write.zip")
 
 
-def test_one_cause_is_one_finding(monkeypatch) -> None:
+def test_findings_with_one_cause_fail_one_case(monkeypatch, golden) -> None:
     monkeypatch.chdir(RECORDINGS)  # locations repeat the given path and are never wrapped
     outcome = validate(LOST)
-    violated = {judged.property.name for judged in outcome.properties if judged.verdict == "violated"}
+    violated = {result.property.name for result in outcome.properties if result.verdict == "violated"}
     assert len(violated) > 1
     suite = build_validation_suite(outcome, (str(LOST),), "zabcheck validate lost-write.zip")
     (failed,) = (case for case in suite.cases if case.status == "failed")
-    for name in violated - {failed.name}:
+    for name in sorted(violated - {failed.name}):
         assert f"\n{name}: " in failed.details
         (other,) = (case for case in suite.cases if case.name == name)
-        assert (other.status, other.message) == ("skipped", f"violated for the same reason as {failed.name}")
-    assert "here it goes wrong" in failed.details
-    assert "trunc-of-committed" in failed.details
-    assert failed.details.endswith("to see it again: zabcheck validate lost-write.zip")
+        assert other.status == "skipped"
+        golden(other.message)
+    golden(failed.details)
     assert [(at.file, at.line) for at in failed.locations[:1]] == [(str(LOST), 1)]
     assert all(len(line) <= 100 for line in failed.details.splitlines() if " " in line.strip())

@@ -1,4 +1,4 @@
-"""Whatever the threads of honest servers do to their logs, they are not found wrong; dishonest ones are."""
+"""Correct elections produce no findings under any thread schedule; a wrong vote order does."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.traces.election_threads import Vote, World
+from tests.traces.election_threads import ElectionSimulator, Vote
 from tests.traces.story import Story
 
 if TYPE_CHECKING:
@@ -18,28 +18,28 @@ if TYPE_CHECKING:
 STEPS = 6000
 
 
-def outcome(seed: int, better: Callable[[Vote, Vote], Vote] = max) -> Outcome:
+def simulate(seed: int, choose_vote: Callable[[Vote, Vote], Vote] = max) -> Outcome:
     story = Story()
-    World(Random(seed), story, better).run(STEPS)
+    ElectionSimulator(Random(seed), story, choose_vote).run(STEPS)
     return story.outcome()
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
-def test_threads_that_stand_still_anywhere_are_legal(seed: int) -> None:
-    found = outcome(seed)
-    assert found.findings == ()
-    judged = {judged.property.name: judged.checked for judged in found.properties}
-    assert judged["VoteOrder"]
-    assert judged["DecisionSupport"]
+def test_arbitrary_preemption_yields_no_findings(seed: int) -> None:
+    outcome = simulate(seed)
+    assert outcome.findings == ()
+    check_counts = {result.property.name: result.checked for result in outcome.properties}
+    assert check_counts["VoteOrder"]
+    assert check_counts["DecisionSupport"]
 
 
 @pytest.mark.slow
-def test_another_order_of_votes_is_found() -> None:
-    """Servers that go by the larger sid alone, whatever the histories are."""
-    findings = [f for seed in range(20) for f in outcome(seed, by_sid).findings]
+def test_detects_wrong_vote_order() -> None:
+    """The servers prefer the higher sid, regardless of epoch and zxid."""
+    findings = [f for seed in range(20) for f in simulate(seed, choose_by_sid).findings]
     assert "VoteOrder" in {finding.property for finding in findings}
 
 
-def by_sid(one: Vote, other: Vote) -> Vote:
+def choose_by_sid(one: Vote, other: Vote) -> Vote:
     return max(one, other, key=lambda vote: vote.leader)

@@ -1,7 +1,7 @@
-"""The differential test: what the model `zookeeper` does on the wire is what the rules over packets allow.
+"""Differential test of the `zookeeper` model against the packet rules.
 
-Model and rules are two readings of the protocol, see `zabcheck.traces.rules`. So every run of the model conforms,
-whatever fails in it, unless the run breaks its own guarantees; and a model with a bug that shows on the wire is caught.
+The two are independent implementations of the protocol (see `zabcheck.traces.rules.packets`). Every safe run of the
+model must conform under any faults, and a model with a bug that is visible on the wire must be rejected.
 """
 
 from __future__ import annotations
@@ -14,10 +14,11 @@ from tests.traces.model_runs import random_run, scheduled_run
 from zabcheck.checker import Options, check
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
+from zabcheck.traces.results.details.kinds import FindingKind
 
-WALKS = 10
-"""Runs of each release with each kind of fault, in the campaign."""
+WALKS = 10  # per release and kind of fault, in the slow test
 STEPS = 120
+# Scope options for each kind of fault or granularity.
 FAULTS: dict[str, dict[str, Any]] = {
     "crashes": {"crashes": 3},
     "partitions": {"partitions": 2},
@@ -28,46 +29,45 @@ FAULTS: dict[str, dict[str, Any]] = {
     "coarse": {"grain": "coarse", "crashes": 2},
     "five servers": {"servers": 5, "crashes": 2},
 }
-"""The kinds of fault, and of grain, as bounds of the model."""
 
 
-def agree(release: str, faults: str, seed: int) -> None:
-    """Demand that the rules find nothing in a run that keeps committed transactions safe."""
+def assert_rules_accept(release: str, faults: str, seed: int) -> None:
+    """Assert that the rules find no violation in a random run, unless the model considers the run unsafe."""
     bounds: dict[str, Any] = {"transactions": 3, "timeouts": 1, "epochs": 5}
     scope = Scope(release=release, **(bounds | FAULTS[faults]))
     run = random_run(scope, f"{release} {faults} {seed}", STEPS)
-    violations = [found for found in run.outcome().findings if not found.doubt]
+    violations = [finding for finding in run.outcome().findings if not finding.doubt]
     assert run.is_unsafe or not violations, (violations[0].observed, run.steps)
 
 
 @pytest.mark.parametrize("number", range(len(FAULTS)), ids=list(FAULTS))
-def test_a_sample(number: int) -> None:
+def test_rules_accept_sample_of_random_runs(number: int) -> None:
     release = list(RELEASE_SWITCHES)[-1 - 2 * number]
-    agree(release, list(FAULTS)[number], 0)
+    assert_rules_accept(release, list(FAULTS)[number], 0)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASE_SWITCHES)
 @pytest.mark.parametrize("faults", FAULTS)
-def test_every_release_with_every_fault(release: str, faults: str) -> None:
+def test_rules_accept_every_release_with_every_fault(release: str, faults: str) -> None:
     for seed in range(WALKS):
-        agree(release, faults, seed)
+        assert_rules_accept(release, faults, seed)
 
 
-def joins(learner: int, leader: int, then: str) -> list[str]:
-    """The steps of a follower up to its synchronization."""
+def list_join_steps(learner: int, leader: int, sync_mode: str) -> list[str]:
+    """Return a follower's steps from connecting to receiving DIFF, TRUNC or SNAP."""
     return [
         f"connect({learner}, {leader})",
         f"leader_process_followerinfo({leader}, {learner})",
         f"learner_process_leaderinfo({learner}, {leader})",
         f"leader_process_ackepoch({leader}, {learner})",
         f"leader_send_newleader({leader}, {learner})",
-        f"learner_process_{then}({learner}, {leader})",
+        f"learner_process_{sync_mode}({learner}, {leader})",
     ]
 
 
-def serves(learner: int, leader: int) -> list[str]:
-    """The steps from NEWLEADER until a follower serves."""
+def list_serve_steps(learner: int, leader: int) -> list[str]:
+    """Return a follower's steps from NEWLEADER until it serves."""
     steps = [f"learner_continue_sync({learner})"] * 2 + [f"leader_process_ack({leader}, {learner})"]
     return [
         f"learner_process_newleader({learner}, {leader})",
@@ -77,29 +77,42 @@ def serves(learner: int, leader: int) -> list[str]:
     ]
 
 
-def test_a_commit_with_one_copy_is_seen() -> None:
-    """Server 1 acknowledges a proposal and is told to cut it off; then the leader's own copy makes it committed."""
-    steps = ["elect(3, ⟨1, 2, 3⟩)", *joins(1, 3, "diff"), *serves(1, 3), *joins(2, 3, "diff")]
+def test_detects_commit_with_one_copy(golden) -> None:
+    """Server 1 acknowledges a proposal and then gets TRUNC. The leader's own copy then completes the commit."""
+    steps = [
+        "elect(3, ⟨1, 2, 3⟩)",
+        *list_join_steps(1, 3, "diff"),
+        *list_serve_steps(1, 3),
+        *list_join_steps(2, 3, "diff"),
+    ]
     steps += ["leader_process_request(3)", "learner_process_proposal(1, 3)", "log_thread_write(1)"]
     steps += ["leader_process_ack(3, 1)", "crash(1)", "leader_notice_end(3, 1)", "restart(1)", "join(1, 3)"]
-    steps += [*joins(1, 3, "trunc"), "log_thread_write(3)"]
+    steps += [*list_join_steps(1, 3, "trunc"), "log_thread_write(3)"]
     run = scheduled_run(model.varied(Scope(), ("trunc-of-committed",)), steps)
     outcome = run.outcome()
     assert run.is_unsafe
     assert outcome.reason == "CommitSupport"
-    assert "0x200000001 was committed with one copy on disk" in outcome.remarks[0]
+    commit = outcome.first.detail
+    assert (commit.kind, commit.zxid, commit.holders) == (
+        FindingKind.UNDER_REPLICATED_COMMIT,
+        0x200000001,
+        {3},
+    )
+    golden(outcome.remarks[0])
 
 
 @pytest.mark.parametrize(
-    ("variant", "broken", "bounds", "expected"),
+    ("variant", "violated", "bounds", "expected"),
     [
         ("ZOOKEEPER-1277", "LogContiguity", {"transactions": 2, "counter": 1}, "ProposalConsistent"),
         ("ZOOKEEPER-1136", "CommittedLogDurability", {}, "PacketOrder"),
     ],
 )
-def test_a_bug_is_seen(variant: str, broken: str, bounds: dict[str, Any], expected: str) -> None:
+def test_detects_counterexample_of_known_bug(
+    variant: str, violated: str, bounds: dict[str, Any], expected: str
+) -> None:
     scope = Scope(release="fixed", **bounds)
-    result = check(model, scope, Options(properties=(broken,)), variant=variant)
+    result = check(model, scope, Options(properties=(violated,)), variant=variant)
     assert result.counterexample is not None
     run = scheduled_run(model.varied(scope, (variant,)), [s.name for s in result.counterexample.steps])
-    assert expected in {found.property for found in run.outcome().findings}
+    assert expected in {finding.property for finding in run.outcome().findings}

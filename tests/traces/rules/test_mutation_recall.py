@@ -1,4 +1,4 @@
-"""Recall: the share of what is wrong that the validator finds, while it finds nothing wrong in what is legal."""
+"""Mutation testing of the validator: illegal mutants are rejected, and legal ones are not."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.traces.evidence_mutations import PARTS, keep
+from tests.traces.evidence_mutations import PATTERNS_BY_SOURCE, keep_sources
 from tests.traces.mutations import MUTATIONS, Mutation, mutant, unpacked, validate
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-SEED = 1
-"""Another than that of the quick test."""
+SEED = 1  # the test of the first mutant uses 0
 LEGAL = [m for m in MUTATIONS if m.legal]
-WRONG = [m for m in MUTATIONS if not m.legal]
+ILLEGAL = [m for m in MUTATIONS if not m.legal]
 
+# Illegal mutations that are not always detected; ``benchmarks/recall.py`` measures how often.
 MISSED = {
     "record-of-an-epoch-that-nobody-began",
     "snapshot-with-a-changed-node",
@@ -26,7 +26,6 @@ MISSED = {
     "received-vote-for-another",
     "vote-that-was-never-sent",
 }
-"""Classes that are not always found; ``benchmarks/recall.py`` counts how often."""
 
 
 @pytest.fixture(scope="module")
@@ -34,62 +33,66 @@ def recordings(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     return unpacked(tmp_path_factory.mktemp("recordings"))
 
 
-def allowed(mutation: Mutation) -> set[str]:
-    """The verdicts that are right."""
+def get_allowed_verdicts(mutation: Mutation) -> set[str]:
+    """Return the acceptable verdicts on a mutant."""
     if mutation.legal:
         return {"conforms", "inconclusive"} if mutation.loses else {"conforms"}
     return {"violates", "inconclusive", "conforms"} if mutation.missed else {"violates"}
 
 
-def test_there_are_enough_classes() -> None:
+def test_mutation_catalog_is_large_and_documented() -> None:
     assert len({m.name for m in MUTATIONS}) == len(MUTATIONS) >= 100
-    assert len(WRONG) >= 60
+    assert len(ILLEGAL) >= 60
     assert all(m.why.endswith(".") for m in MUTATIONS)
     assert {m.name for m in MUTATIONS if m.missed} == MISSED
 
 
 @pytest.mark.slow
-def test_the_recordings_conform(recordings: list[Path]) -> None:
+def test_unmutated_recordings_conform(recordings: list[Path]) -> None:
     assert [validate(folder).verdict for folder in recordings] == ["conforms"] * len(recordings)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
-def test_a_mutant_of_each_class(mutation: Mutation, recordings: list[Path], tmp_path: Path) -> None:
-    made = next((m for r in recordings if (m := mutant(r, mutation, 0, tmp_path)) is not None), None)
-    assert made is not None, "there is no recording that can be changed so"
-    assert made.verdict in allowed(mutation), [f.observed for f in made.outcome.findings]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
-def test_every_mutant(mutation: Mutation, recordings: list[Path], tmp_path: Path) -> None:
-    for recording in recordings:
-        if (made := mutant(recording, mutation, SEED, tmp_path)) is not None:
-            assert made.verdict in allowed(mutation), (recording.name, made.outcome.findings)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
-def test_less_evidence_contradicts_nothing(
+def test_first_mutant_gets_allowed_verdict(
     mutation: Mutation, recordings: list[Path], tmp_path: Path
 ) -> None:
-    """A proof by part of the evidence stays one by all of it; and no part of a legal recording proves anything."""
+    result = next((m for r in recordings if (m := mutant(r, mutation, 0, tmp_path)) is not None), None)
+    assert result is not None, "the mutation applies to no recording"
+    assert result.verdict in get_allowed_verdicts(mutation), [f.observed for f in result.outcome.findings]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
+def test_mutant_of_every_recording_gets_allowed_verdict(
+    mutation: Mutation, recordings: list[Path], tmp_path: Path
+) -> None:
+    for recording in recordings:
+        if (result := mutant(recording, mutation, SEED, tmp_path)) is not None:
+            assert result.verdict in get_allowed_verdicts(mutation), (recording.name, result.outcome.findings)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
+def test_removing_evidence_never_creates_a_violation(
+    mutation: Mutation, recordings: list[Path], tmp_path: Path
+) -> None:
+    """A violation in one source must persist with all sources, and no part of a legal recording may violate."""
     if mutation.kind == "event":
-        pytest.skip("it is one file")
+        pytest.skip("an event recording is a single file")
     for recording in recordings[:1]:
         copy = tmp_path / recording.name
         shutil.copytree(recording, copy)
         if not mutation.apply(copy, Random(f"{recording.name} {mutation.name} 0")):
             continue
         rejected = validate(copy).verdict == "violates"
-        for kind in PARTS:
+        for kind in PATTERNS_BY_SOURCE:
             part = tmp_path / f"{recording.name}-{kind}"
             shutil.copytree(copy, part)
-            keep(part, kind)
-            if any(part.glob(pattern) for pattern in PARTS[kind]) and _is_there(part, kind):
+            keep_sources(part, kind)
+            if any(part.glob(pattern) for pattern in PATTERNS_BY_SOURCE[kind]) and _has_source(part, kind):
                 assert validate(part).verdict != "violates" or (rejected and not mutation.legal), kind
 
 
-def _is_there(folder: Path, kind: str) -> bool:
-    return any(True for pattern in PARTS[kind] for _ in folder.glob(pattern))
+def _has_source(folder: Path, kind: str) -> bool:
+    return any(True for pattern in PATTERNS_BY_SOURCE[kind] for _ in folder.glob(pattern))

@@ -1,4 +1,4 @@
-"""The state of an ensemble at the end of its logs, and what must not be taken for a fault of the protocol."""
+"""The ensemble's state at the end of its logs, and operational faults that are not protocol violations."""
 
 from __future__ import annotations
 
@@ -23,15 +23,19 @@ if TYPE_CHECKING:
     from zabcheck import Outcome
 
 
+def diagnose(outcome: Outcome) -> str:
+    return "\n".join(describe_incident(outcome))
+
+
 @pytest.mark.parametrize("name", CASES)
-def test_no_case_is_a_violation(name: str, tmp_path: Path) -> None:
+def test_outage_is_not_a_violation(name: str, tmp_path: Path) -> None:
     outcome = validate(write(name, tmp_path))
     assert (outcome.verdict, outcome.findings) == ("conforms", ())
 
 
 @pytest.mark.parametrize("name", ["healthy", "stopped", "emptied"])
-def test_a_release_that_prints_less(name: str, tmp_path: Path) -> None:
-    """3.4 prints neither NEWLEADER nor UPTODATE."""
+def test_release_3_4_logs_yield_no_findings(name: str, tmp_path: Path) -> None:
+    """Release 3.4 logs neither NEWLEADER nor UPTODATE."""
     folder = write(name, tmp_path)
     for log in folder.glob("*/zookeeper.log"):
         lines = log.read_text().replace("version=3.8.0", "version=3.4.14").splitlines(keepends=True)
@@ -39,7 +43,7 @@ def test_a_release_that_prints_less(name: str, tmp_path: Path) -> None:
     assert validate(folder).findings == ()
 
 
-def test_an_emptied_follower_loses_nothing(tmp_path: Path) -> None:
+def test_wiped_follower_causes_no_data_loss(tmp_path: Path) -> None:
     folder = write("emptied", tmp_path)
     for sid in (2, 3):
         log = folder / f"s{sid}" / "zookeeper.log"
@@ -48,12 +52,12 @@ def test_an_emptied_follower_loses_nothing(tmp_path: Path) -> None:
         )
     incident = validate(folder).incident
     assert incident is not None
-    assert [found.server for found in incident.replaced] == [1]
+    assert [item.server for item in incident.replaced] == [1]
     assert (incident.loss, incident.leader) == (None, 3)
 
 
-def test_a_quorum_that_was_killed(tmp_path: Path) -> None:
-    """The logs of two servers end while they serve; the third is refused by them afterwards."""
+def test_killed_quorum_is_an_outage(tmp_path: Path) -> None:
+    """The logs of two servers end while they serve, and they later refuse the third one's connections."""
     logs = serving()
     logs[1].second = 60
     logs[1].say("Follower", "Exception when following the leader", "java.io.EOFException")
@@ -64,8 +68,8 @@ def test_a_quorum_that_was_killed(tmp_path: Path) -> None:
     assert (incident.is_outage, incident.leader, incident.since) == (True, None, "2026-03-01 04:01:00")
 
 
-def test_one_log_names_the_ensemble(tmp_path: Path) -> None:
-    """As of ``kubectl logs``: there is no zoo.cfg, and the others are known as those that cannot be reached."""
+def test_infers_voters_from_a_single_log(tmp_path: Path) -> None:
+    """As with ``kubectl logs``, there is no zoo.cfg; the peers are only known from connection errors."""
     folder = write("no-quorum", tmp_path)
     (folder / "zoo.cfg").unlink()
     incident = validate(folder).incident
@@ -73,8 +77,8 @@ def test_one_log_names_the_ensemble(tmp_path: Path) -> None:
     assert (incident.is_outage, incident.voters, incident.needed) == (True, (1, 2, 3), 2)
 
 
-def test_a_server_that_joins_with_a_vote_for_itself(tmp_path: Path) -> None:
-    """The leader's word arrives before its own vote, which it then need not change."""
+def test_follower_may_join_without_changing_its_vote(tmp_path: Path) -> None:
+    """The leader's notification arrives before the server's own vote, which it therefore never changes."""
     logs = serving()
     logs[1].second = 60
     logs[1].start()
@@ -86,8 +90,8 @@ def test_a_server_that_joins_with_a_vote_for_itself(tmp_path: Path) -> None:
     assert (incident.leader, incident.followers) == (3, (1, 2))
 
 
-def test_a_server_that_is_cut_off(tmp_path: Path) -> None:
-    """The others serve, and have nothing to log."""
+def test_partitioned_follower_is_not_an_outage(tmp_path: Path) -> None:
+    """The other servers keep serving and log nothing."""
     logs = serving()
     logs[1].second = 60
     logs[1].look()
@@ -97,8 +101,8 @@ def test_a_server_that_is_cut_off(tmp_path: Path) -> None:
     assert (incident.is_outage, incident.leader, incident.out) == (False, 3, (1,))
 
 
-def test_a_server_that_still_has_what_is_lost(tmp_path: Path) -> None:
-    """The two others were emptied, and have an ensemble of their own, which it cannot join."""
+def test_names_server_that_still_has_lost_data(tmp_path: Path) -> None:
+    """The other two servers were wiped and formed an ensemble that server 3 cannot join."""
     last = 0x100000001
     logs = serving(last)
     logs[3].say("FileTxnLog", f"Creating new log file: log.{last:x}")
@@ -123,7 +127,7 @@ def test_a_server_that_still_has_what_is_lost(tmp_path: Path) -> None:
     assert incident.loss.still_on == (3,)
 
 
-def test_a_backup_is_no_fault_of_the_protocol(tmp_path: Path) -> None:
+def test_restored_backup_is_not_a_violation(tmp_path: Path, golden) -> None:
     def restore(log: ServerLog) -> None:
         log.second = 60
         log.start(0x200000007)
@@ -132,78 +136,68 @@ def test_a_backup_is_no_fault_of_the_protocol(tmp_path: Path) -> None:
         log.start(0x100000003)
         log.vote(1, zxid=0x100000003, epoch=1)
 
-    outcome = _changed(tmp_path, "healthy", restore)
+    outcome = validate_extended_case(tmp_path, "healthy", restore)
     assert outcome.findings == ()
-    assert any(
-        "Server 1 came back with an older disk at 2026-03-01 04:02:00" in said
-        for said in describe_incident(outcome)
-    )
+    golden(diagnose(outcome))
 
 
-def test_a_crash_loop_is_counted(tmp_path: Path) -> None:
+def test_counts_repeated_start_failures(tmp_path: Path) -> None:
     folder = write("damaged-disk", tmp_path)
     log = folder / "s2" / "zookeeper.log"
-    begun = log.read_text().index("2026-03-01 04:01")
-    log.write_text(log.read_text() + 2 * log.read_text()[begun:])
+    restart_offset = log.read_text().index("2026-03-01 04:01")
+    log.write_text(log.read_text() + 2 * log.read_text()[restart_offset:])
     incident = validate(folder).incident
     assert incident is not None
-    assert [(found.server, found.about, found.times) for found in incident.complaints] == [(2, "start", 3)]
+    assert [(item.server, item.about, item.times) for item in incident.complaints] == [(2, "start", 3)]
 
 
-def _changed(folder: Path, name: str, change: Callable[[ServerLog], None], sid: int = 1) -> Outcome:
-    """The outcome of a case when more happened to one server."""
+def validate_extended_case(
+    folder: Path, name: str, change: Callable[[ServerLog], None], sid: int = 1
+) -> Outcome:
+    """Validate a case after appending events to one server's log."""
     log = CASES[name]()[sid]
     change(log)
     (write(name, folder) / f"s{sid}" / "zookeeper.log").write_text("".join(log.lines))
     return validate(folder / name)
 
 
-def test_a_server_that_cannot_listen(tmp_path: Path) -> None:
+def test_diagnoses_bind_failure(tmp_path: Path, golden) -> None:
     why = "java.net.BindException: Cannot assign requested address"
-    outcome = _changed(
+    outcome = validate_extended_case(
         tmp_path, "no-quorum", lambda log: log.say("QuorumCnxManager", "Exception while listening", why)
     )
-    said = describe_incident(outcome)
-    assert "Server 1 cannot listen for elections: Cannot assign requested address (at 04:00:08)." in said
-    assert said[-1].startswith("Next: see that the address in the line server.1")
+    golden(diagnose(outcome))
     assert compute_exit_status(outcome) == ExitStatus.OUTAGE
 
 
-def test_a_way_that_is_blocked_in_one_direction(tmp_path: Path) -> None:
+def test_diagnoses_one_way_partition(tmp_path: Path, golden) -> None:
     folder = write("firewall", tmp_path)
     log = folder / "s2" / "zookeeper.log"
     log.write_text(log.read_text().replace("channel to 1 at", "channel to 3 at"))
-    assert "Server 2 does reach server 1: the way from 1 to 2 is blocked." in describe_incident(
-        validate(folder)
-    )
+    golden(diagnose(validate(folder)))
 
 
-def test_groups_without_a_majority(tmp_path: Path) -> None:
+def test_diagnoses_missing_hierarchical_quorum(tmp_path: Path, golden) -> None:
     folder = write("no-quorum", tmp_path)
     with (folder / "zoo.cfg").open("a") as file:
         file.write("group.1=1\ngroup.2=2\ngroup.3=3\n")
-    said = describe_incident(validate(folder))
-    assert "Server 1 may be up: no quorum, which is a majority in each of most groups." in said
+    golden(diagnose(validate(folder)))
 
 
-def test_an_outage_without_times(tmp_path: Path) -> None:
+def test_diagnoses_outage_without_timestamps(tmp_path: Path, golden) -> None:
     log = write("no-quorum", tmp_path) / "s1" / "zookeeper.log"
     log.write_text("\n".join(relaid(entries(log.read_text()), "no time")) + "\n")
-    said = describe_incident(validate(tmp_path))
-    assert said[:2] == (
-        "No leader; nothing is known to be lost.",
-        "Server 1 cannot reach 2 and 3: Connection refused (16 times).",
-    )
+    golden(diagnose(validate(tmp_path)))
 
 
-def test_lists_that_differ(tmp_path: Path) -> None:
+def test_diagnoses_differing_server_lists(tmp_path: Path, golden) -> None:
     folder = write("no-quorum", tmp_path)
     lines = (folder / "zoo.cfg").read_text().splitlines(keepends=True)
     (folder / "s1" / "zoo.cfg").write_text("".join(lines[:2]))
-    assert any("give all servers the same list" in said for said in describe_incident(validate(folder)))
+    golden(diagnose(validate(folder)))
 
 
-def test_ten_lines_are_enough_for_five_servers(
+def test_summary_of_five_servers_fits_ten_lines(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     folder = write("firewall", tmp_path)
@@ -220,12 +214,12 @@ def test_ten_lines_are_enough_for_five_servers(
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.chdir(folder.parent)
     main(["validate", folder.name])
-    told, _, size = capsys.readouterr().out.partition(" properties could be decided")
+    summary, _, size = capsys.readouterr().out.partition(" properties could be decided")
     assert size
-    assert len(told.splitlines()) <= 10
+    assert len(summary.splitlines()) <= 10
 
 
-def test_what_a_damaged_disk_had_is_looked_for_on_the_others(tmp_path: Path) -> None:
+def test_names_server_that_covers_a_damaged_disk(tmp_path: Path, golden) -> None:
     folder = write("damaged-disk", tmp_path)
     first = 0x100000001
     for sid, data in (
@@ -236,12 +230,10 @@ def test_what_a_damaged_disk_had_is_looked_for_on_the_others(tmp_path: Path) -> 
         disk = folder / f"s{sid}" / "version-2"
         disk.mkdir()
         (disk / f"log.{first:x}").write_bytes(data)
-    said = describe_incident(validate(folder))
-    assert "Server 1 has all that can be read there, up to 0x100000002." in said
-    assert any(sentence.startswith("Server 2 does not start: log.100000001 at byte ") for sentence in said)
+    golden(diagnose(validate(folder)))
 
 
-def test_a_loss_fails_in_ci_too(tmp_path: Path) -> None:
+def test_data_loss_fails_the_ci_suite(tmp_path: Path) -> None:
     cases = build_validation_suite(validate(write("emptied", tmp_path)), ["emptied"]).cases
     assert [(case.name, case.status) for case in cases if case.status not in ("passed", "skipped")] == [
         ("data", "failed")
@@ -249,30 +241,26 @@ def test_a_loss_fails_in_ci_too(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("lost", "said"),
-    [
-        ({}, "Servers 1 and 2 follow it, since 2026-03-01 04:00:01."),
-        ({2: 60}, "Server 1 follows it, since 2026-03-01 04:00:01."),
-        ({2: 60, 1: 90}, "Server 1 follows it, since 2026-03-01 04:00:01."),
-        ({2: 60, 1: 61}, "Servers 1 and 2 follow it, since 2026-03-01 04:00:01."),
-    ],
+    ("lost", "followers"),
+    [({}, (1, 2)), ({2: 60}, (1,)), ({2: 60, 1: 90}, (1,)), ({2: 60, 1: 61}, (1, 2))],
     ids=["none", "one", "one and then all", "all at once"],
 )
-def test_a_follower_that_the_leader_lost(lost: dict[int, int], said: str, tmp_path: Path) -> None:
+def test_distinguishes_lost_follower_from_shutdown(
+    lost: dict[int, int], followers: tuple[int, ...], tmp_path: Path, golden
+) -> None:
     logs = serving()
     for sid, second in lost.items():
         logs[3].second = second
         where = f"/10.0.0.{sid}:5"
         logs[3].say("LearnerHandler", f"******* GOODBYE {where} ********", thread=f"LearnerHandler-{where}")
-    sentences = describe_incident(validate(save(logs, tmp_path / "lost")))
-    assert sentences[1] == said
-    gone = "Server 2 followed it until 2026-03-01 04:01:00, and did not come back."
-    assert (gone in sentences) == said.startswith("Server 1 ")
+    outcome = validate(save(logs, tmp_path / "lost"))
+    assert outcome.incident.followers == followers
+    golden(diagnose(outcome))
 
 
 @pytest.mark.parametrize(("epoch", "verdict"), [(1, "inconclusive"), (2, "violates")])
-def test_disks_that_were_copied_early(epoch: int, verdict: str, tmp_path: Path) -> None:
-    """The epoch on disk tells a copy from before the last election from a disk that lost something."""
+def test_early_disk_copies_make_loss_inconclusive(epoch: int, verdict: str, tmp_path: Path) -> None:
+    """The epoch on disk distinguishes a copy made before the last election from a disk that lost data."""
     last = 0x100000002
     logs = {sid: ServerLog(sid) for sid in (1, 2, 3)}
     for sid, log in logs.items():

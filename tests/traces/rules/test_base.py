@@ -1,0 +1,99 @@
+"""A check and its failure are recorded together, so a failed check can never count as a pass."""
+
+from __future__ import annotations
+
+import inspect
+
+import pytest
+
+from zabcheck.traces.event import Started
+from zabcheck.traces.membership.members import build_recorded_ensemble
+from zabcheck.traces.results.details.doubts import LogStartMissing, NoServerLog
+from zabcheck.traces.results.details.logs import EpochDecreased
+from zabcheck.traces.rules.base import MAX_FINDINGS, Rule, ValidationContext, Violation
+from zabcheck.traces.rules.packets.deferred_findings import DeferredFindings
+
+NAME = "EpochsMonotone"
+VIOLATION = Violation(EpochDecreased(2, 1, 3), events=(Started(track="wire/1/a-b", seq=0, server=2),))
+
+
+@pytest.fixture
+def context() -> ValidationContext:
+    return ValidationContext(build_recorded_ensemble(frozenset({1, 2, 3})))
+
+
+def get_result(context: ValidationContext) -> tuple[str, int, int]:
+    return context.get_verdict(NAME), context.get_check_count(NAME), len(context.findings)
+
+
+def test_passed_check_is_counted_without_building_a_violation(context: ValidationContext) -> None:
+    assert get_result(context) == ("not decidable", 0, 0)
+    assert Rule(context).check(NAME, True, pytest.fail, alias="EpochOrder")
+    assert get_result(context) == ("holds", 1, 0)
+    assert context.get_alias_check_count("EpochOrder") == 1
+
+
+def test_failed_check_adds_a_finding_on_the_checked_property(context: ValidationContext) -> None:
+    assert not Rule(context).check(NAME, False, lambda: VIOLATION, alias="EpochOrder")
+    assert get_result(context) == ("violated", 1, 1)
+    assert context.get_alias_check_count("EpochOrder") == 1
+    (finding,) = context.findings
+    assert (finding.property, finding.server, finding.detail) == (NAME, 2, VIOLATION.detail)
+
+
+def test_failed_check_with_a_doubt_is_inconclusive(context: ValidationContext) -> None:
+    Rule(context).check(NAME, False, lambda: VIOLATION._replace(doubt=LogStartMissing()))
+    context.record_pass(NAME)
+    assert get_result(context) == ("inconclusive", 2, 1)
+
+
+def test_failure_cannot_be_recorded_without_a_violation(context: ValidationContext) -> None:
+    with pytest.raises(TypeError):
+        Rule(context).check(NAME, False)
+    with pytest.raises(TypeError):
+        context.record_failure(NAME)
+    assert get_result(context) == ("not decidable", 0, 0)
+
+
+def test_record_pass_takes_no_condition() -> None:
+    assert list(inspect.signature(ValidationContext.record_pass).parameters) == [
+        "self",
+        "property_name",
+        "alias",
+    ]
+
+
+def test_findings_beyond_the_limit_are_only_counted(context: ValidationContext) -> None:
+    for _ in range(MAX_FINDINGS + 1):
+        context.record_failure(NAME, VIOLATION)
+    assert get_result(context) == ("violated", MAX_FINDINGS + 1, MAX_FINDINGS)
+
+
+def test_withdrawn_failure_does_not_become_a_pass(context: ValidationContext) -> None:
+    context.record_pass(NAME)
+    context.record_failure(NAME, VIOLATION)
+    context.withdraw_findings(lambda _: True)
+    assert get_result(context) == ("not decidable", 0, 0)
+
+
+def test_mark_inconclusive_spares_exempt_properties(context: ValidationContext) -> None:
+    context.record_failure(NAME, VIOLATION)
+    context.record_failure("P2", VIOLATION)
+    context.mark_inconclusive(NoServerLog(1), {"P2"})
+    assert (context.get_verdict(NAME), context.get_verdict("P2")) == ("inconclusive", "violated")
+    assert [finding.doubt_reason for finding in context.findings] == [NoServerLog(1), None]
+
+
+@pytest.mark.parametrize(
+    ("frames_lost", "expected"), [(False, ("violated", 1, 1)), (True, ("not decidable", 0, 0))]
+)
+def test_deferred_failure_is_never_counted_as_a_pass(
+    context: ValidationContext, frames_lost, expected
+) -> None:
+    deferred = DeferredFindings(context)
+    deferred.defer(NAME, VIOLATION, ["wire/1/b-a"])
+    assert get_result(context) == ("not decidable", 0, 0)
+    if frames_lost:
+        deferred.on_track_loss("wire/1/b-a")
+    deferred.finish()
+    assert get_result(context) == expected
