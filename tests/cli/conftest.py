@@ -1,4 +1,4 @@
-"""The command line as a user meets it: arguments in, status and text out."""
+"""Fixtures that run commands, write model files, and compare output with golden files."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.masking import mask_measurements
+from zabcheck import __version__
 from zabcheck.cli.main import main
 
 if TYPE_CHECKING:
@@ -23,7 +25,7 @@ TWO_PHASE_COMMIT = str(ROOT / "tests/model/two_phase_commit.py")
 
 @dataclass(frozen=True)
 class Outcome:
-    """The outcome of a command."""
+    """The exit status, standard output and standard error of a command."""
 
     status: int
     out: str
@@ -31,10 +33,40 @@ class Outcome:
 
 
 @pytest.fixture(autouse=True)
-def own_surroundings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def isolated_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Give each test an empty cache and 80 columns."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setenv("COLUMNS", "80")
+
+
+@pytest.fixture
+def in_tmp_path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run in the temporary directory, so that line wrapping does not depend on the length of its path."""
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def golden_output(golden: Callable[[str], None]) -> Callable[[Outcome], None]:
+    """Compare a command's standard output and standard error with the golden file, ignoring measurements."""
+
+    def compare(outcome: Outcome) -> None:
+        __tracebackhide__ = True
+        errors = "".join(f"stderr: {line}\n" for line in outcome.err.splitlines())
+        golden(mask_measurements(outcome.out) + errors)
+
+    return compare
+
+
+@pytest.fixture
+def golden_error(golden: Callable[[str], None]) -> Callable[[Outcome], None]:
+    """Assert exit status 2, no standard output, and one line of standard error that equals the golden file."""
+
+    def compare(outcome: Outcome) -> None:
+        __tracebackhide__ = True
+        assert (outcome.status, outcome.out, outcome.err.count("\n")) == (2, "", 1), outcome
+        golden(outcome.err.replace(f"installed: {__version__}", "installed: <version>"))
+
+    return compare
 
 
 @pytest.fixture
@@ -51,7 +83,7 @@ def zabcheck(capsys: pytest.CaptureFixture[str]) -> Callable[..., Outcome]:
 
 @pytest.fixture
 def start() -> Callable[..., subprocess.Popen[str]]:
-    """Start a command in a process of its own."""
+    """Start a command in a subprocess, optionally with the file descriptor ``closed`` closed."""
 
     def run(*arguments: object, closed: int | None = None, **options: object) -> subprocess.Popen[str]:
         def prepare() -> None:
@@ -72,7 +104,7 @@ def start() -> Callable[..., subprocess.Popen[str]]:
 
 @pytest.fixture
 def model_file(tmp_path: Path) -> Callable[..., Path]:
-    """Write a user's model file: the usual imports, then ``source``."""
+    """Write a model file that consists of `HEADER` and ``source``."""
 
     def write(source: str, name: str = "mine.py") -> Path:
         path = tmp_path / name
@@ -99,10 +131,9 @@ class State:
 model = Model("counter", "a counter", Scope)
 
 """
-"""The first lines of the models of the tests; their own first line is the one after them."""
 
-FIRST_LINE = HEADER.count("\n") + 1
 
+# A correct model whose ``most`` + 1 states form a chain.
 COUNTER = """
 @model.initial
 def initial(scope):
@@ -114,10 +145,9 @@ def count(s):
     require(s.n < s.scope.most)
     s.n += 1
 """
-"""A model without a fault: ``most`` + 1 states in a row."""
 
 
 @pytest.fixture
 def counter(model_file: Callable[..., Path]) -> Path:
-    """The file of a model without a fault."""
+    """A model file that contains `COUNTER`."""
     return model_file(COUNTER)

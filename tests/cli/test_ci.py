@@ -1,4 +1,4 @@
-"""Reports for CI, as commands write them and other programs read them: verdicts, and the lines that they point to."""
+"""The CI report formats agree with the JSON result and point to the right source lines."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 RECORDING = str(Path(__file__).parents[1] / "data/recordings/zxid-rollover.tar.gz")
 TINY = ("--servers", "2", "--timeouts", "0", "--transactions", "1", "--epochs", "1", "--restarts", "0")
 FORMATS = ("junit", "sarif", "markdown")
+# Test case status by the property's verdict in JSON. A limit that leaves several undecided is a separate case.
 STATUS = {
     "holds": "passed",
     "reached": "passed",
@@ -34,11 +35,13 @@ STATUS = {
     "incomplete": "skipped",
     "inconclusive": "skipped",
 }
-"""The status of a case by that of the property in JSON; a reason that keeps several undecided is a case of its own."""
 
 
-def agreed(outcome: Outcome, folder: Path) -> list[tuple[str, str]]:
-    """The content of all formats: JUnit and Markdown have all cases, SARIF and annotations those with a problem."""
+def read_agreeing_cases(outcome: Outcome, folder: Path) -> list[tuple[str, str]]:
+    """Assert that all CI formats agree, and return their (name, status) cases.
+
+    JUnit and Markdown list every case; SARIF and the annotations list only problems.
+    """
     cases = of_junit((folder / "r.junit").read_bytes())
     problems = [(name, LEVELS[status]) for name, status in cases if status in LEVELS]
     commands = "".join(f"{line}\n" for line in outcome.err.splitlines() if line.startswith("::"))
@@ -49,13 +52,17 @@ def agreed(outcome: Outcome, folder: Path) -> list[tuple[str, str]]:
 
 
 @pytest.fixture
-def reported(zabcheck: Callable[..., Outcome], tmp_path: Path) -> Callable[..., Any]:
-    """Run a command with all reports; its status, its JSON, and what the formats say."""
+def run_with_reports(zabcheck: Callable[..., Outcome], tmp_path: Path) -> Callable[..., Any]:
+    """Run a command with every report format, and return its exit status, JSON document and test cases."""
 
     def run(*arguments: object) -> tuple[int, dict[str, Any], list[tuple[str, str]]]:
         files = [word for kind in (*FORMATS, "json") for word in (f"--{kind}", tmp_path / f"r.{kind}")]
         outcome = zabcheck(*arguments, *files, "--github")
-        return outcome.status, json.loads((tmp_path / "r.json").read_bytes()), agreed(outcome, tmp_path)
+        return (
+            outcome.status,
+            json.loads((tmp_path / "r.json").read_bytes()),
+            read_agreeing_cases(outcome, tmp_path),
+        )
 
     return run
 
@@ -71,11 +78,11 @@ def reported(zabcheck: Callable[..., Outcome], tmp_path: Path) -> Callable[..., 
         (("validate", RECORDING, "--max-memory", "1M"), 3, "inconclusive"),
     ],
 )
-def test_properties(
-    reported: Callable[..., Any], arguments: tuple[str, ...], status: int, verdict: str
+def test_formats_agree_on_every_property(
+    run_with_reports: Callable[..., Any], arguments: tuple[str, ...], status: int, verdict: str
 ) -> None:
-    found, document, cases = reported(*arguments)
-    assert (found, document["verdict"]) == (status, verdict)
+    actual_status, document, cases = run_with_reports(*arguments)
+    assert (actual_status, document["verdict"]) == (status, verdict)
     properties = {name: STATUS[result] for name, result in document["properties"].items()}
     # Only the JSON has entries for former names, and for the properties that --bug skips.
     for name, result in document["properties"].items():
@@ -88,18 +95,18 @@ def test_properties(
 
 
 @pytest.mark.parametrize("report", FORMATS)
-def test_a_report_on_standard_output_is_alone(
+def test_report_on_stdout_replaces_the_text(
     report: str, zabcheck: Callable[..., Outcome], tmp_path: Path
 ) -> None:
-    asked = ("check", "zab", *TINY, f"--{report}")
-    alone, file = zabcheck(*asked, "-"), tmp_path / "report"
-    zabcheck(*asked, file)
-    changing = r'(time|timestamp)="[^"]*"'
-    assert re.sub(changing, "", alone.out) == re.sub(changing, "", file.read_text(encoding="utf-8"))
+    command = ("check", "zab", *TINY, f"--{report}")
+    alone, file = zabcheck(*command, "-"), tmp_path / "report"
+    zabcheck(*command, file)
+    timestamps = r'(time|timestamp)="[^"]*"'
+    assert re.sub(timestamps, "", alone.out) == re.sub(timestamps, "", file.read_text(encoding="utf-8"))
 
 
 @pytest.mark.slow
-def test_a_gate(reported: Callable[..., Any], tmp_path: Path) -> None:
+def test_formats_agree_on_every_gate_check(run_with_reports: Callable[..., Any], tmp_path: Path) -> None:
     table = '[[check]]\nmodel = "zab"\nservers = 2\ntimeouts = 0\nrestarts = 0\nepochs = 1\n'
     cells = {
         f'{table}ghosts = 0\nexpect = "holds"\n': "passed",
@@ -110,25 +117,29 @@ def test_a_gate(reported: Callable[..., Any], tmp_path: Path) -> None:
     }
     file = tmp_path / "zabcheck.toml"
     file.write_text("".join(cells), encoding="utf-8")
-    status, document, cases = reported("gate", file)
+    status, document, cases = run_with_reports("gate", file)
     assert status == 2
     assert [cell["status"] for cell in document["cells"]] == list(cells.values())
     assert cases == [(cell["cell"], cell["status"]) for cell in document["cells"]]
 
 
-def places(sarif: Path) -> list[tuple[str, str, int]]:
-    """Rule, file and line of all locations of all results."""
-    found = []
+def read_locations(sarif: Path) -> list[tuple[str, str, int]]:
+    """Return (rule, file, line) for every location of every SARIF result."""
+    locations = []
     for result in json.loads(sarif.read_bytes())["runs"][0]["results"]:
         for location in result["locations"] + result["relatedLocations"]:
-            at = location["physicalLocation"]
-            found.append(
-                (result["ruleId"], unquote(at["artifactLocation"]["uri"]), at["region"]["startLine"])
+            physical = location["physicalLocation"]
+            locations.append(
+                (
+                    result["ruleId"],
+                    unquote(physical["artifactLocation"]["uri"]),
+                    physical["region"]["startLine"],
+                )
             )
-    return found
+    return locations
 
 
-def logs(folder: Path) -> dict[Path, list[bytes]]:
+def read_logs(folder: Path) -> dict[Path, list[bytes]]:
     return {path: path.read_bytes().splitlines() for path in folder.rglob("*.log")}
 
 
@@ -150,11 +161,11 @@ def test_a_rejected_recording_points_at_the_line_that_was_changed(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     recording = unpacked(tmp_path)[0]
-    before = logs(recording)
+    before = read_logs(recording)
     assert next(m for m in MUTATIONS if m.name == name).apply(recording, Random(1))
     ((changed, line),) = (
         (str(path.relative_to(tmp_path)), number)
-        for path, now in logs(recording).items()
+        for path, now in read_logs(recording).items()
         for number, (one, other) in enumerate(zip(before[path], now, strict=True), 1)
         if one != other
     )
@@ -163,12 +174,12 @@ def test_a_rejected_recording_points_at_the_line_that_was_changed(
     with zipfile.ZipFile("r.zip", "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
         for path in sorted(recording.rglob("*")):
             archive.write(path, path.relative_to(tmp_path))
-    found = []
+    locations = []
     for given in (recording.name, "r.tar.gz", "r.zip"):
         assert zabcheck("validate", given, "--sarif", "r.sarif").status == 1
-        found.append(places(tmp_path / "r.sarif"))
-    assert (rule, changed, line) in found[0]
-    for _, file, number in found[0]:
+        locations.append(read_locations(tmp_path / "r.sarif"))
+    assert (rule, changed, line) in locations[0]
+    for _, file, number in locations[0]:
         assert 0 < number <= len((tmp_path / file).read_bytes().splitlines())
-    for packed, named in zip(("r.tar.gz", "r.zip"), found[1:], strict=True):
-        assert set(named) == {(violated, packed, 1) for violated, _, _ in found[0]}
+    for packed, named in zip(("r.tar.gz", "r.zip"), locations[1:], strict=True):
+        assert set(named) == {(violated, packed, 1) for violated, _, _ in locations[0]}

@@ -1,4 +1,4 @@
-"""The script for bash, asked as bash asks it when a key is pressed."""
+"""Shell completion. The bash script is invoked as bash invokes it on Tab."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from zabcheck.cli.main import main
 if TYPE_CHECKING:
     from pathlib import Path
 
-ASK = r"""
+COMPLETE = r"""
 source "$1"; shift
 [[ $(complete -p zabcheck) =~ -F\ ([^ ]+) ]]
 COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
@@ -47,15 +47,15 @@ def script(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("gate --json zabcheck.", {"zabcheck.toml"}),
     ],
 )
-def test_bash(script: Path, typed: str, offered: set[str]) -> None:
+def test_bash_offers_matching_words(script: Path, typed: str, offered: set[str]) -> None:
     words = ["zabcheck", *typed.split(" ")]
-    asked = subprocess.run(
-        ["bash", "-c", ASK, "-", script, *words], capture_output=True, text=True, check=True
+    process = subprocess.run(
+        ["bash", "-c", COMPLETE, "-", script, *words], capture_output=True, text=True, check=True
     )
-    assert set(asked.stdout.split()) == offered
+    assert set(process.stdout.split()) == offered
 
 
 @pytest.mark.parametrize("shell", ["zsh", "fish"])
-def test_other_shells(shell: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_other_shells_get_the_names(shell: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["completion", shell]) == 0
     assert "ZOOKEEPER-4643" in capsys.readouterr().out

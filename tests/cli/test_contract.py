@@ -1,4 +1,4 @@
-"""A user's model that breaks the contract: one line with file, line and remedy, status 2, no traceback."""
+"""A model that breaks the modelling contract gets a one-line error with file, line and remedy, and exit status 2."""
 
 from __future__ import annotations
 
@@ -25,8 +25,7 @@ BROKEN = {
 @model.transition()
 def step(s):
     s.items = [s.n]  # here
-""",
-        "items was given a mutable list (use",
+"""
     ),
     "mutable value inside": (
         INITIAL
@@ -34,8 +33,7 @@ def step(s):
 @model.transition()
 def step(s):
     s.items = ((1, {2}),)  # here
-""",
-        "items was given a mutable set (use",
+"""
     ),
     "unhashable value": (
         INITIAL
@@ -46,8 +44,7 @@ class Odd:
 @model.transition()
 def step(s):
     s.items = Odd()  # here
-""",
-        "items was given a Odd, which is not a value the checker knows (use",
+"""
     ),
     "hidden state": (
         INITIAL
@@ -55,8 +52,7 @@ def step(s):
 @model.transition()
 def step(s):
     s.secret = 1  # here
-""",
-        "State has no field secret",
+"""
     ),
     "exception in transition": (
         INITIAL
@@ -64,8 +60,7 @@ def step(s):
 @model.transition()
 def step(s):
     s.n = 1 / s.n  # here
-""",
-        "step raised ZeroDivisionError: division by zero (guard with require()",
+"""
     ),
     "transition that answers": (
         INITIAL
@@ -73,8 +68,7 @@ def step(s):
 @model.transition()  # here
 def step(s):
     return s.n == 0
-""",
-        "step returned True (a transition returns nothing; state guards with require(condition))",
+"""
     ),
     "exception in property": (
         INITIAL
@@ -87,8 +81,7 @@ def step(s):
 @model.invariant()
 def small(s):
     return s.items[s.n] == 0  # here
-""",
-        "small raised IndexError: tuple index out of range",
+"""
     ),
     "property that writes": (
         INITIAL
@@ -102,8 +95,7 @@ def step(s):
 def small(s):
     s.n = 0  # here
     return True
-""",
-        "small raised TypeError: a property may not change the state",
+"""
     ),
     "exception in initial": (
         """
@@ -114,35 +106,30 @@ def initial(scope):
 @model.transition()
 def step(s):
     s.n = 1
-""",
-        "the initial state raised ZeroDivisionError",
+"""
     ),
 }
 
 
-def line_marked(path: Path) -> int:
+def find_marked_line(path: Path) -> int:
     lines = path.read_text(encoding="utf-8").splitlines()
     return next(number for number, line in enumerate(lines, 1) if line.endswith("# here"))
 
 
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 @pytest.mark.parametrize("fault", BROKEN)
-def test_broken_contract(
-    zabcheck: Callable[..., Any], model_file: Callable[..., Path], fault: str, engine: str
+def test_error_points_to_the_offending_line(
+    zabcheck, model_file, golden_error, fault: str, engine: str
 ) -> None:
     if engine == "native" and not native_available():
         pytest.skip("the core was not built")
-    source, message = BROKEN[fault]
-    path = model_file(source)
+    path = model_file(BROKEN[fault])
     outcome = zabcheck("check", path, "--engine", engine)
-    assert outcome.status == 2
-    assert outcome.out == ""
-    assert outcome.err.startswith(f"zabcheck: {path}:{line_marked(path)}: ")
-    assert message in outcome.err
-    assert outcome.err.count("\n") == 1
+    assert outcome.err.startswith(f"zabcheck: {path}:{find_marked_line(path)}: ")
+    golden_error(outcome)
 
 
-@pytest.mark.skipif(not native_available(), reason="only learned tables can tell")
+@pytest.mark.skipif(not native_available(), reason="only the native engine's memoization detects this")
 @pytest.mark.parametrize(
     ("body", "prelude"),
     [
@@ -152,7 +139,7 @@ def test_broken_contract(
     ],
     ids=["counter outside the state", "list outside the state", "random"],
 )
-def test_nondeterminism(
+def test_detects_nondeterministic_transition(
     zabcheck: Callable[..., Any], model_file: Callable[..., Path], body: str, prelude: str
 ) -> None:
     path = model_file(f"{prelude}\n{INITIAL}\n@model.transition()\ndef step(s):\n    {body}\n")
@@ -163,31 +150,21 @@ def test_nondeterminism(
     assert outcome.err.count("\n") == 1
 
 
-def test_no_initial_state(zabcheck: Callable[..., Any], model_file: Callable[..., Path]) -> None:
-    path = model_file("@model.transition()\ndef step(s):\n    s.n = 1\n")
-    outcome = zabcheck("check", path)
-    assert outcome.status == 2
-    assert (
-        "there is no initial state (decorate the function that makes it with @model.initial)" in outcome.err
+def test_rejects_model_without_initial_state(zabcheck, model_file, golden_error) -> None:
+    golden_error(zabcheck("check", model_file("@model.transition()\ndef step(s):\n    s.n = 1\n")))
+
+
+def test_rejects_model_without_transitions(zabcheck, model_file, golden_error) -> None:
+    golden_error(zabcheck("check", model_file(INITIAL)))
+
+
+def test_rejects_duplicate_transition(zabcheck, model_file, golden_error) -> None:
+    golden_error(
+        zabcheck("check", model_file(INITIAL + "\n@model.transition()\ndef step(s):\n    s.n = 1\n" * 2))
     )
-    assert outcome.err.count("\n") == 1
 
 
-def test_no_transition(zabcheck: Callable[..., Any], model_file: Callable[..., Path]) -> None:
-    outcome = zabcheck("check", model_file(INITIAL))
-    assert outcome.status == 2
-    assert "there is no transition" in outcome.err
-
-
-def test_declared_twice(zabcheck: Callable[..., Any], model_file: Callable[..., Path]) -> None:
-    path = model_file(INITIAL + "\n@model.transition()\ndef step(s):\n    s.n = 1\n" * 2)
-    outcome = zabcheck("check", path)
-    assert outcome.status == 2
-    assert outcome.err.startswith(f"zabcheck: {path}:")
-    assert "step is declared twice" in outcome.err
-
-
-def test_scope_without_defaults(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_rejects_scope_field_without_default(zabcheck, tmp_path: Path, golden_error) -> None:
     path = tmp_path / "m.py"
     path.write_text(
         "from dataclasses import dataclass\n"
@@ -198,12 +175,10 @@ def test_scope_without_defaults(zabcheck: Callable[..., Any], tmp_path: Path) ->
         "model = Model('m', 'm', Scope)\n",
         encoding="utf-8",
     )
-    outcome = zabcheck("check", path)
-    assert outcome.status == 2
-    assert "Scope.most needs a default: declare it with option(...)" in outcome.err
+    golden_error(zabcheck("check", path))
 
 
-def test_scope_option_that_means_something_else(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_rejects_scope_field_that_collides_with_an_option(zabcheck, tmp_path: Path, golden_error) -> None:
     path = tmp_path / "m.py"
     path.write_text(
         "from dataclasses import dataclass\n"
@@ -214,6 +189,4 @@ def test_scope_option_that_means_something_else(zabcheck: Callable[..., Any], tm
         "model = Model('m', 'm', Scope)\n",
         encoding="utf-8",
     )
-    outcome = zabcheck("check", path)
-    assert outcome.status == 2
-    assert "--workers means something else: rename the field" in outcome.err
+    golden_error(zabcheck("check", path))

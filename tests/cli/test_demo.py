@@ -1,4 +1,4 @@
-"""``zabcheck demo``: the list, an example on the terminal and as JSON, and mistakes."""
+"""``zabcheck demo``: the listing, each kind of demo, and errors."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def test_the_list(zabcheck: Callable[..., Any]) -> None:
+def test_lists_every_demo(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("demo")
     assert outcome.status == 0
-    everything = [*RECORDING_DEMOS, *BUG_DEMOS, *SCENARIOS]
-    assert re.findall(r"^  (\S+)", outcome.out, re.MULTILINE) == everything
+    names = [*RECORDING_DEMOS, *BUG_DEMOS, *SCENARIOS]
+    assert re.findall(r"^  (\S+)", outcome.out, re.MULTILINE) == names
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
-    assert [each["name"] for each in json.loads(zabcheck("demo", "--json", "-").out)] == everything
+    assert [entry["name"] for entry in json.loads(zabcheck("demo", "--json", "-").out)] == names
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", RECORDING_DEMOS)
-def test_a_recording(
+def test_recording_demo_unpacks_and_validates(
     zabcheck: Callable[..., Any], name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It can be looked at again, and is then what the command that is named says of it."""
+    """The demo can be repeated, and the command that it prints gives the same verdict."""
     monkeypatch.chdir(tmp_path)
     for _ in range(2):
         outcome = zabcheck("demo", name, "--html", "page.html")
@@ -44,58 +44,54 @@ def test_a_recording(
 
 
 @pytest.mark.parametrize(
-    ("name", "bug", "answer"),
+    ("name", "bug", "summary"),
     [
         ("lost-write", "trunc-of-committed", "committed data is lost"),
         ("returned-write", "ZOOKEEPER-1549", "a write that was discarded is back"),
     ],
 )
-def test_the_cause(
+def test_recording_demo_identifies_the_bug(
     zabcheck: Callable[..., Any],
     name: str,
     bug: str,
-    answer: str,
+    summary: str,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    said = json.loads(zabcheck("demo", name, "--json", "-").out)
-    assert said["release"] == "3.9.4"
-    assert said["rejection"]["known_bug"] == bug
-    assert answer in said["answer"][0]
+    result = json.loads(zabcheck("demo", name, "--json", "-").out)
+    assert result["release"] == "3.9.4"
+    assert result["rejection"]["known_bug"] == bug
+    assert summary in result["answer"][0]
 
 
 @pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 @pytest.mark.parametrize("name", BUG_DEMOS)
-def test_a_bug(zabcheck: Callable[..., Any], name: str) -> None:
+def test_bug_demo_finds_its_violation(zabcheck: Callable[..., Any], name: str) -> None:
     outcome = zabcheck("demo", name)
     assert outcome.status == 0
     assert outcome.out.startswith(BUG_DEMOS[name].description[:50])
 
 
-def test_a_verdict_that_was_not_expected(
+def test_fails_on_unexpected_verdict(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    shown = replace(RECORDING_DEMOS["lost-write"], command="validate discarded-write")
-    monkeypatch.setitem(RECORDING_DEMOS, "discarded-write", shown)
+    mislabelled = replace(RECORDING_DEMOS["lost-write"], command="validate discarded-write")
+    monkeypatch.setitem(RECORDING_DEMOS, "discarded-write", mislabelled)
     assert zabcheck("demo", "discarded-write", "--quiet").status == 1
 
 
-def test_a_folder_that_cannot_be_written(
-    zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.chdir(tmp_path)
+@pytest.mark.usefixtures("in_tmp_path")
+def test_reports_failure_to_unpack(zabcheck, tmp_path: Path, golden_error) -> None:
     (tmp_path / "lost-write").write_text("a file")
-    outcome = zabcheck("demo", "lost-write")
-    assert (outcome.status, outcome.out) == (2, "")
-    assert outcome.err.startswith("zabcheck: cannot unpack the recording into lost-write: ")
+    golden_error(zabcheck("demo", "lost-write"))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_an_example(zabcheck: Callable[..., Any], name: str) -> None:
+def test_every_expectation_of_a_scenario_holds(zabcheck: Callable[..., Any], name: str) -> None:
     outcome = zabcheck("demo", name)
     assert (outcome.status, outcome.err) == (0, "")
     assert outcome.out.startswith(f"{name}: ")
@@ -106,24 +102,21 @@ def test_an_example(zabcheck: Callable[..., Any], name: str) -> None:
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
 
 
-def test_remarks_and_steps_alternate(zabcheck: Callable[..., Any]) -> None:
-    lines = zabcheck("demo", "orphan-discarded").out.splitlines()
-    remark = lines.index("2 does not have that: 3 must cut its log.")
-    assert lines[remark + 1].startswith("  29  server 3 cuts its log")
-    assert lines[remark + 2] == ""
+def test_scenario_alternates_commentary_and_steps(zabcheck, golden_output) -> None:
+    golden_output(zabcheck("demo", "orphan-discarded"))
 
 
-def test_json(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    played = json.loads(zabcheck("demo", "orphan-survives", "--json", "-").out)
-    assert (played["name"], played["holds"], played["stopped"]) == ("orphan-survives", True, "")
-    assert [claim["holds"] for claim in played["claims"]] == [True] * 3
-    assert played["acts"][1]["steps"][0]["transition"] == "leader_process_request"
+def test_writes_scenario_as_json(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    document = json.loads(zabcheck("demo", "orphan-survives", "--json", "-").out)
+    assert (document["name"], document["holds"], document["stopped"]) == ("orphan-survives", True, "")
+    assert [claim["holds"] for claim in document["claims"]] == [True] * 3
+    assert document["acts"][1]["steps"][0]["transition"] == "leader_process_request"
     outcome = zabcheck("demo", "orphan-survives", "--json", tmp_path / "played.json")
     assert outcome.out.startswith("orphan-survives: ")
-    assert json.loads((tmp_path / "played.json").read_text(encoding="utf-8")) == played
+    assert json.loads((tmp_path / "played.json").read_text(encoding="utf-8")) == document
 
 
-def test_a_claim_that_is_false(zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fails_on_false_expectation(zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
     example = SCENARIOS["startup-election"]
     wrong = Claim("1 leads.", lambda state: state.servers[1].is_leading)
     monkeypatch.setitem(SCENARIOS, example.name, replace(example, claims=(wrong,)))
@@ -133,16 +126,7 @@ def test_a_claim_that_is_false(zabcheck: Callable[..., Any], monkeypatch: pytest
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
-    [
-        (["startup"], "zabcheck demo has no example startup"),
-        (["startup-elections"], "did you mean startup-election?"),
-        (["--walks", "3"], "unknown option --walks"),
-        (["startup-election", "--json", "no/such/place"], "--json: cannot write"),
-    ],
+    "arguments", ["startup", "startup-elections", "--walks 3", "startup-election --json no/such/place"]
 )
-def test_mistakes_are_one_line(zabcheck: Callable[..., Any], arguments: list[str], said: str) -> None:
-    outcome = zabcheck("demo", *arguments)
-    assert (outcome.status, outcome.out) == (2, "")
-    assert said in outcome.err
-    assert outcome.err.count("\n") == 1
+def test_rejects_bad_arguments(zabcheck, golden_error, arguments: str) -> None:
+    golden_error(zabcheck("demo", *arguments.split()))

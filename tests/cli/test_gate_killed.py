@@ -1,4 +1,4 @@
-"""A gate that is ended half-way: nothing half-written, nobody who goes on, and the next run says what it would have."""
+"""A killed gate leaves no partial report and no child process, and does not affect the next run's result."""
 
 from __future__ import annotations
 
@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 
     from tests.cli.conftest import Outcome
 
-HELD = f"""
+# If the file ``hold`` exists, this model blocks on import and holds a file lock until its process exits.
+BLOCKING_MODEL = f"""
 import fcntl
 import time
 from pathlib import Path
@@ -34,7 +35,6 @@ if (here / "hold").exists():
     time.sleep(600)
 {COUNTER}
 """
-"""A model that waits, for as long as there is a file `hold`, and holds a lock for as long as its process is there."""
 
 GATE = """
 [[check]]
@@ -52,26 +52,25 @@ model = "mine.py"
 expect = "holds"
 """
 REPORTS = ("json", "junit", "sarif", "markdown")
-PATIENCE = 60
-"""Seconds after which something that must come about has not."""
+TIMEOUT = 60
 
 
 def attempts() -> Iterator[None]:
-    """Until it is time to give up."""
-    end = time.monotonic() + PATIENCE
-    while time.monotonic() < end:
+    """Yield repeatedly, and fail the test after `TIMEOUT` seconds."""
+    deadline = time.monotonic() + TIMEOUT
+    while time.monotonic() < deadline:
         yield
         time.sleep(0.02)
-    pytest.fail("it does not come about")
+    pytest.fail("timed out")
 
 
-def options(folder: Path, name: str) -> list[object]:
+def report_options(folder: Path, name: str) -> list[object]:
     return [word for kind in REPORTS for word in (f"--{kind}", folder / f"{name}.{kind}")]
 
 
 @pytest.fixture
 def folder(tmp_path: Path, model_file: Callable[..., Path]) -> Path:
-    model_file(HELD)
+    model_file(BLOCKING_MODEL)
     (tmp_path / "zabcheck.toml").write_text(GATE, encoding="utf-8")
     (tmp_path / "hold").touch()
     return tmp_path
@@ -79,19 +78,19 @@ def folder(tmp_path: Path, model_file: Callable[..., Path]) -> Path:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
-def test_half_way(
+def test_signal_during_a_check_leaves_consistent_state(
     folder: Path,
     start: Callable[..., subprocess.Popen[str]],
     zabcheck: Callable[..., Outcome],
     monkeypatch: pytest.MonkeyPatch,
     signum: signal.Signals,
 ) -> None:
-    process = start("gate", folder / "zabcheck.toml", *options(folder, "killed"))
+    process = start("gate", folder / "zabcheck.toml", *report_options(folder, "killed"))
     assert process.stderr is not None
     assert process.stderr.readline().startswith("✓ check zab")
     next(None for _ in attempts() if (folder / "begun").exists())
     process.send_signal(signum)
-    out, err = process.communicate(timeout=PATIENCE)
+    out, err = process.communicate(timeout=TIMEOUT)
     assert "Traceback" not in out + err
 
     with (folder / "lock").open("w") as lock:
@@ -103,26 +102,26 @@ def test_half_way(
                 continue
 
     written = {path.name for path in folder.iterdir() if path.is_file()}
-    there = {"mine.py", "zabcheck.toml", "hold", "lock", "begun"}
+    inputs = {"mine.py", "zabcheck.toml", "hold", "lock", "begun"}
     if signum == signal.SIGKILL:
         assert process.returncode == -signum
-        assert written == there
+        assert written == inputs
     else:
         assert process.returncode == 3
-        assert written == there | {f"killed.{kind}" for kind in REPORTS}
+        assert written == inputs | {f"killed.{kind}" for kind in REPORTS}
         checks = json.loads((folder / "killed.json").read_bytes())["cells"]
         assert [check["status"] for check in checks] == ["passed", "undecided"]
         assert out.startswith("gate undecided: 1 of 2 checks not decided, 1 as expected\n")
-    (kept,) = (path for path in (folder / "cache/zabcheck/gate").iterdir())
-    assert json.loads(GATE_RESULTS.load(kept.name))["result"]["verdict"] == "holds"
+    (cache_entry,) = (path for path in (folder / "cache/zabcheck/gate").iterdir())
+    assert json.loads(GATE_RESULTS.load(cache_entry.name))["result"]["verdict"] == "holds"
 
     (folder / "hold").unlink()
-    assert zabcheck("gate", folder / "zabcheck.toml", *options(folder, "next")).status == 0
+    assert zabcheck("gate", folder / "zabcheck.toml", *report_options(folder, "next")).status == 0
     monkeypatch.setenv("XDG_CACHE_HOME", str(folder / "another cache"))
-    assert zabcheck("gate", folder / "zabcheck.toml", *options(folder, "fresh")).status == 0
+    assert zabcheck("gate", folder / "zabcheck.toml", *report_options(folder, "fresh")).status == 0
     for kind in REPORTS:
-        said = [without_times((folder / f"{name}.{kind}").read_bytes()) for name in ("next", "fresh")]
-        assert said[0] == said[1]
+        reports = [without_times((folder / f"{name}.{kind}").read_bytes()) for name in ("next", "fresh")]
+        assert reports[0] == reports[1]
 
 
 @pytest.mark.slow
@@ -131,6 +130,6 @@ def test_a_second_signal_does_not_wait(folder: Path, start: Callable[..., subpro
     next(None for _ in attempts() if (folder / "begun").exists())
     for _ in range(3):
         process.send_signal(signal.SIGTERM)
-    out, err = process.communicate(timeout=PATIENCE)
-    assert process.returncode in (3, -signal.SIGTERM)  # the latter if the last came when all was over
+    out, err = process.communicate(timeout=TIMEOUT)
+    assert process.returncode in (3, -signal.SIGTERM)  # the latter if a signal arrived during shutdown
     assert "Traceback" not in out + err

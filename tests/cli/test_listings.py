@@ -1,9 +1,11 @@
-"""The commands that list models, properties and variants, and those that only say something."""
+"""The top-level help and version, and the commands that list models, properties and variants."""
 
 from __future__ import annotations
 
 import json
 from typing import TYPE_CHECKING, Any
+
+import pytest
 
 from zabcheck import __version__
 
@@ -13,50 +15,29 @@ if TYPE_CHECKING:
 TWO_PHASE_COMMIT = "tests/model/two_phase_commit.py"
 
 
-def test_help_and_version(zabcheck: Callable[..., Any]) -> None:
-    alone, asked = zabcheck(), zabcheck("--help")
-    assert (alone.status, asked.status) == (2, 0)
-    assert alone.out == asked.out
+def test_prints_help_and_version(zabcheck: Callable[..., Any]) -> None:
+    bare, requested = zabcheck(), zabcheck("--help")
+    assert (bare.status, requested.status) == (2, 0)
+    assert bare.out == requested.out
     commands = ("check", "simulate", "quorum", "models", "properties", "variants", "bugs", "releases", "demo")
     for command in commands:
-        assert f"\n  {command:<12}" in asked.out
+        assert f"\n  {command:<12}" in requested.out
         help_text = zabcheck(command, "--help")
         assert help_text.status == 0
         assert help_text.out.startswith(f"usage: zabcheck {command} ")
     assert zabcheck("--version").out == f"zabcheck {__version__}\n"
 
 
-def test_models(zabcheck: Callable[..., Any]) -> None:
+def test_lists_built_in_models(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("models")
     assert outcome.status == 0
     assert outcome.out.startswith("zab\n")
     assert "--servers" in outcome.out
 
 
-def test_one_model(zabcheck: Callable[..., Any]) -> None:
-    outcome = zabcheck("models", TWO_PHASE_COMMIT)
-    assert outcome.out.startswith("two-phase-commit\n    Gray and Lamport's two-phase commit")
-    assert "  --rms  resource managers (default 3)\n" in outcome.out
-    assert "  decide_commit    The transaction manager commits when all have promised.\n" in outcome.out
-
-
-def test_properties(zabcheck: Callable[..., Any]) -> None:
-    outcome = zabcheck("properties", TWO_PHASE_COMMIT)
-    assert outcome.out == (
-        "consistent  invariant\n"
-        "    No manager has committed while another has aborted.\n"
-        "    catches: hasty\n"
-        "all_committed  goal\n"
-        "    Every manager has committed.\n"
-    )
-
-
-def test_variants(zabcheck: Callable[..., Any]) -> None:
-    outcome = zabcheck("variants", TWO_PHASE_COMMIT)
-    assert (
-        outcome.out
-        == "hasty\n    the transaction manager commits after the first promise\n    caught by: consistent\n"
-    )
+@pytest.mark.parametrize("command", ["models", "properties", "variants"])
+def test_describes_a_user_model(zabcheck, golden_output, command: str) -> None:
+    golden_output(zabcheck(command, TWO_PHASE_COMMIT))
 
 
 def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any]) -> None:
@@ -73,7 +54,7 @@ def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any
     assert "checks-recency=no (configuration switch) The switch" in described
 
 
-def test_variant_labels_in_json(zabcheck: Callable[..., Any]) -> None:
+def test_json_includes_variant_labels(zabcheck: Callable[..., Any]) -> None:
     variants = {v["name"]: v for v in json.loads(zabcheck("variants", "zookeeper", "--json", "-").out)}
     harmless = {name: v["harmless"] for name, v in variants.items() if v["harmless"]}
     assert list(harmless) == ["commit-in-any-order", "recency-unchecked"]
@@ -83,7 +64,7 @@ def test_variant_labels_in_json(zabcheck: Callable[..., Any]) -> None:
     assert variants["log-writes-fail=yes"]["used_by"] == ["ZOOKEEPER-4882"]
 
 
-def test_json(zabcheck: Callable[..., Any]) -> None:
+def test_json_describes_scope_properties_and_variants(zabcheck: Callable[..., Any]) -> None:
     properties = json.loads(zabcheck("properties", TWO_PHASE_COMMIT, "--json", "-").out)
     assert [p["name"] for p in properties] == ["consistent", "all_committed"]
     assert properties[0]["catches"] == ["hasty"]

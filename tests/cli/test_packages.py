@@ -1,4 +1,4 @@
-"""Models in packages: relative imports and those of files beside them, by path and by dotted name, from any folder."""
+"""Loading models from packages, by path or dotted name and from any directory, with relative and sibling imports."""
 
 from __future__ import annotations
 
@@ -47,8 +47,8 @@ NODE = "from dataclasses import dataclass\n@dataclass\nclass Node:\n    n: int =
 
 
 @pytest.fixture(autouse=True)
-def fresh() -> Iterator[None]:
-    """Forget what was imported: each test has a package of the same name."""
+def restore_imports() -> Iterator[None]:
+    """Undo the test's imports, because every test creates a package of the same name."""
     modules, path = dict(sys.modules), list(sys.path)
     yield
     sys.path[:] = path
@@ -57,15 +57,15 @@ def fresh() -> Iterator[None]:
             del sys.modules[name]
 
 
-def write(folder: Path, imported: str = "from .nodes", package: str | None = "") -> Path:
-    """A package with a model, and the text of its ``__init__.py``, if it has one."""
+def write_package(folder: Path, imported: str = "from .nodes", package: str | None = "") -> Path:
+    """Create a package and return its model file. ``package`` is the text of ``__init__.py``, or None for no file."""
     inner = folder / "protocols" / "counting"
     inner.mkdir(parents=True)
     if package is not None:
         (folder / "protocols/__init__.py").write_text("")
         (inner / "__init__.py").write_text(package)
-    for place in (inner / "nodes.py", inner / "nodes_beside.py", folder / "protocols/common.py"):
-        place.write_text(NODE)
+    for location in (inner / "nodes.py", inner / "nodes_beside.py", folder / "protocols/common.py"):
+        location.write_text(NODE)
     (inner / "model.py").write_text(MODEL.format(imported=imported))
     return inner / "model.py"
 
@@ -73,59 +73,60 @@ def write(folder: Path, imported: str = "from .nodes", package: str | None = "")
 @pytest.mark.parametrize(
     "imported", ["from .nodes", "from ..common", "from protocols.common", "from nodes_beside"]
 )
-@pytest.mark.parametrize("place", [".", "protocols/counting", "elsewhere"])
-def test_by_path(
-    zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, imported: str, place: str
+@pytest.mark.parametrize("location", [".", "protocols/counting", "elsewhere"])
+def test_loads_model_by_path(
+    zabcheck: Callable[..., Any],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    imported: str,
+    location: str,
 ) -> None:
-    file = write(tmp_path, imported)
+    file = write_package(tmp_path, imported)
     (tmp_path / "elsewhere").mkdir()
-    monkeypatch.chdir(tmp_path / place)
+    monkeypatch.chdir(tmp_path / location)
     path = os.path.relpath(file)
-    for _ in range(2):  # the second time with what the first has learned
+    for _ in range(2):  # the second run uses the cached transition tables
         outcome = zabcheck("check", path, "--property", "three", "--quiet")
         assert (outcome.status, outcome.out, outcome.err) == (0, "holds: counter reaches three\n", "")
 
 
 @pytest.mark.parametrize("imported", ["from .nodes", "from ..common"])
-def test_packages_without_an_init(zabcheck: Callable[..., Any], tmp_path: Path, imported: str) -> None:
-    assert zabcheck("check", write(tmp_path, imported, package=None), "--quiet").status == 0
+def test_loads_model_from_namespace_package(
+    zabcheck: Callable[..., Any], tmp_path: Path, imported: str
+) -> None:
+    assert zabcheck("check", write_package(tmp_path, imported, package=None), "--quiet").status == 0
 
 
-def test_a_package_that_imports_its_model(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    file = write(tmp_path, package="from .model import counter")
+def test_loads_model_that_its_package_imports(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+    file = write_package(tmp_path, package="from .model import counter")
     assert zabcheck("check", file, "--quiet").status == 0
 
 
 @pytest.mark.parametrize("is_installed", [True, False])
 @pytest.mark.parametrize("command", ["check", "simulate", "models", "properties", "variants", "graph"])
-def test_by_dotted_name(
+def test_loads_model_by_dotted_name(
     zabcheck: Callable[..., Any],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     command: str,
     is_installed: bool,  # noqa: FBT001
 ) -> None:
-    write(tmp_path)
+    write_package(tmp_path)
     if is_installed:
         monkeypatch.syspath_prepend(tmp_path)
     else:
         monkeypatch.chdir(tmp_path)
-    more = {"graph": ("--quiet", "--output", tmp_path / "graph.json"), "simulate": ("--walks", 2)}.get(
+    options = {"graph": ("--quiet", "--output", tmp_path / "graph.json"), "simulate": ("--walks", 2)}.get(
         command, ()
     )
-    outcome = zabcheck(command, "protocols.counting.model", *more)
+    outcome = zabcheck(command, "protocols.counting.model", *options)
     assert (outcome.status, outcome.err) == (3 if command == "simulate" else 0, "")
 
 
-def test_an_error_names_its_line(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    outcome = zabcheck("check", file := write(tmp_path, "from .nowhere"))
-    assert outcome.status == 2
-    why = "importing it raised ModuleNotFoundError: No module named 'protocols.counting.nowhere'"
-    assert outcome.err == f"zabcheck: {file}:4: {why}\n"
+def test_import_error_names_its_line(zabcheck, tmp_path: Path, golden_error) -> None:
+    golden_error(zabcheck("check", write_package(tmp_path, "from .nowhere")))
 
 
-def test_a_package_with_the_name_of_another(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    assert zabcheck("check", write(tmp_path / "one"), "--quiet").status == 0
-    outcome = zabcheck("check", file := write(tmp_path / "other"))
-    assert outcome.status == 2
-    assert f"{file}:1: its package protocols.counting has the name of another, {tmp_path}/one/" in outcome.err
+def test_rejects_two_packages_of_the_same_name(zabcheck, tmp_path: Path, golden_error) -> None:
+    assert zabcheck("check", write_package(tmp_path / "one"), "--quiet").status == 0
+    golden_error(zabcheck("check", write_package(tmp_path / "other")))

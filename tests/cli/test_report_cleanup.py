@@ -1,4 +1,4 @@
-"""Files of an earlier run, which must not be taken for the answer of one that was killed or made no sense."""
+"""Reports of an earlier run must not be mistaken for the result of a run that failed or was killed."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
 PARSERS = (check, demo, explore, gate, graph, prove, quorum, refine, replay, simulate, trace, validate)
 EARLIER = "all is well"
 CI = ("--json", "--junit", "--sarif", "--markdown")
-PICTURES = ("--html", "--export")
+DIAGRAMS = ("--html", "--export")
+# Outputs without a verdict, which are kept until they are replaced.
 KEPT = ("--export", "--write-test", "--record", "--checkpoint", "--output", "-o")
-"""Files that say no verdict: the user's, until there is a new one."""
 
-MISTAKES: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
-    "an unknown option": (("check", "zab", "--sevrers", "3"), (*CI, *PICTURES, "--charts", "--write-test")),
-    "an impossible bound": (("check", "--servers", "0", "zab"), (*CI, *PICTURES, "--charts", "--write-test")),
+FAILING_COMMANDS: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
+    "an unknown option": (("check", "zab", "--sevrers", "3"), (*CI, *DIAGRAMS, "--charts", "--write-test")),
+    "an impossible bound": (("check", "--servers", "0", "zab"), (*CI, *DIAGRAMS, "--charts", "--write-test")),
     "an unknown model": (("check", "--quiet", "zba"), CI),
     "a file that is no model": (("check", "zoo.cfg.py"), CI),
     "an unknown property": (("simulate", "zab", "--property", "P0"), (*CI, "--record")),
@@ -48,39 +48,37 @@ MISTAKES: dict[str, tuple[tuple[str, ...], tuple[str, ...]]] = {
 }
 
 
-@pytest.fixture(autouse=True)
-def _here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
 
-def name_for(option: str) -> str:
-    endings = {"--export": ".svg", "--output": ".svg", "-o": ".jsonl"}
-    return f"report{option}{endings.get(option, '')}"
+def get_report_name(option: str) -> str:
+    suffixes = {"--export": ".svg", "--output": ".svg", "-o": ".jsonl"}
+    return f"report{option}{suffixes.get(option, '')}"
 
 
-@pytest.mark.parametrize("mistake", MISTAKES)
-def test_a_mistake_is_in_every_report(mistake: str, zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+@pytest.mark.parametrize("case", FAILING_COMMANDS)
+def test_error_replaces_every_stale_report(case: str, zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     (tmp_path / "wrong.toml").write_text('[[check]]\nmodel = "zab"\nservrs = 3\nexpect = "holds"\n')
-    command, options = MISTAKES[mistake]
+    command, options = FAILING_COMMANDS[case]
     for option in options:
-        (tmp_path / name_for(option)).write_text(EARLIER)
-    named = [word for option in options for word in (option, name_for(option))]
+        (tmp_path / get_report_name(option)).write_text(EARLIER)
+    named = [word for option in options for word in (option, get_report_name(option))]
     outcome = zabcheck(*command, *named, *(["--github"] if "--junit" in options else []))
     assert outcome.status == 2
-    said = outcome.err.splitlines()[0].removeprefix("zabcheck: ")
+    message = outcome.err.splitlines()[0].removeprefix("zabcheck: ")
     for option in options:
-        path = tmp_path / name_for(option)
+        path = tmp_path / get_report_name(option)
         assert path.exists() == (option in ERROR_REPORT_OPTIONS or option not in VERDICT_REPORT_OPTIONS)
         assert (path.exists() and path.read_text() == EARLIER) == (option not in VERDICT_REPORT_OPTIONS)
     if "--json" in options:
         document = json.loads((tmp_path / "report--json").read_bytes())
-        assert (document["verdict"], document["reason"]) == ("mistaken", said)
+        assert (document["verdict"], document["reason"]) == ("mistaken", message)
     if "--junit" in options:
         assert 'errors="1"' in (tmp_path / "report--junit").read_text()
         assert "::error " in outcome.err
 
 
-def test_no_model_at_all(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_missing_model_is_reported_in_junit(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     (tmp_path / "report.xml").write_text(EARLIER)
     assert zabcheck("check", "--junit", "report.xml").status == 2
     assert 'errors="1"' in (tmp_path / "report.xml").read_text()
@@ -102,7 +100,7 @@ def test_an_annotation_names_the_line(zabcheck: Callable[..., Any], tmp_path: Pa
         ("check", "zab", "--html", "input", "--help"),
     ],
 )
-def test_what_may_be_an_input_is_left(
+def test_possible_input_is_not_removed(
     command: tuple[str, ...], zabcheck: Callable[..., Any], tmp_path: Path
 ) -> None:
     (tmp_path / "input").write_text(EARLIER)
@@ -110,24 +108,30 @@ def test_what_may_be_an_input_is_left(
     assert (tmp_path / "input").read_text() == EARLIER
 
 
-def test_killed(
+def test_killed_command_leaves_no_stale_report(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path], tmp_path: Path
 ) -> None:
     wait = '    print("begun", flush=True)\n    __import__("time").sleep(60)\n'
     path = model_file(COUNTER.replace("    require(", f"{wait}    require("))
-    options = (*CI, *PICTURES, "--charts", "--write-test")
+    options = (*CI, *DIAGRAMS, "--charts", "--write-test")
     for option in options:
-        (tmp_path / name_for(option)).write_text(EARLIER)
-    process = start("check", path, *(word for option in options for word in (option, name_for(option))))
+        (tmp_path / get_report_name(option)).write_text(EARLIER)
+    process = start(
+        "check", path, *(word for option in options for word in (option, get_report_name(option)))
+    )
     assert process.stdout
     assert process.stdout.readline() == "begun\n"
     process.send_signal(signal.SIGKILL)
     process.communicate(timeout=60)
-    left = {name_for(option) for option in options if option not in VERDICT_REPORT_OPTIONS}
+    left = {get_report_name(option) for option in options if option not in VERDICT_REPORT_OPTIONS}
     assert {file.name for file in tmp_path.iterdir() if file.is_file()} == {path.name, *left}
 
 
-def test_every_option_that_writes_is_known() -> None:
+def test_every_output_option_is_classified() -> None:
     options = [option for module in PARSERS for option in module.build_parser().option_actions]
-    writing = [o for o in options if o.metavar in ("FILE", "FOLDER") and "write" in (o.help or "")]
-    assert {name for o in writing for name in o.option_strings} == {*VERDICT_REPORT_OPTIONS, *KEPT}
+    writing = [
+        action
+        for action in options
+        if action.metavar in ("FILE", "FOLDER") and "write" in (action.help or "")
+    ]
+    assert {name for action in writing for name in action.option_strings} == {*VERDICT_REPORT_OPTIONS, *KEPT}

@@ -1,4 +1,4 @@
-"""Ctrl-C at any time: the partial result and status 3, never a traceback."""
+"""Ctrl-C at any time gives exit status 3 and any partial result, never a traceback."""
 
 from __future__ import annotations
 
@@ -43,8 +43,8 @@ time.sleep(60)
 
 # Ctrl-C gives a partial result only after the first progress report, which is normally timed.
 REPORT_AT_ONCE = """
-from zabcheck.checker import search
-search.REPORT_EVERY = 0
+from zabcheck.checker.exploration import problem
+problem.POLL_INTERVAL = 0
 """
 
 SEARCHING = f"""{REPORT_AT_ONCE}{ENDLESS}
@@ -67,13 +67,13 @@ def count(s):
 """
 
 
-def begun(process: subprocess.Popen[str]) -> None:
-    """Wait until the model says so."""
+def await_start(process: subprocess.Popen[str]) -> None:
+    """Wait until the model prints that it has started."""
     assert process.stdout is not None
     assert process.stdout.readline() == "begun\n"
 
 
-def ended(process: subprocess.Popen[str]) -> tuple[str, str]:
+def await_exit(process: subprocess.Popen[str]) -> tuple[str, str]:
     out, err = process.communicate(timeout=60)
     assert "Traceback" not in out + err
     return out, err
@@ -82,7 +82,7 @@ def ended(process: subprocess.Popen[str]) -> tuple[str, str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
-def test_during_the_search(
+def test_signal_during_search_reports_partial_result(
     start: Callable[..., subprocess.Popen[str]],
     model_file: Callable[..., Path],
     tmp_path: Path,
@@ -94,10 +94,10 @@ def test_during_the_search(
     report = tmp_path / "result.json"
     model = model_file(SEARCHING)
     process = start("check", model, "--engine", engine, "--json", report)
-    begun(process)
+    await_start(process)
     wait_until(model.with_suffix(".py.searching").exists, "the search is under way")
     process.send_signal(signum)
-    out, err = ended(process)
+    out, err = await_exit(process)
     assert process.returncode == 3
     assert out.startswith("incomplete: counter: no violation found, but it was interrupted\n")
     assert "zabcheck: stopping; the partial result follows (again: end at once)\n" in err
@@ -107,47 +107,49 @@ def test_during_the_search(
 
 
 @pytest.mark.slow
-def test_terminal_is_left_as_it_was(
+def test_interrupt_restores_the_terminal(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path]
 ) -> None:
-    ours, theirs = pty.openpty()
-    process = start("check", model_file(ENDLESS), "--engine", "interpreted", stderr=theirs)
-    os.close(theirs)
-    begun(process)
-    shown = b""
-    while b"left unknown" not in shown:
-        shown += os.read(ours, 4096)
+    controller, terminal = pty.openpty()
+    process = start("check", model_file(ENDLESS), "--engine", "interpreted", stderr=terminal)
+    os.close(terminal)
+    await_start(process)
+    output = b""
+    while b"left unknown" not in output:
+        output += os.read(controller, 4096)
     process.send_signal(signal.SIGINT)
-    with suppress(OSError):  # the end of a terminal
-        while piece := os.read(ours, 4096):
-            shown += piece
+    with suppress(OSError):  # raised once the terminal is closed
+        while chunk := os.read(controller, 4096):
+            output += chunk
     process.communicate(timeout=60)
-    os.close(ours)
+    os.close(controller)
     assert process.returncode == 3
-    assert shown.rfind(b"\x1b[?25h") > shown.rfind(b"\x1b[?25l") > -1, "the cursor is hidden"
-    assert shown.endswith(b"\x1b[2K"), "the display is still there"
+    assert output.rfind(b"\x1b[?25h") > output.rfind(b"\x1b[?25l") > -1, "the cursor is hidden"
+    assert output.endswith(b"\x1b[2K"), "the display is still there"
 
 
-def test_while_the_model_is_imported(
+def test_signal_during_model_import_aborts(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path], tmp_path: Path
 ) -> None:
     process = start("check", model_file(STUCK), "--json", tmp_path / "result.json")
-    begun(process)
+    await_start(process)
     process.send_signal(signal.SIGINT)
-    assert ended(process) == ("", "zabcheck: interrupted\n")
+    assert await_exit(process) == ("", "zabcheck: interrupted\n")
     assert process.returncode == 3
     assert not (tmp_path / "result.json").exists()
 
 
-def test_twice(start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path]) -> None:
+def test_second_signal_aborts(
+    start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path]
+) -> None:
     """A transition that never ends keeps the search from stopping; the second Ctrl-C does not wait for it."""
     process = start("check", model_file(SLOW), "--engine", "interpreted")
-    begun(process)
+    await_start(process)
     process.send_signal(signal.SIGINT)
     assert NOTICE.decode() in iter(process.stderr.readline, "")
     assert process.poll() is None
     process.send_signal(signal.SIGINT)
-    out, _ = ended(process)
+    out, _ = await_exit(process)
     assert process.returncode == 130
     assert out == ""
 
@@ -161,11 +163,11 @@ def test_twice(start: Callable[..., subprocess.Popen[str]], model_file: Callable
         "argparse:parse_known_args",
         "zabcheck.checker.exploration.problem:<module>",
         "rich.console:<module>",
-        "zabcheck.model_loader:load",
-        "zabcheck.checker.exploration.problem:watched",
+        "zabcheck.model_loader:load_model",
+        "zabcheck.checker.exploration.problem:enable_polling",
     ],
 )
-def test_at_start(counter, point):
+def test_signal_during_startup_prints_no_traceback(counter, point):
     process = run_interrupted(point, "check", counter, "--quiet")
     assert process.returncode == 3
     assert "interrupted" in process.stdout + process.stderr
@@ -173,7 +175,7 @@ def test_at_start(counter, point):
 
 
 def test_ignored_signals_stay_ignored() -> None:
-    """In a background job of a shell script, SIGINT is ignored; taking it up again would be wrong."""
+    """A shell script's background jobs ignore SIGINT, and must keep ignoring it."""
     before = signal.signal(signal.SIGTERM, signal.SIG_IGN)
     try:
         with InterruptHandler():
@@ -183,24 +185,24 @@ def test_ignored_signals_stay_ignored() -> None:
         signal.signal(signal.SIGTERM, before)
 
 
-def test_handlers_are_put_back() -> None:
+def test_restores_previous_handlers() -> None:
     before = signal.getsignal(signal.SIGINT)
     with InterruptHandler():
         assert signal.getsignal(signal.SIGINT) is not before
     assert signal.getsignal(signal.SIGINT) is before
 
 
-def test_before_the_search_begins() -> None:
+def test_signal_before_first_progress_raises_keyboard_interrupt() -> None:
     with InterruptHandler(quiet=True), pytest.raises(KeyboardInterrupt):
         signal.raise_signal(signal.SIGINT)
 
 
-def test_listener() -> None:
-    heard: list[Progress] = []
-    with InterruptHandler(quiet=True) as interruption:
-        listener = interruption.wrap_listener(heard.append)
+def test_listener_stops_search_after_a_signal() -> None:
+    reported: list[Progress] = []
+    with InterruptHandler(quiet=True) as interrupts:
+        listener = interrupts.wrap_listener(reported.append)
         listener(Progress())
         signal.raise_signal(signal.SIGINT)
         with pytest.raises(StopSearch):
             listener(Progress())
-    assert len(heard) == 1
+    assert len(reported) == 1

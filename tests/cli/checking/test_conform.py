@@ -1,4 +1,4 @@
-"""Random runs that servers of Apache ZooKeeper take, where something comes in between."""
+"""``zabcheck conform`` with divergences, interrupts and host failures."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.processes import list_apache_servers
+from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
 from zabcheck.model.zookeeper.state.messages import Role
 
@@ -26,58 +28,52 @@ pytestmark = [
 ]
 
 
-def test_a_difference_is_made_short_and_can_be_taken_again(
+def test_divergence_is_shrunk_and_can_be_replayed(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    reenactment = pytest.importorskip("zabcheck.conformance.apache.replay")
+    replay = pytest.importorskip("zabcheck.conformance.apache.replay")
+    compare_server = replay.compare_server
 
-    real = reenactment.differences
-
-    def differences(state: Any, sid: int, *rest: Any) -> Any:
-        is_down = state.servers[sid].role is Role.DOWN
-        return [f"server {sid}: it is there"] if is_down else real(state, sid, *rest)
+    def diverge_after_crash(state: Any, sid: int, *rest: Any) -> Any:
+        if state.servers[sid].role is Role.DOWN:
+            return [Divergence(DivergenceKind.ROLE, f"server {sid} is still running")]
+        return compare_server(state, sid, *rest)
 
     file = tmp_path / "run.json"
     with monkeypatch.context() as patched:
-        patched.setattr(reenactment, "differences", differences)
-        patched.setattr(reenactment, "SETTLES", 2.0)
+        patched.setattr(replay, "compare_server", diverge_after_crash)
+        patched.setattr(replay, "CONVERGENCE_TIMEOUT", 2.0)
         found = zabcheck("conform", "--walks", 1, "--seed", 17, "--steps", 5, "--json", file)
-        again = zabcheck("replay", file, "--on", "apache")
-    assert (found.status, again.status) == (1, 1), (found, again)
+        replayed = zabcheck("replay", file, "--on", "apache")
+    assert (found.status, replayed.status) == (1, 1), (found, replayed)
     assert f"zabcheck replay {file} --on apache" in found.out
     (difference,) = json.loads(file.read_text())["differences"]
     assert [step["transition"] for step in difference["trace"]["steps"]] == ["crash"]
     assert difference["is_shortest"]
-    assert difference["said"] in again.out.replace("\n    ", " ")
-    mended = zabcheck("replay", file, "--on", "apache")
-    assert (mended.status, mended.out.partition(":")[0]) == (0, "conforms"), mended
+    assert difference["said"] in replayed.out.replace("\n    ", " ")
+    unpatched = zabcheck("replay", file, "--on", "apache")
+    assert (unpatched.status, unpatched.out.partition(":")[0]) == (0, "conforms"), unpatched
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_an_interruption_shows_what_was_found_and_leaves_nothing(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, number: int
+@pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
+def test_interrupt_reports_partial_result_and_cleans_up(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, signum: int
 ) -> None:
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     command = [sys.executable, "-m", "zabcheck", "conform", "--walks", "1000"]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-    while not _servers(tmp_path):
+    while not list_apache_servers(tmp_path):
         assert process.poll() is None
         time.sleep(0.1)
-    process.send_signal(number)
-    said, _ = process.communicate()
+    process.send_signal(signum)
+    output, _ = process.communicate()
     assert process.returncode == 3
-    assert said.startswith("incomplete: unmodified servers of ZooKeeper 3")
-    assert "it was interrupted after 0 of 1,000 runs" in said
-    assert (_servers(tmp_path), list(tmp_path.glob("zabcheck-*"))) == ([], [])
+    assert output.startswith("incomplete: unmodified servers of ZooKeeper 3")
+    assert "it was interrupted after 0 of 1,000 runs" in output
+    assert (list_apache_servers(tmp_path), list(tmp_path.glob("zabcheck-*"))) == ([], [])
 
 
-def _servers(folder: Path) -> list[str]:
-    """The command lines of the servers whose files are in ``folder``."""
-    found = subprocess.run(["ps", "-ewwo", "args"], check=True, capture_output=True, text=True).stdout
-    return [line for line in found.splitlines() if "QuorumPeerMain" in line and str(folder) in line]
-
-
-def test_a_machine_that_cannot_run_servers_is_no_difference(
+def test_host_failure_is_an_error_not_a_divergence(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     java = tmp_path / "java"

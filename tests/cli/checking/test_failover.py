@@ -4,6 +4,7 @@ import json
 import shlex
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
@@ -15,12 +16,12 @@ from zabcheck.model import PRESETS, shipped
 
 pytestmark = needs_core
 
+# Reaches both coverage goals in a fraction of the default scope's states.
 SMALL = ("failover", "--election", "coarse", "--discovery", "coarse")
-"""Reaches both critical situations in a fraction of the default's states."""
 
 
 @pytest.fixture(autouse=True)
-def shared_tables(own_surroundings, tmp_path_factory, tmp_path, monkeypatch):
+def shared_tables(isolated_cache, tmp_path_factory, tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.getbasetemp() / "failover-cache"))
     monkeypatch.setenv("COLUMNS", "400")
     monkeypatch.chdir(tmp_path)
@@ -35,20 +36,12 @@ def find_command(output, purpose):
     return shlex.split(line.partition(": ")[2])[1:]
 
 
-def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck):
+def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_output):
     outcome = zabcheck(
         "check", *SMALL, "--json", "result.json", "--markdown", "result.md", "--html", "result.html"
     )
-    first, committed, uncommitted, bounds, *_ = outcome.out.splitlines()
     assert outcome.status == 0
-    assert first.startswith(
-        "holds: committed proposals survive, and proposals that only a crashed leader had are"
-    )
-    assert "a commit that no follower had heard of" in committed
-    assert "removed it from its log" in uncommitted
-    assert {"--crashes 1", "--release fixed", "--start serving"} <= {
-        f"--{option.strip()}" for option in bounds.split("--")
-    }
+    golden_output(outcome)
     assert find_command(outcome.out, "3.9.5 fails")[:4] == ["check", "failover", "--release", "3.9.5"]
     result = read_json("result.json")
     assert result["vacuous"] == []
@@ -173,34 +166,30 @@ def test_the_serving_start_refines_the_proved_protocol(zabcheck):
     assert (refused.status, "--start cold" in refused.err) == (2, True)
 
 
-def test_limiting_bounds_make_every_report_say_vacuous(zabcheck):
+def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     reports = ("--json", "r.json", "--junit", "r.xml", "--sarif", "r.sarif", "--markdown", "r.md", "--github")
     outcome = zabcheck("check", *SMALL, "--crashes", 0, *reports)
-    first = outcome.out.splitlines()[0]
     assert outcome.status == 0
-    assert first.startswith("holds: ZooKeeper")
-    assert first.endswith("(vacuous: P1s, P2)")
+    golden_output(replace(outcome, err=""))  # the annotations contain source line numbers
     assert read_json("r.json")["vacuous"] == ["P1s", "P2"]
     skipped = ET.parse("r.xml").find(".//testcase[@name='P2']/skipped")  # noqa: S314 - our own file
     assert skipped.get("message").startswith("vacuous")
-    assert [(each["ruleId"], each["level"]) for each in read_json("r.sarif")["runs"][0]["results"]] == [
+    assert [(result["ruleId"], result["level"]) for result in read_json("r.sarif")["runs"][0]["results"]] == [
         ("P1s", "warning"),
         ("P2", "warning"),
     ]
     assert outcome.err.count("::warning ") == 2
 
 
-def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path):
+def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path, golden):
     table = (
         '[[check]]\nmodel = "zab"\nservers = 2\nepochs = 1\ntimeouts = 0\nproperty = "UncommittedDiscarded"\n'
     )
     (tmp_path / "zabcheck.toml").write_text(f'{table}expect = "holds"\n', encoding="utf-8")
     for _ in ("computed", "cached"):
         outcome = zabcheck("gate", "--json", "gate.json", "--junit", "gate.xml", "--github")
-        assert (outcome.status, outcome.out.splitlines()[0]) == (
-            0,
-            "gate passed: 1 check as expected (1 vacuous)",
-        )
+        assert outcome.status == 0
+        golden(outcome.out.splitlines()[0])
         (cell,) = read_json("gate.json")["cells"]
         assert (cell["status"], cell["vacuous"], cell["bounds"]["epochs"]) == ("passed", ["P2"], 1)
         assert "::warning " in outcome.err
@@ -214,13 +203,12 @@ def test_selecting_p2_widens_the_bounds_of_zab_until_it_is_exercised(zabcheck):
     assert (result["scope"]["timeouts"], result["scope"]["epochs"], result["vacuous"]) == (2, 3, [])
 
 
-@pytest.mark.parametrize(("release", "is_named"), [("3.9.4", True), ("fixed", False)])
-def test_a_pass_names_the_bugs_that_violate_the_property_in_wider_bounds(zabcheck, release, is_named):
+@pytest.mark.parametrize("release", ["3.9.4", "fixed"])
+def test_a_pass_names_the_bugs_that_violate_the_property_in_wider_bounds(zabcheck, golden_output, release):
     outcome = zabcheck("check", "zookeeper", "--release", release, "--property", "P1s", "--servers", 2)
     assert outcome.status == 0
-    assert (
-        "violate P1s in wider bounds: trunc-of-committed (--servers 3 --crashes 2)" in outcome.out
-    ) == is_named
+    assert ("trunc-of-committed" in outcome.out) == (release != "fixed")
+    golden_output(outcome)
 
 
 def test_a_wider_bound_is_suggested_with_the_coarse_election(zabcheck):
@@ -229,15 +217,12 @@ def test_a_wider_bound_is_suggested_with_the_coarse_election(zabcheck):
     assert expected in zabcheck("check", "failover", *options).out
 
 
-def test_a_mistyped_alias_is_corrected(zabcheck):
-    assert (
-        "did you mean CommittedSurvives?"
-        in zabcheck("check", "failover", "--property", "committedsurvives").err
-    )
+def test_a_mistyped_alias_is_corrected(zabcheck, golden_error):
+    golden_error(zabcheck("check", "failover", "--property", "committedsurvives"))
 
 
-def test_the_full_name_of_the_election_leads_to_its_preset(zabcheck):
-    assert "did you mean fle?" in zabcheck("check", "FastLeaderElection").err
+def test_the_full_name_of_the_election_leads_to_its_preset(zabcheck, golden_error):
+    golden_error(zabcheck("check", "FastLeaderElection"))
 
 
 def test_the_election_catches_a_vote_order_that_ignores_epochs(zabcheck):

@@ -1,4 +1,4 @@
-"""The commands that an answer ends with: they run as they are printed, whatever was typed."""
+"""The follow-up commands that a result suggests can be run exactly as printed."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ RECORDING = ROOT / "src/zabcheck/recordings/lost-write.zip"
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("typed", "follows"),
+    ("typed", "suggestion_count"),
     [
         (("check", "my model.py"), 1),
         (("check", "my model.py", "--variant", "hasty", "--json", "my run.json"), 3),
@@ -32,11 +32,11 @@ RECORDING = ROOT / "src/zabcheck/recordings/lost-write.zip"
         (("validate", "a write.zip"), 3),
         (("quorum", "zoo.cfg"), 1),
     ],
-    ids=lambda each: each[0] if isinstance(each, tuple) else "",
+    ids=lambda value: value[0] if isinstance(value, tuple) else "",
 )
-def test_they_run(
+def test_suggested_commands_run(
     typed: tuple[str, ...],
-    follows: int,
+    suggestion_count: int,
     zabcheck: Callable[..., Any],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -47,21 +47,20 @@ def test_they_run(
     (tmp_path / "zoo.cfg").write_text("server.1=a:1:2\nserver.2=b:1:2\n", encoding="utf-8")
     if typed[0] == "replay":
         zabcheck("check", "my model.py", "--variant", "hasty", "--json", "my run.json")
-    answer = zabcheck(*typed)
-    commands = COMMAND.findall(answer.out)
-    assert len(commands) == follows
+    first = zabcheck(*typed)
+    commands = COMMAND.findall(first.out)
+    assert len(commands) == suggestion_count
     for command in commands:
         program, *arguments = shlex.split(command)
         outcome = zabcheck(*arguments)
         assert program == "zabcheck"
-        assert (outcome.err, outcome.status in (answer.status, 0)) == ("", True)
+        assert (outcome.err, outcome.status in (first.status, 0)) == ("", True)
         assert outcome.out
 
 
-def test_what_was_read_from_a_pipe_is_gone(
+def test_suggests_no_command_after_reading_stdin(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Standard input cannot be read again, so no command says so."""
     (tmp_path / "zoo.cfg").write_text("server.1=a:1:2\nserver.2=b:1:2\n", encoding="utf-8")
     log = tmp_path / "zookeeper.log"
     log.write_text(
@@ -69,6 +68,6 @@ def test_what_was_read_from_a_pipe_is_gone(
     )
     with log.open(encoding="utf-8") as file:
         monkeypatch.setattr("sys.stdin", file)
-        answer = zabcheck("validate", "-", "--config", tmp_path / "zoo.cfg")
-    assert answer.out.startswith("inconclusive: -: ")
-    assert COMMAND.findall(answer.out) == []
+        first = zabcheck("validate", "-", "--config", tmp_path / "zoo.cfg")
+    assert first.out.startswith("inconclusive: -: ")
+    assert COMMAND.findall(first.out) == []

@@ -1,8 +1,9 @@
-"""``zabcheck prove`` as a user meets it."""
+"""``zabcheck prove``: subsets, mutants, solver limits and SMT-LIB export."""
 
 from __future__ import annotations
 
 import json
+import re
 import signal
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -11,6 +12,7 @@ import pytest
 import z3
 
 from tests.checker.proof import lamp
+from tests.cli.masking import mask_measurements
 from zabcheck.checker.proof import prover
 
 if TYPE_CHECKING:
@@ -18,33 +20,25 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def test_some_obligations(zabcheck: Callable[..., Any]) -> None:
+def test_verbose_lists_the_selected_stages(zabcheck, golden) -> None:
     outcome = zabcheck("prove", "--obligation", "crash", "--obligation", "P1s", "--verbose")
     assert (outcome.status, outcome.err) == (0, "")
-    lines = outcome.out.splitlines()
-    assert lines[0].startswith("  crash                     44 of 44  proved ")
-    assert lines[1].startswith("  safety                     1 of 1   proved ")
-    assert lines[3] == "proved: 45 of 810 obligations (a subset; this does not prove the theorem)"
-    assert lines[4].startswith("  45 of 45 obligations proved · not asked for: 765 · ")
+    golden(mask_solver_details(outcome.out))
 
 
-@pytest.mark.parametrize(
-    ("options", "detail"),
-    [
-        ((), ""),
-        (("--servers", "3"), ", but only in ensembles of at most 3 servers"),
-        (("--mutant", "early-proposals"), " of zab with early-proposals"),
-    ],
-)
-def test_a_subset_does_not_claim_the_theorem(
-    zabcheck: Callable[..., Any], tmp_path: Path, options: tuple[str, ...], detail: str
-) -> None:
-    report = tmp_path / "proof.json"
-    outcome = zabcheck("prove", "--obligation", "safety/P1s", *options, "--quiet", "--json", report)
-    assert outcome.status == 0
-    assert (
-        outcome.out == f"proved: 1 of 810 obligations{detail} (a subset; this does not prove the theorem)\n"
+def mask_solver_details(text: str) -> str:
+    """Mask the timings, the padding that aligns them, and the version of z3."""
+    return re.sub(r" +<time>", " <time>", mask_measurements(text)).replace(
+        z3.get_version_string(), "<version>"
     )
+
+
+@pytest.mark.parametrize("options", ["", "--servers 3", "--mutant early-proposals"])
+def test_a_subset_does_not_claim_the_theorem(zabcheck, tmp_path: Path, golden_output, options: str) -> None:
+    report = tmp_path / "proof.json"
+    outcome = zabcheck("prove", "--obligation", "safety/P1s", *options.split(), "--quiet", "--json", report)
+    assert outcome.status == 0
+    golden_output(outcome)
     document = json.loads(report.read_text())
     assert [document[key] for key in ("verdict", "subset", "selected", "total")] == ["proved", True, 1, 810]
 
@@ -61,20 +55,15 @@ def test_selecting_every_obligation_is_the_whole_proof(
     assert (document["subset"], document["selected"]) == (False, 8)
 
 
-def test_an_exhausted_budget_suggests_a_next_step(
-    zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_exhausted_budget_suggests_a_next_step(zabcheck, monkeypatch, golden) -> None:
     monkeypatch.setattr(prover, "SolverLimits", partial(prover.SolverLimits, rlimit=100))
     outcome = zabcheck("prove", "--obligation", "safety/P1s")
-    text = " ".join(outcome.out.split())
     assert outcome.status == 3
-    assert text.startswith("unknown: Zab for any number of ")
-    assert "(a subset: 1 of 810 obligations selected) unknown (resource limit): safety/P1s Retry " in text
-    assert "--obligation-seconds 600" in text
+    golden(mask_solver_details(outcome.out))
     assert zabcheck("prove", "--obligation", "safety/P1s", "--obligation-seconds", "600").status == 0
 
 
-def test_a_mutant(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_mutant_is_refuted_with_counterexample_and_run(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     report = tmp_path / "proof.json"
     outcome = zabcheck(
         "prove",
@@ -87,6 +76,7 @@ def test_a_mutant(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
         "--verbose",
     )
     assert outcome.status == 1
+    # Not a golden file, because z3 chooses the rest of the counterexample.
     assert "Counterexample: acked-kept" in outcome.out
     assert "  step: truncate(A, 1, 1.1)\n" in outcome.out
     assert "  the smallest that was found: 1 server, 1 quorum, 2 epochs, 1 txn\n" in outcome.out
@@ -119,39 +109,27 @@ def test_an_interrupted_proof_is_unknown(start: Callable[..., Any]) -> None:
     assert "Traceback" not in err
 
 
-def test_smtlib(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_smtlib_writes_one_file_per_obligation(zabcheck, tmp_path: Path, golden_output, golden_error) -> None:
     folder = tmp_path / "smt"
     outcome = zabcheck("prove", "--smtlib", folder, "--obligation", "safety")
     assert outcome.status == 0
-    assert outcome.out.startswith("11 of 810 obligations (a subset) in ")
+    golden_output(outcome)
     assert len(list(folder.iterdir())) == 11
     (text,) = (path.read_text() for path in folder.iterdir() if path.name.endswith("-P1s.smt2"))
     assert text.startswith("; safety/P1s: What was ever committed")
     assert text.rstrip().endswith("(check-sat)")
-    again = zabcheck("prove", "--smtlib", folder)
-    assert (again.status, again.out) == (2, "")
-    assert again.err == f"zabcheck: --smtlib: {folder} is not empty; take another folder, or remove it\n"
+    golden_error(zabcheck("prove", "--smtlib", folder))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("arguments", "message"),
-    [
-        (("--mutant", "epoch-frist"), "abstract Zab has no mutant epoch-frist, did you mean epoch-first?"),
-        (("--obligation", "x"), "no obligation is called x: name a stage (initial-state, promise,"),
-        (("--servers", "0"), "--servers: expected a whole number, at least 1"),
-        (("--smtlib", "/dev/null"), "--smtlib: cannot write /dev/null: "),
-    ],
+    "arguments", ["--mutant epoch-frist", "--obligation x", "--servers 0", "--smtlib /dev/null"]
 )
-def test_mistakes(zabcheck: Callable[..., Any], arguments: tuple[str, ...], message: str) -> None:
-    outcome = zabcheck("prove", *arguments)
-    assert (outcome.status, outcome.out) == (2, "")
-    assert outcome.err.startswith(f"zabcheck: {message}")
-    assert outcome.err.count("\n") == 1
+def test_rejects_bad_arguments(zabcheck, golden_error, arguments: str) -> None:
+    golden_error(zabcheck("prove", *arguments.split()))
 
 
-def test_the_mutants_are_listed(zabcheck: Callable[..., Any]) -> None:
+def test_lists_mutants(zabcheck, golden_output) -> None:
     outcome = zabcheck("prove", "--mutants")
     assert outcome.status == 0
-    assert "epoch-first  violates P1s\n" in outcome.out
-    assert "early-proposals  harmless: proved\n" in outcome.out
+    golden_output(outcome)

@@ -1,4 +1,4 @@
-"""``zabcheck replay``: a file with a counterexample goes in; a verdict, disks and a recording come out."""
+"""``zabcheck replay`` on the model and on the in-process ensemble."""
 
 from __future__ import annotations
 
@@ -18,119 +18,91 @@ OVERFLOW = ["zookeeper", "--bug", "ZOOKEEPER-1277", "--counter", "1", "--propert
 
 @pytest.fixture
 def counterexample(zabcheck: Callable[..., Any], tmp_path: Path) -> Path:
-    """The run that the counter leads to when it runs over: a short one with files."""
+    """The stored counterexample of the zxid counter overflow, which is short and involves the disks."""
     path = tmp_path / "counterexample.json"
     assert zabcheck("check", *OVERFLOW, "--quiet", "--json", path).status == 1
     return path
 
 
 @pytest.mark.slow
-def test_it_is_violated_again_and_on_disk(
-    zabcheck: Callable[..., Any], counterexample: Path, tmp_path: Path
-) -> None:
-    data = tmp_path / "data"
-    outcome = zabcheck("replay", counterexample, "--data", data, "--verbose")
-    assert outcome.status == 1
-    assert outcome.err == ""
-    assert outcome.out.startswith(
-        "violated: ZooKeeper with ZOOKEEPER-1277 and --transactions 2 --counter 1 can\n  still"
-    )
-    assert "known bug ZOOKEEPER-1277: in every release up to 3.3.4" in outcome.out
-    assert "after each of them all was as in the model" in outcome.out
-    assert "transactions   ⟨1.1=-1, 2.1=1, 3.0=2⟩\n" in outcome.out
+@pytest.mark.usefixtures("in_tmp_path")
+def test_reproduces_violation_on_disk(zabcheck, counterexample: Path, golden_output, golden_error) -> None:
+    outcome = zabcheck("replay", counterexample, "--data", "data", "--verbose")
+    assert (outcome.status, outcome.err) == (1, "")
+    golden_output(outcome)
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
-    assert (data / "s3/data/version-2/currentEpoch").read_text() == "2"
-    judged = zabcheck("validate", data)
-    assert judged.status == 1
-    assert "violated: EpochFiles" in " ".join(judged.out.split())
-    again = zabcheck("replay", counterexample, "--data", data)
-    assert again.status == 2
-    assert again.err == f"zabcheck: --data: {data} is not empty; take another folder, or remove it\n"
+    assert Path("data/s3/data/version-2/currentEpoch").read_text() == "2"
+    validated = zabcheck("validate", "data", "--json", "-")
+    assert (validated.status, json.loads(validated.out)["properties"]["EpochFiles"]) == (1, "violated")
+    golden_error(zabcheck("replay", counterexample, "--data", "data"))
 
 
-def test_json_says_the_same(zabcheck: Callable[..., Any], counterexample: Path) -> None:
+def test_json_reports_model_servers_and_recording(zabcheck: Callable[..., Any], counterexample: Path) -> None:
     outcome = zabcheck("replay", counterexample, "--json", "-")
     assert outcome.status == 1
-    said = json.loads(outcome.out)
-    assert (said["verdict"], said["taken"], said["steps"], said["parted"]) == ("violated", 15, 15, "")
-    assert said["counterexample"] == json.loads(counterexample.read_bytes())["counterexample"]
-    assert said["servers"]["agree"] is True
-    assert {row["server"] for row in said["servers"]["disk"]} == {1, 2, 3}
-    assert said["recording"]["violated"] == ["EpochFiles"]
+    result = json.loads(outcome.out)
+    assert (result["verdict"], result["taken"], result["steps"], result["parted"]) == ("violated", 15, 15, "")
+    assert result["counterexample"] == json.loads(counterexample.read_bytes())["counterexample"]
+    assert result["servers"]["agree"] is True
+    assert {row["server"] for row in result["servers"]["disk"]} == {1, 2, 3}
+    assert result["recording"]["violated"] == ["EpochFiles"]
 
 
 @pytest.mark.slow
-def test_a_mended_release_parts_from_it(zabcheck: Callable[..., Any], counterexample: Path) -> None:
+def test_fixed_release_no_longer_violates(zabcheck, counterexample: Path, golden_output) -> None:
     outcome = zabcheck("replay", counterexample, "--release", "fixed")
     assert outcome.status == 0
-    said = " ".join(outcome.out.split())
-    assert said.startswith(
-        "holds: ZooKeeper without its known bugs with --transactions 2 --counter 1 keeps LogContiguity "
-    )
-    assert "the stored trace no longer violates LogContiguity: " in said
-    assert " it is another run than the one in the file: " in said
-    assert " servers with real files took the same " in said
+    golden_output(outcome)
 
 
-def test_other_models_have_no_servers(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_zab_is_replayed_on_the_model_only(zabcheck, tmp_path: Path, golden_output) -> None:
     path = tmp_path / "zab.json"
     variant = ["--variant", "leader-keeps-its-history", "--property", "P1s"]
     assert zabcheck("check", "zab", *variant, "--quiet", "--json", path).status == 1
     outcome = zabcheck("replay", path)
     assert outcome.status == 1
-    assert " can still lose a committed transaction (P1s) " in " ".join(outcome.out.split())
-    assert "on disk" not in outcome.out
+    golden_output(outcome)
     assert zabcheck("replay", path, "--data", tmp_path / "data").status == 2
     assert not (tmp_path / "data").exists()
 
 
-def test_a_recipe_that_no_servers_take_is_not_decided(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_recipe_that_servers_cannot_replay_is_incomplete(zabcheck, tmp_path: Path, golden_output) -> None:
     path = tmp_path / "lock.json"
     assert zabcheck("check", "lock", "--variant", "counter-at-limit", "--quiet", "--json", path).status == 1
     outcome = zabcheck("replay", path)
     assert outcome.status == 3
-    assert outcome.out.startswith("incomplete: servers do not do what the model does in this run: ")
+    golden_output(outcome)
     assert json.loads(zabcheck("replay", path, "--json", "-").out)["verdict"] == "incomplete"
-    assert "it takes too long to make 2147483647 nodes before" in " ".join(outcome.out.split())
     assert zabcheck("replay", path, "--release", "fixed").status == 2
 
 
-def test_a_users_model_is_named(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    own, path = tmp_path / "own.py", tmp_path / "own.json"
+def test_user_model_needs_the_model_option(zabcheck, tmp_path: Path, golden_error) -> None:
+    user_model, path = tmp_path / "own.py", tmp_path / "own.json"
     text = Path(TWO_PHASE_COMMIT).read_text(encoding="utf-8")
-    own.write_text(text.replace('Model("two-phase-commit"', 'Model("own"'), encoding="utf-8")
-    checked = zabcheck("check", own, "--variant", "hasty", "--quiet", "--json", path)
+    user_model.write_text(text.replace('Model("two-phase-commit"', 'Model("own"'), encoding="utf-8")
+    checked = zabcheck("check", user_model, "--variant", "hasty", "--quiet", "--json", path)
     assert checked.status == 1
-    unnamed = zabcheck("replay", path)
-    assert unnamed.status == 2
-    assert "name its file with --model" in unnamed.err
-    assert zabcheck("replay", path, "--model", own).status == 1
+    golden_error(zabcheck("replay", path))
+    assert zabcheck("replay", path, "--model", user_model).status == 1
     assert zabcheck("replay", path, "--model", "zab").status == 2
-    without = zabcheck("replay", path, "--model", own, "--jars", tmp_path)
-    assert without.status == 2
-    assert "--jars: only model zookeeper and recipes have servers that take it" in without.err
+    golden_error(zabcheck("replay", path, "--model", user_model, "--jars", tmp_path))
 
 
-def test_an_expression_is_watched(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_watch_prints_changes_of_an_expression(zabcheck, tmp_path: Path, golden_output, golden_error) -> None:
     path = tmp_path / "run.json"
     zabcheck("check", TWO_PHASE_COMMIT, "--variant", "hasty", "--json", path, "--quiet")
-    own = ("replay", path, "--model", TWO_PHASE_COMMIT)
-    watched = zabcheck(*own, "--watch", "decision == commit")
-    assert watched.out.endswith(
-        "\ndecision == commit\n        False  at first\n     4  True   decide commit\n"
-    )
-    mistyped = zabcheck(*own, "--watch", "decison == commit")
-    assert (mistyped.status, mistyped.out) == (2, "")
-    assert "the state has no field decison, did you mean decision?" in mistyped.err
+    user_model = ("replay", path, "--model", TWO_PHASE_COMMIT)
+    golden_output(zabcheck(*user_model, "--watch", "decision == commit"))
+    golden_error(zabcheck(*user_model, "--watch", "decison == commit"))
 
 
-def test_no_servers_for_what_no_bytes_can_be(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_variant_without_a_wire_encoding_skips_the_servers(zabcheck, tmp_path: Path, golden) -> None:
     path = tmp_path / "mangled.json"
     mangled = ["zookeeper", "--variant", "value-mangled", "--property", "Integrity"]
     assert zabcheck("check", *mangled, "--quiet", "--json", path).status == 1
     outcome = zabcheck("replay", path)
     assert outcome.status == 1
-    assert outcome.err.startswith("zabcheck: no servers take this run: ")
+    golden(outcome.err)
     assert zabcheck("replay", path, "--data", tmp_path / "data").status == 2
 
 
@@ -158,12 +130,12 @@ BROKEN: dict[str, Callable[[dict[str, Any]], object]] = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("broken", BROKEN)
-def test_rubbish_is_one_line(
+def test_malformed_result_is_a_one_line_error(
     broken: str, zabcheck: Callable[..., Any], counterexample: Path, tmp_path: Path
 ) -> None:
-    made = BROKEN[broken](json.loads(counterexample.read_bytes()))
+    content = BROKEN[broken](json.loads(counterexample.read_bytes()))
     path = tmp_path / "broken.json"
-    path.write_text(made if isinstance(made, str) else json.dumps(made))
+    path.write_text(content if isinstance(content, str) else json.dumps(content))
     outcome = zabcheck("replay", path, "--data", tmp_path / "data")
     assert outcome.status == 2
     assert outcome.out == ""
@@ -174,7 +146,5 @@ def test_rubbish_is_one_line(
 
 
 @pytest.mark.parametrize("name", ["missing.json", "."])
-def test_no_file(name: str, zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    outcome = zabcheck("replay", tmp_path / name)
-    assert outcome.status == 2
-    assert outcome.err.startswith("zabcheck: cannot read ")
+def test_rejects_unreadable_file(name: str, zabcheck, tmp_path: Path, golden_error) -> None:
+    golden_error(zabcheck("replay", tmp_path / name))

@@ -1,6 +1,6 @@
-"""Known bugs of ZooKeeper on unmodified servers that have them, and on those that do not any more: docs/apache.md.
+"""Replays each known bug in docs/apache.md on releases of Apache ZooKeeper with and without the bug.
 
-A campaign: ``ZOOKEEPER_JARS`` names folders with the jars of further releases, as ``PATH`` does.
+``ZOOKEEPER_JARS`` lists the jar directories of further releases, separated like ``PATH``.
 """
 
 from __future__ import annotations
@@ -19,50 +19,50 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 PAGE = Path(__file__).parents[3] / "docs/apache.md"
+# One bug that Debian's release has, and one that it has fixed.
 QUICK = {"ZOOKEEPER-4685", "ZOOKEEPER-3642"}
-"""One that Debian's servers have, and one that they refuse."""
 pytestmark = pytest.mark.servers
 
 
-def rows() -> Iterator[Any]:
-    """The rows of the page: bug, options of the search, releases that have it, and the refusal."""
+def parse_rows() -> Iterator[Any]:
+    """Yield (bug, search options, affected releases, fixed release, diverging transition) for each table row."""
     for row in PAGE.read_text(encoding="utf-8").splitlines():
-        if found := re.fullmatch(
+        if match := re.fullmatch(
             r"\| (\S+) \| `(--.*?)` \| ([\d., ]+) \| \d+ \| [^|]+ \| (?:([\d.]+), step \d+, `(\w+)`.*|none yet) \|",
             row,
         ):
             yield pytest.param(
-                *found.groups(), id=found[1], marks=() if found[1] in QUICK else pytest.mark.slow
+                *match.groups(), id=match[1], marks=() if match[1] in QUICK else pytest.mark.slow
             )
 
 
 def test_the_page_has_rows() -> None:
-    assert len(list(rows())) > len(QUICK)
+    assert len(list(parse_rows())) > len(QUICK)
 
 
-@pytest.mark.parametrize(("bug", "options", "having", "without", "refused"), [*rows()])
-def test_servers_take_the_run_if_they_have_the_bug(
+@pytest.mark.parametrize(("bug", "options", "affected", "fixed", "diverging_step"), [*parse_rows()])
+def test_only_affected_releases_reproduce_the_bug(
     bug: str,
     options: str,
-    having: str,
-    without: str | None,
-    refused: str | None,
+    affected: str,
+    fixed: str | None,
+    diverging_step: str | None,
     zabcheck: Callable[..., Any],
     tmp_path: Path,
 ) -> None:
-    """A step that is refused is the one that the page names."""
-    there = folders()
-    releases = there.keys() & {*having.split(", "), without}
+    """A fixed release must diverge at the transition that the page names."""
+    jars = folders()
+    releases = jars.keys() & {*affected.split(", "), fixed}
     if not releases:
         pytest.skip(f"no jars of a release for {bug}")
     run = tmp_path / "run.json"
     search = zabcheck("check", "zookeeper", *shlex.split(options), "--storage", "fine", "--json", run)
     assert search.status == 1
     for release in releases:
-        outcome = zabcheck("replay", run, "--on", "apache", "--jars", there[release], "--json", "-")
-        said = json.loads(outcome.out)["servers"]
-        if release == without:
+        outcome = zabcheck("replay", run, "--on", "apache", "--jars", jars[release], "--json", "-")
+        servers = json.loads(outcome.out)["servers"]
+        if release == fixed:
             assert outcome.status == 3
-            assert f", {refused}(" in said["difference"]
+            assert f", {diverging_step}(" in servers["difference"]
         else:
-            assert said["agree"] is True, said["difference"]
+            assert servers["agree"] is True, servers["difference"]

@@ -1,4 +1,4 @@
-"""Changes of the ensemble on unmodified servers: docs/found/zookeeper-reconfig.md."""
+"""Reproduces the reconfig findings of docs/found/zookeeper-reconfig.md on unmodified Apache ZooKeeper."""
 
 from __future__ import annotations
 
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.servers, pytest.mark.skipif(not folders(), reason="no ZooKeeper is installed")]
 
+# A schedule of model steps. ``*`` runs fair, fault-free transitions until none is enabled.
 VOID_ACK = """elect 3 (1, 2, 3); *; leader_process_reconfig 3 replace 3 by 4;
 learner_process_proposal 1 3; log_thread_write 1;
 leader_process_ack 3 1; learner_time_out 1 3; leader_notice_end 3 1; join 1 3; connect 1 3;
@@ -29,7 +30,6 @@ leader_process_followerinfo 3 1; learner_process_leaderinfo 1 3; leader_process_
 learner_process_proposal 2 3; log_thread_write 2; leader_process_ack 3 2; leader_send_newleader 3 1;
 learner_process_trunc 1 3; learner_process_proposal 1 3; learner_process_commit 1 3; learner_process_commit 2 3;
 connect 2 1; leader_process_followerinfo 1 2; learner_process_leaderinfo 2 1; leader_process_ackepoch 1 2"""
-"""Steps; ``*`` stands for all that servers do by themselves."""
 
 
 def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) -> None:
@@ -37,9 +37,16 @@ def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) 
     model = make_evaluator(
         list_scopes(release, 1)[0] | {"change": "replace", "transactions": 0}, lambda: None
     )
-    by_name = {" ".join(map(str, (each.name, *each.arguments))): each for each in model.selection.transitions}
+    by_name = {
+        " ".join(map(str, (instance.name, *instance.arguments))): instance
+        for instance in model.selection.transitions
+    }
     declared = model.model.transitions
-    usual = [each for each in by_name.values() if declared[each.name].fair and not declared[each.name].fault]
+    fair_steps = [
+        instance
+        for instance in by_name.values()
+        if declared[instance.name].fair and not declared[instance.name].fault
+    ]
     path, states = list[PathStep](), [model.initial[0]]
 
     def step(*instances: Any) -> bool:
@@ -51,7 +58,7 @@ def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) 
         return False
 
     for name in map(str.strip, VOID_ACK.split(";")):
-        while name == "*" and step(*usual):
+        while name == "*" and step(*fair_steps):
             pass
         assert name == "*" or step(by_name[name]), name
     designated = model.load_proxy(states[-1]).servers[1]
@@ -65,13 +72,15 @@ def test_servers_activate_a_change_early(zabcheck: Callable[..., Any], tmp_path:
     (release, jars), run = max(folders().items()), tmp_path / "run.json"
     bounds = f"--release {release} --reconfigurations 1 --change remove --crashes 0 --transactions 0 --storage fine"
     zabcheck("check", "zookeeper", *bounds.split(), "--property", "ConfigurationCommitted", "--json", run)
-    said = json.loads(zabcheck("replay", run, "--on", "apache", "--jars", jars, "--json", "-").out)["servers"]
-    assert said["agree"] is True, said["difference"]
+    servers = json.loads(zabcheck("replay", run, "--on", "apache", "--jars", jars, "--json", "-").out)[
+        "servers"
+    ]
+    assert servers["agree"] is True, servers["difference"]
 
 
 def test_the_script_leaves_two_leaders() -> None:
     script = Path(__file__).parents[3] / "docs/found/zookeeper_two_leaders.py"
-    said = subprocess.run(
+    output = subprocess.run(
         [sys.executable, script], capture_output=True, text=True, check=True, timeout=600
     ).stdout
-    assert said.count("is leader: create /lock is answered /lock") == 2
+    assert output.count("is leader: create /lock is answered /lock") == 2

@@ -102,20 +102,14 @@ def test_liveness_is_checked_if_the_query_checked_it(zabcheck, record, options, 
 
 
 @pytest.mark.parametrize(
-    ("step", "message"),
-    [
-        ({"transition": "addd"}, "has no transition addd, did you mean add?"),
-        ({"arguments": {"by": "2"}}, "declares add(amount), not add(by)"),
-        ({"arguments": {}}, "declares add(amount), not add()"),
-        ({"arguments": {"amount": "7"}}, "has no step add(7) in this scope"),
-    ],
+    "step",
+    [{"transition": "addd"}, {"arguments": {"by": "2"}}, {"arguments": {}}, {"arguments": {"amount": "7"}}],
+    ids=["transition", "parameter name", "missing argument", "argument value"],
 )
 @pytest.mark.parametrize("edits", [{}, BLOCK], ids=["enabled", "after a blocked step"])
-def test_an_unknown_step_is_an_input_error(zabcheck, record, edits, step, message):
+def test_an_unknown_step_is_an_input_error(zabcheck, record, golden_error, edits, step):
     stored, model = record(edits)
     document = json.loads(stored.read_bytes())
     document["counterexample"]["steps"][1] |= step
     stored.write_text(json.dumps(document), encoding="utf-8")
-    outcome = zabcheck("replay", stored, "--model", model)
-    assert (outcome.status, outcome.out) == (2, "")
-    assert f"run.json: step 2: model counter {message}" in outcome.err
+    golden_error(zabcheck("replay", stored, "--model", model))

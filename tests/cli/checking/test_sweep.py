@@ -1,4 +1,4 @@
-"""One command line that asks in several scopes, and the table that answers it."""
+"""Parameter sweeps: ``zabcheck check`` with ranges or lists of bounds."""
 
 from __future__ import annotations
 
@@ -56,12 +56,12 @@ def model(tmp_path: Path) -> str:
     return str(path)
 
 
-def test_every_combination_is_asked(model: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_checks_every_combination(model: str, tmp_path: Path, capsys, golden) -> None:
     result = tmp_path / "result.json"
     assert main(["check", model, "--most", "1..3", "--step=1,2", "--json", str(result)]) == 1
-    written = json.loads(result.read_text())
-    assert written["verdict"] == "violated"
-    assert [(*each["bounds"].values(), each["verdict"], each["why"]) for each in written["results"]] == [
+    document = json.loads(result.read_text())
+    assert document["verdict"] == "violated"
+    assert [(*row["bounds"].values(), row["verdict"], row["why"]) for row in document["results"]] == [
         (1, 1, "holds", ""),
         (1, 2, "holds", ""),
         (2, 1, "holds", ""),
@@ -69,29 +69,28 @@ def test_every_combination_is_asked(model: str, tmp_path: Path, capsys: pytest.C
         (3, 1, "violated", "small"),
         (3, 2, "holds", ""),
     ]
-    assert [each["result"]["distinct_states"] for each in written["results"]] == [2, 2, 3, 2, 4, 3]
+    assert [row["result"]["distinct_states"] for row in document["results"]] == [2, 2, 3, 2, 4, 3]
     first, header, *rows = capsys.readouterr().out.splitlines()
-    assert first == "violated: counter in 6 scopes: violated in 1, holds in 5"
+    golden(first)
     assert header.split() == ["--most", "--step", "verdict", "states", "time"]
     assert rows[4].split()[:4] == ["3", "1", "violated", "4"]
     assert rows[6].endswith(f"zabcheck check {model} --most 3 --step 1")
 
 
-def test_a_scope_that_is_not_decided(model: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["check", model, "--most", "1,2", "--max-states", "3", "--quiet"]) == 3
-    assert capsys.readouterr().out == "incomplete: counter in 2 scopes: incomplete in 1, holds in 1\n"
+def test_one_incomplete_scope_makes_the_sweep_incomplete(model: str, zabcheck, golden_output) -> None:
+    outcome = zabcheck("check", model, "--most", "1,2", "--max-states", "3", "--quiet")
+    assert outcome.status == 3
+    golden_output(outcome)
 
 
 @pytest.mark.slow
-def test_an_interruption_says_what_is_missing(
-    model: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """The model interrupts its own search, which has no end; it avoids 3, so that nothing is violated."""
+def test_interrupt_lists_the_unchecked_scopes(model: str, tmp_path: Path, capsys, golden) -> None:
+    """With ``--most 9`` the model is infinite and interrupts itself. Steps of 5 avoid the violation at 3."""
     report = tmp_path / "report.xml"
     command = ["check", model, "--most", "1,9,2", "--step", "5", "--engine", "interpreted"]
     assert main([*command, "--junit", str(report)]) == 3
     first, _, *rows = capsys.readouterr().out.splitlines()
-    assert first == "incomplete: counter in 3 scopes: incomplete in 2, holds in 1 (1 not asked)"
+    golden(first)
     assert rows[1].split()[:2] == ["9", "incomplete"]
     assert rows[1].split()[-1] == "interrupted"
     assert rows[2].split() == ["2", "incomplete", "not", "asked:", "interrupted"]
@@ -99,16 +98,15 @@ def test_an_interruption_says_what_is_missing(
 
 
 @pytest.mark.parametrize(
-    ("words", "said"),
+    "options",
     [
-        (["--most", "3..1"], "--most 3..1 has no number in it: the smaller one comes first"),
-        (["--most", "1..99999"], "--most 1..99999 has too many numbers"),
-        (["--most", "1..100", "--step", "1..100"], "these are 10,000 questions"),
-        (["--most", "1,2", "--html", "x.html"], "--html is for one search"),
-        (["--mots", "1,2"], "unknown option --mots, did you mean --most?"),
-        (["--step", "0,1"], "expected a whole number, at least 1, not '0'"),
+        "--most 3..1",
+        "--most 1..99999",
+        "--most 1..100 --step 1..100",
+        "--most 1,2 --html x.html",
+        "--mots 1,2",
+        "--step 0,1",
     ],
 )
-def test_mistakes(model: str, words: list[str], said: str, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["check", model, *words]) == 2
-    assert said in capsys.readouterr().err
+def test_rejects_bad_ranges_and_options(model: str, zabcheck, golden_error, options: str) -> None:
+    golden_error(zabcheck("check", model, *options.split()))

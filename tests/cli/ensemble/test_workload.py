@@ -1,4 +1,4 @@
-"""``zabcheck run --recipe``: on our ensemble with faults, on others without, and what makes no sense."""
+"""``zabcheck run --recipe``: on a local ensemble with faults, on external servers, and with bad options."""
 
 from __future__ import annotations
 
@@ -20,54 +20,48 @@ if TYPE_CHECKING:
 
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[ServerProcess]:
-    """A server that somebody else runs."""
-    made = ServerProcess(tmp_path).start()
-    yield made
-    made.end()
+    """A server that the command under test does not control."""
+    process = ServerProcess(tmp_path).start()
+    yield process
+    process.end()
 
 
 @pytest.mark.parametrize(
-    ("options", "complaint"),
+    "options",
     [
-        (["--recipe", "zab"], "--recipe: zab is no recipe; recipes are lock, "),
-        (["--recipe", "lokc"], "unknown model lokc, did you mean lock?"),
-        (["--recipe", "lock", "--variant", "as-taugt"], "has no variant as-taugt, did you mean as-taught?"),
-        (["--recipe", "collectors", "--clients", "1"], "clients must be a whole number, at least 2"),
-        (["--recipe", "naming", "--variant", "counter-at-limit"], "have had 21474836"),
-        (["--clients", "4"], "--clients needs a recipe: --recipe NAME, such as lock"),
-        (["--hosts", "a:2181"], "--hosts needs a recipe"),
-        (["--recipe", "lock", "--hosts", "a:1", "--servers", "5"], "--servers is about servers that are"),
-        (["--recipe", "lock", "--data", "x", "--tell", "status"], "--tell gives an order to an ensemble"),
-        (["--recipe", "lock", "--hosts", "a:b"], "expected servers such as a:2181,b:2181, not a:b"),
+        "--recipe zab",
+        "--recipe lokc",
+        "--recipe lock --variant as-taugt",
+        "--recipe collectors --clients 1",
+        "--recipe naming --variant counter-at-limit",
+        "--clients 4",
+        "--hosts a:2181",
+        "--recipe lock --hosts a:1 --servers 5",
+        "--recipe lock --data x --tell status",
+        "--recipe lock --hosts a:b",
     ],
 )
-def test_options_that_make_no_sense(
-    zabcheck: Callable[..., Any],
-    monkeypatch: pytest.MonkeyPatch,
-    tmp_path: Path,
-    options: list[str],
-    complaint: str,
+def test_rejects_bad_options_without_creating_files(
+    zabcheck, monkeypatch, tmp_path: Path, golden_error, options: str
 ) -> None:
     monkeypatch.setenv("TMPDIR", str(tmp_path))
-    outcome = zabcheck("run", *options)
-    assert (outcome.status, outcome.out, outcome.err.count("\n")) == (2, "", 1)
-    assert complaint in outcome.err
+    golden_error(zabcheck("run", *options.split()))
     assert not list(tmp_path.iterdir())
 
 
-def test_kazoo_is_missing() -> None:
+def test_reports_missing_kazoo(golden) -> None:
     code = "import sys; sys.modules['kazoo'] = None; from zabcheck.cli.main import main; main(sys.argv[1:])"
-    said = subprocess.run(
+    process = subprocess.run(
         [sys.executable, "-c", code, "run", "--recipe", "lock"], capture_output=True, text=True, check=True
     )
-    assert said.stderr == "zabcheck: --recipe needs kazoo: pip install kazoo greenlet\n"
+    golden(process.stderr)
 
 
 @pytest.mark.servers
-def test_other_servers_are_left_as_they_were(
+def test_leaves_no_znodes_on_external_servers(
     start: Callable[..., subprocess.Popen[str]], server: ServerProcess, tmp_path: Path
 ) -> None:
-    """Ctrl-C ends it early, and what was noted is judged."""
+    """Ctrl-C ends the workload early, and its history is still validated."""
     folder = tmp_path / "noted"
     running = start("run", "--recipe", "lock", "--hosts", server.hosts, "--data", folder)
     with server.client() as client:
@@ -93,10 +87,10 @@ def test_other_servers_are_left_as_they_were(
         (("--variant", "orders-by-name"), 1, "violates: lock with orders-by-name: "),
     ],
 )
-def test_servers_are_killed_meanwhile(
+def test_injects_faults_and_reports_the_verdict(
     zabcheck: Callable[..., Any], tmp_path: Path, options: tuple[str, ...], status: int, verdict: str
 ) -> None:
-    where = ("--data", tmp_path / "e", "--client-port", free_ports(3)[0], "--tick", 200)
-    outcome = zabcheck("run", "--recipe", "lock", "--clients", 4, "--seconds", 10, *where, *options)
+    layout = ("--data", tmp_path / "e", "--client-port", free_ports(3)[0], "--tick", 200)
+    outcome = zabcheck("run", "--recipe", "lock", "--clients", 4, "--seconds", 10, *layout, *options)
     assert (outcome.status, outcome.out.startswith(verdict)) == (status, True)
     assert "\n  meanwhile: " in outcome.out

@@ -1,4 +1,4 @@
-"""Nothing that identifies is in any output with ``--redact``."""
+"""With ``--redact``, no output contains identifying data."""
 
 from __future__ import annotations
 
@@ -25,15 +25,15 @@ RECORDINGS = (
     pytest.param("tests/data/recordings/trunc-then-snap.tar.gz", marks=pytest.mark.slow),
 )
 IDENTIFYING = ("client", "path", "value", "belief", "of", "session", "made", "gone", "address")
-PLACE = re.compile(r"(:\d+|,? (frame|at byte|byte|line) \d+)$")
+LOCATION_SUFFIX = re.compile(r"(:\d+|,? (frame|at byte|byte|line) \d+)$")
 
 
-def secrets(recording: str) -> Iterator[str]:
-    """All that identifies in a recording, but for short words and those that are English: any page may have them."""
-    whole = open_recording([recording])
-    for view in range(whole.view_count):
-        for event in whole.read_events(view):
-            words = [PLACE.sub("", event.at)]
+def find_identifiers(recording: str) -> Iterator[str]:
+    """Yield the identifying strings in a recording, except short or alphabetic words, which any output may contain."""
+    opened = open_recording([recording])
+    for view in range(opened.view_count):
+        for event in opened.read_events(view):
+            words = [LOCATION_SUFFIX.sub("", event.at)]
             for name in IDENTIFYING:
                 value = getattr(event, name, None) or ()
                 words += map(str, value) if isinstance(value, tuple) else [str(value)]
@@ -44,37 +44,37 @@ def secrets(recording: str) -> Iterator[str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("recording", RECORDINGS)
-def test_no_output_tells_who_it_was(
+def test_no_output_contains_identifiers(
     recording: str, tmp_path: Path, zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(ROOT)
-    monkeypatch.setenv("COLUMNS", "4000")  # a line that is broken could hide something
+    monkeypatch.setenv("COLUMNS", "4000")  # wrapping could split a leaked string
     plain = zabcheck("validate", recording)
-    endings = ("svg", "mmd", "shiviz", "itf.json")
+    suffixes = ("svg", "mmd", "shiviz", "itf.json")
     files = {
         f"--{name}": tmp_path / f"report.{name}" for name in ("json", "junit", "sarif", "markdown", "html")
     }
-    exports = [word for ending in endings for word in ("--export", tmp_path / f"run.{ending}")]
+    exports = [word for suffix in suffixes for word in ("--export", tmp_path / f"run.{suffix}")]
     options = [word for option in files.items() for word in option]
-    told = zabcheck("validate", recording, "--redact", "--github", "--diagram", *options, *exports)
+    redacted_run = zabcheck("validate", recording, "--redact", "--github", "--diagram", *options, *exports)
     traced = zabcheck("trace", recording, "--redact", "--show", "--output", tmp_path / "events.jsonl")
-    assert (told.status, traced.status) == (plain.status, 0)
+    assert (redacted_run.status, traced.status) == (plain.status, 0)
     names = Redactor()
-    whole = open_recording([recording], redaction=names)
-    explored = RecordingEndpoints(names.redact_file_path(recording), whole, validate_recording(whole))
+    opened = open_recording([recording], redaction=names)
+    explored = RecordingEndpoints(names.redact_file_path(recording), opened, validate_recording(opened))
     outputs = {path.name: path.read_text(encoding="utf-8") for path in tmp_path.iterdir()}
-    outputs |= {"terminal": told.out, "errors": told.err + traced.err, "timeline": traced.out}
+    outputs |= {"terminal": redacted_run.out, "errors": redacted_run.err + traced.err, "timeline": traced.out}
     outputs["explorer"] = json.dumps(
-        [explored.dispatch(question, {"at": 0}) for question in ("about", "events", "event")]
+        [explored.dispatch(endpoint, {"at": 0}) for endpoint in ("about", "events", "event")]
     )
     assert len(outputs) >= 9
-    found = {
-        (name, secret)
-        for secret in {*secrets(recording), recording, Path(recording).name}
+    leaks = {
+        (name, identifier)
+        for identifier in {*find_identifiers(recording), recording, Path(recording).name}
         for name, text in outputs.items()
-        if re.search(rf"(?<![\w/.-]){re.escape(secret)}(?![\w-])", text)
+        if re.search(rf"(?<![\w/.-]){re.escape(identifier)}(?![\w-])", text)
     }
-    assert found == set()
+    assert leaks == set()
 
 
 def test_a_gate_does_not_name_the_recording(tmp_path: Path, zabcheck: Callable[..., Any]) -> None:
@@ -86,13 +86,17 @@ def test_a_gate_does_not_name_the_recording(tmp_path: Path, zabcheck: Callable[.
         f"--{name}": tmp_path / "out" / name for name in ("json", "junit", "sarif", "markdown", "evidence")
     }
     (tmp_path / "out").mkdir()
-    told = zabcheck(
+    redacted_run = zabcheck(
         "gate", gate, "--github", "--no-cache", *(word for option in files.items() for word in option)
     )
-    assert told.status == 1
+    assert redacted_run.status == 1
     written = [path for path in (tmp_path / "out").rglob("*") if path.is_file()]
     assert len(written) > len(files)
-    texts = [told.out, told.err, *(f"{path} {path.read_text(encoding='utf-8')}" for path in written)]
+    texts = [
+        redacted_run.out,
+        redacted_run.err,
+        *(f"{path} {path.read_text(encoding='utf-8')}" for path in written),
+    ]
     assert [text for text in texts if re.search("prod-alice|prod7", text)] == []
 
 

@@ -1,4 +1,4 @@
-"""``zabcheck validate`` and ``zabcheck trace`` as a user meets them."""
+"""``zabcheck validate`` and ``zabcheck trace``: verdicts, output and errors."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.conftest import ROOT
 from tests.cli.interrupting import run_interrupted
 from tests.traces.story import ONE, legal
 from zabcheck.cli.main import main
-from zabcheck.traces import event as e
-from zabcheck.traces import jsonl
+from zabcheck.traces import event, jsonl
 from zabcheck.traces.validate import LIMIT_CHECK_INTERVAL
 
 if TYPE_CHECKING:
@@ -20,11 +20,13 @@ if TYPE_CHECKING:
 
     from tests.traces.story import Story
 
-HEADER = e.Recording(track="recording", seq=0, release="3.8.0", voters=(1, 2, 3))
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+HEADER = event.Recording(track="recording", seq=0, release="3.8.0", voters=(1, 2, 3))
 CFG = "".join(f"server.{n}=127.0.0.1{n}:2888:3888\n" for n in (1, 2, 3))
 
 
-def write(story: Story, path: Path) -> Path:
+def write_recording(story: Story, path: Path) -> Path:
     with path.open("wb") as file:
         jsonl.write([HEADER, *story.events()], file)
     return path
@@ -32,72 +34,62 @@ def write(story: Story, path: Path) -> Path:
 
 @pytest.fixture
 def conforming(tmp_path: Path) -> Path:
-    return write(legal(), tmp_path / "legal.jsonl")
+    return write_recording(legal(), tmp_path / "legal.jsonl")
 
 
 @pytest.fixture
 def violating(tmp_path: Path) -> Path:
     story = legal()
-    story.drop("s2/disk", e.Record, 1)
-    return write(story, tmp_path / "hole.jsonl")
+    story.drop("s2/disk", event.Record, 1)
+    return write_recording(story, tmp_path / "hole.jsonl")
 
 
 @pytest.fixture
 def silent(tmp_path: Path) -> Path:
     path = tmp_path / "silent.jsonl"
     with path.open("wb") as file:
-        jsonl.write([HEADER, e.Looking(track="s1/log", seq=3, server=1)], file)
+        jsonl.write([HEADER, event.Looking(track="s1/log", seq=3, server=1)], file)
     return path
 
 
-def test_conforms(zabcheck: Callable[..., Any], conforming: Path) -> None:
-    outcome = zabcheck("validate", conforming, "--quiet")
-    said = f"conforms: {conforming}: Server 3 leads; nothing is known to be lost\n"
-    assert (outcome.status, outcome.out, outcome.err) == (0, said, "")
-    outcome = zabcheck("validate", conforming, "--verbose")
-    assert "PacketOrder" in outcome.out
-    assert "not decidable" in outcome.out
-    assert "a packet capture" in outcome.out
+def test_conforming_recording_exits_0(zabcheck, conforming: Path, golden_output) -> None:
+    outcome = zabcheck("validate", conforming.name, "--quiet")
+    assert (outcome.status, outcome.err) == (0, "")
+    golden_output(outcome)
+    golden_output(zabcheck("validate", conforming.name, "--verbose"))
 
 
-def test_what_is_not_recognised_is_said(zabcheck: Callable[..., Any], conforming: Path) -> None:
+def test_lists_unrecognized_files(zabcheck, conforming: Path, golden_output) -> None:
     folder = conforming.parent
     (folder / "shopping.txt").write_text("bread\n")
     (folder / "s1").mkdir()
     (folder / "s1" / "server.out").write_text("zabcheck: server 1: looking for a leader\n")
-    outcome = zabcheck("validate", folder)
+    outcome = zabcheck("validate", ".")
     assert outcome.status == 0
-    assert "not recognised, and not used: shopping.txt\n" in outcome.out
+    golden_output(outcome)
 
 
-def test_violates(zabcheck: Callable[..., Any], violating: Path) -> None:
-    outcome = zabcheck("validate", violating)
+def test_violating_recording_exits_1(zabcheck, violating: Path, golden_output) -> None:
+    outcome = zabcheck("validate", violating.name)
     assert outcome.status == 1
-    assert outcome.out.startswith(f"violates: {violating}")
-    assert "\n  violated: TotalOrder" in outcome.out
-    assert f"\n  all there is:  zabcheck validate {violating} --verbose\n" in outcome.out
-    outcome = zabcheck("validate", violating, "--verbose")
-    assert "Violation of TotalOrder" in outcome.out
-    for label in ("observed ", "allowed ", "required ", "consistent ", "the smallest set of events"):
-        assert label in outcome.out
+    golden_output(outcome)
+    outcome = zabcheck("validate", violating.name, "--verbose")
+    golden_output(outcome)
     assert max(map(len, outcome.out.splitlines())) <= 100
 
 
-def test_the_whole_answer_tells_what_became_of_the_transaction(zabcheck: Callable[..., Any]) -> None:
-    outcome = zabcheck("validate", "src/zabcheck/recordings/lost-write.zip", "--verbose")
-    assert "\nWhat became of transaction 0x" in outcome.out
-    assert "^  here it goes wrong: " in outcome.out
+def test_verbose_shows_the_lifecycle_of_the_lost_transaction(zabcheck, monkeypatch, golden_output) -> None:
+    monkeypatch.chdir(ROOT / "src/zabcheck/recordings")
+    golden_output(zabcheck("validate", "lost-write.zip", "--verbose"))
 
 
-def test_inconclusive(zabcheck: Callable[..., Any], silent: Path) -> None:
-    outcome = zabcheck("validate", silent, "--verbose")
+def test_recording_without_evidence_is_inconclusive(zabcheck, silent: Path, golden_output) -> None:
+    outcome = zabcheck("validate", silent.name, "--verbose")
     assert outcome.status == 3
-    assert outcome.out.startswith("inconclusive:")
-    assert "nothing in the recording decides any property" in outcome.out
-    assert "3 events are missing before number 3" in outcome.out
+    golden_output(outcome)
 
 
-def test_json(zabcheck: Callable[..., Any], violating: Path) -> None:
+def test_json_reports_rejection_and_coverage(zabcheck: Callable[..., Any], violating: Path) -> None:
     outcome = zabcheck("validate", violating, "--json", "-")
     assert outcome.status == 1
     result = json.loads(outcome.out)
@@ -113,7 +105,9 @@ def test_json(zabcheck: Callable[..., Any], violating: Path) -> None:
     assert "heal" in result["coverage"]["transitions"]["never"]
 
 
-def test_each_recording_by_itself(zabcheck: Callable[..., Any], conforming: Path, violating: Path) -> None:
+def test_each_validates_recordings_separately(
+    zabcheck: Callable[..., Any], conforming: Path, violating: Path
+) -> None:
     outcome = zabcheck("validate", "--each", conforming, violating, "--json", "-")
     assert outcome.status == 1
     result = json.loads(outcome.out)
@@ -121,74 +115,63 @@ def test_each_recording_by_itself(zabcheck: Callable[..., Any], conforming: Path
     assert result["coverage"] == result["recordings"][0]["coverage"]
 
 
-def test_a_kept_trace_has_the_same_verdict(
+def test_exported_events_give_the_same_verdict(
     zabcheck: Callable[..., Any], violating: Path, tmp_path: Path
 ) -> None:
-    kept = tmp_path / "kept.jsonl"
-    written = zabcheck("trace", violating, "-o", kept)
+    exported = tmp_path / "kept.jsonl"
+    written = zabcheck("trace", violating, "-o", exported)
     assert written.status == 0
-    assert f"events in {kept}" in written.err
-    again = zabcheck("validate", kept, "--json", "-")
-    assert json.loads(again.out)["properties"]["TotalOrder"] == "violated"
+    assert f"events in {exported}" in written.err
+    revalidated = zabcheck("validate", exported, "--json", "-")
+    assert json.loads(revalidated.out)["properties"]["TotalOrder"] == "violated"
 
 
-def test_a_timeline(zabcheck: Callable[..., Any], conforming: Path) -> None:
-    outcome = zabcheck("trace", conforming)
+def test_trace_prints_timeline(zabcheck, conforming: Path, golden_output) -> None:
+    outcome = zabcheck("trace", conforming.name)
     assert outcome.status == 0
-    assert "server 3 activated epoch=0x2 supporters=1,3" in outcome.out
+    golden_output(outcome)
 
 
-@pytest.mark.parametrize(
-    ("content", "complaint"),
-    [
-        (None, "No such file or directory"),
-        (b"", "nothing that can be validated"),
-        (b"hello\n", "nothing that can be validated"),
-        (b'{"kind":"looking","track":"s1/log"}\n', "line 1: not an event of schema 1"),
-        (b'{"kind":"recording","track":"r","seq":0,"schema":9,"voters":[1]}\n', "schema 9"),
-        (b'{"kind":"recording","track":"r","seq":0}\n', "the voters are not known"),
-        (
-            b'{"kind":"recording","track":"r","seq":0,"voters":[1]}\n{"kind":"loaded","track":"a","seq":0,"zxid":"one"}\n',
-            "line 2: not an event of schema 1: expected a hexadecimal number",
-        ),
-    ],
-)
-def test_bad_input(
-    zabcheck: Callable[..., Any], tmp_path: Path, content: bytes | None, complaint: str
-) -> None:
-    path = tmp_path / "events.jsonl"
+INVALID_RECORDINGS = {
+    "missing": None,
+    "empty": b"",
+    "not JSON": b"hello\n",
+    "missing field": b'{"kind":"looking","track":"s1/log"}\n',
+    "unknown schema": b'{"kind":"recording","track":"r","seq":0,"schema":9,"voters":[1]}\n',
+    "no voters": b'{"kind":"recording","track":"r","seq":0}\n',
+    "invalid zxid": (
+        b'{"kind":"recording","track":"r","seq":0,"voters":[1]}\n'
+        b'{"kind":"loaded","track":"a","seq":0,"zxid":"one"}\n'
+    ),
+}
+
+
+@pytest.mark.parametrize("content", INVALID_RECORDINGS.values(), ids=INVALID_RECORDINGS)
+def test_rejects_invalid_recording(zabcheck, golden_error, content: bytes | None) -> None:
     if content is not None:
-        path.write_bytes(content)
-    outcome = zabcheck("validate", path)
-    assert (outcome.status, outcome.out) == (2, "")
-    assert complaint in outcome.err
-    assert outcome.err.count("\n") == 1
+        Path("events.jsonl").write_bytes(content)
+    golden_error(zabcheck("validate", "events.jsonl"))
 
 
-def test_an_unknown_release(zabcheck: Callable[..., Any], conforming: Path) -> None:
-    outcome = zabcheck("validate", conforming, "--release", "9.9")
-    assert outcome.status == 2
-    assert outcome.err.startswith("zabcheck: unknown release 9.9: known are 3.4.0 to ")
+def test_rejects_unknown_release(zabcheck, conforming: Path, golden_error) -> None:
+    golden_error(zabcheck("validate", conforming, "--release", "9.9"))
 
 
-def test_several_recordings_in_one_folder(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_rejects_several_recordings_in_one_directory(zabcheck, tmp_path: Path, golden_error) -> None:
     for name in ("a", "b"):
         (tmp_path / name / "s1").mkdir(parents=True)
         (tmp_path / name / "s1" / "myid").write_text("1\n")
-    outcome = zabcheck("validate", tmp_path)
-    assert outcome.status == 2
-    assert "more than one recording" in outcome.err
-    assert "--each" in outcome.err
+    golden_error(zabcheck("validate", tmp_path))
 
 
-def test_a_log_of_nobody(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_rejects_transaction_log_without_server_id(zabcheck, tmp_path: Path, golden_error) -> None:
     (tmp_path / "log.100000001").write_bytes(b"ZKLG" + bytes(12))
-    outcome = zabcheck("validate", tmp_path)
-    assert outcome.status == 2
-    assert "whose disk is this?" in outcome.err
+    golden_error(zabcheck("validate", tmp_path))
 
 
-def test_configurations_that_differ(zabcheck: Callable[..., Any], tmp_path: Path, violating: Path) -> None:
+def test_conflicting_configurations_make_quorum_findings_inconclusive(
+    zabcheck, tmp_path: Path, violating: Path, golden
+) -> None:
     (tmp_path / "s1").mkdir()
     (tmp_path / "s1" / "zoo.cfg").write_text(CFG)
     (tmp_path / "s2").mkdir()
@@ -199,24 +182,19 @@ def test_configurations_that_differ(zabcheck: Callable[..., Any], tmp_path: Path
     assert violating.exists()
     (tmp_path / "hole.jsonl").unlink()
     story = legal()
-    story.find("s3/log", e.Activated)["supporters"] = (3,)
-    write(story, tmp_path / "alone.jsonl")
+    story.find("s3/log", event.Activated)["supporters"] = (3,)
+    write_recording(story, tmp_path / "alone.jsonl")
     outcome = zabcheck("validate", tmp_path, "--json", "-")
     result = json.loads(outcome.out)
     assert (outcome.status, result["verdict"]) == (3, "inconclusive")
-    assert "name different ensembles" in result["reason"]
+    golden(result["reason"])
 
 
-def test_time_is_over(zabcheck: Callable[..., Any], conforming: Path) -> None:
-    outcome = zabcheck("validate", conforming, "--max-seconds", "0.000001")
+@pytest.mark.parametrize("limit", ["--max-seconds=0.000001", "--max-memory=1M"])
+def test_limit_makes_verdict_inconclusive(zabcheck, conforming: Path, golden_output, limit: str) -> None:
+    outcome = zabcheck("validate", conforming.name, limit)
     assert outcome.status == 3
-    assert "seconds were over" in outcome.out
-
-
-def test_memory_is_used_up(zabcheck: Callable[..., Any], conforming: Path) -> None:
-    outcome = zabcheck("validate", conforming, "--max-memory", "1M")
-    assert outcome.status == 3
-    assert "the limit of 1,048,576 bytes of memory was reached" in " ".join(outcome.out.split())
+    golden_output(outcome)
 
 
 @pytest.mark.parametrize(
@@ -224,16 +202,19 @@ def test_memory_is_used_up(zabcheck: Callable[..., Any], conforming: Path) -> No
     [
         "zabcheck.traces.validate:<module>",
         "zabcheck.traces.ingest.recording:open_recording",
-        "zabcheck.traces.validate:judge",
+        "zabcheck.traces.validate:validate_recording",
     ],
 )
-def test_interrupted(conforming, point):
+def test_interrupt_before_reading_aborts(conforming, point):
     process = run_interrupted(point, "validate", conforming)
     assert (process.returncode, process.stdout, process.stderr) == (3, "", "zabcheck: interrupted\n")
 
 
 def test_interrupted_while_reading_reports_a_partial_result(tmp_path):
-    events = [HEADER, *(e.Looking(track="s1/log", seq=n, server=1) for n in range(2 * LIMIT_CHECK_INTERVAL))]
+    events = [
+        HEADER,
+        *(event.Looking(track="s1/log", seq=n, server=1) for n in range(2 * LIMIT_CHECK_INTERVAL)),
+    ]
     path = tmp_path / "events.jsonl"
     path.write_bytes(b"".join(map(jsonl.line, events)))
     process = run_interrupted("zabcheck.cli.validation.validate:show", "validate", path, "--json", "-")
@@ -244,11 +225,13 @@ def test_interrupted_while_reading_reports_a_partial_result(tmp_path):
     assert "interrupted" in result["reason"]
 
 
-def test_a_zxid_is_written_as_zookeeper_writes_it(zabcheck: Callable[..., Any], conforming: Path) -> None:
+def test_timeline_prints_zxids_in_hex(zabcheck: Callable[..., Any], conforming: Path) -> None:
     assert hex(ONE + 1) in zabcheck("trace", conforming).out
 
 
-def test_a_walk_of_the_model(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
+def test_recorded_walk_conforms_unless_a_step_is_disabled(
+    zabcheck: Callable[..., Any], tmp_path: Path
+) -> None:
     walk = tmp_path / "walk.jsonl"
     written = zabcheck(
         "simulate", "zookeeper", "--walks", 1, "--length", 60, "--seed", 3, "--record", walk, "--quiet"
@@ -274,7 +257,7 @@ def test_a_walk_of_the_model(zabcheck: Callable[..., Any], tmp_path: Path) -> No
     assert "is not enabled" in outcome.out
 
 
-def test_the_configuration_in_an_archive_says_who_votes(tmp_path: Path) -> None:
+def test_reads_voters_from_archived_configuration(tmp_path: Path) -> None:
     packed = Path(__file__).parents[2] / "data" / "recordings" / "observer-and-follower-killed.tar.gz"
     report = tmp_path / "report.json"
     assert main(["validate", str(packed), "--json", str(report), "--quiet"]) == 0

@@ -1,4 +1,4 @@
-"""Counterexamples of the known bugs, taken by servers with real files: all is as in the model, on disk too."""
+"""The in-process ensemble replays counterexamples and random runs, matching the model in memory and on disk."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ pytestmark = pytest.mark.servers
 
 @dataclass(frozen=True)
 class Case:
-    """A bug, the property that it violates, and what the validator finds in the recording, if it can see it."""
+    """A bug, the property that it violates in the model, and the one that the validator finds violated, if any."""
 
     bug: str
     violates: str
@@ -47,9 +47,9 @@ class Case:
 
     @property
     def scope(self) -> Scope:
-        """The bounds in which it shows."""
-        needed: dict[str, Any] = dict(model.variants[self.bug].needs)
-        scope: Scope = model.variants[self.bug].apply(Scope(**{**needed, **dict(self.more)}))
+        """The bounds that the bug needs, with the case's overrides."""
+        bounds: dict[str, Any] = dict(model.variants[self.bug].needs)
+        scope: Scope = model.variants[self.bug].apply(Scope(**{**bounds, **dict(self.more)}))
         return scope
 
 
@@ -80,50 +80,49 @@ CASES = [
 
 
 @cache
-def violation(case: Case) -> ReplayedRun:
-    """A shortest counterexample, taken again in the model."""
+def find_counterexample(case: Case) -> ReplayedRun:
+    """Find a shortest counterexample and replay it on the model."""
     options = Options(properties=(case.violates,), liveness=False)
     result = check(model, case.scope, options)
     assert result.counterexample is not None, result.verdict
-    again = replay_trace(model, case.scope, result.counterexample)
-    assert again.result.trace == result.counterexample
-    return again
+    run = replay_trace(model, case.scope, result.counterexample)
+    assert run.result.trace == result.counterexample
+    return run
 
 
-def taken(again: ReplayedRun, folder: Path) -> ServerReplayResult:
-    """The same by servers."""
-    return replay_in_process(again.evaluator, again.path, again.states, folder)
+def replay_on_servers(run: ReplayedRun, folder: Path) -> ServerReplayResult:
+    return replay_in_process(run.evaluator, run.path, run.states, folder)
 
 
 @pytest.mark.parametrize("case", CASES, ids=str)
-def test_servers_take_the_counterexample_of_a_bug(case: Case, tmp_path: Path) -> None:
-    again = violation(case)
-    played = taken(again, tmp_path)
-    assert played.difference == ""
-    assert played.agrees
-    assert played.steps == len(again.path)
-    assert {row.what for row in played.disk_comparisons} == {
+def test_replays_the_counterexample_of_a_bug(case: Case, tmp_path: Path) -> None:
+    run = find_counterexample(case)
+    replayed = replay_on_servers(run, tmp_path)
+    assert replayed.difference == ""
+    assert replayed.agrees
+    assert replayed.steps == len(run.path)
+    assert {row.what for row in replayed.disk_comparisons} == {
         "acceptedEpoch",
         "currentEpoch",
         "last zxid",
         "transactions",
     }
     if model.properties[case.violates].kind.value == "assertion":
-        assert case.violates in played.failed_assertions
+        assert case.violates in replayed.failed_assertions
     outcome = validated(tmp_path)
-    violated = {each.property.name for each in outcome.properties if each.verdict == "violated"}
+    violated = {entry.property.name for entry in outcome.properties if entry.verdict == "violated"}
     assert (case.seen in violated) if case.seen else not violated, (violated, outcome.reason)
 
 
 @pytest.mark.parametrize("case", [case for case in CASES if case.seen], ids=str)
-def test_without_the_bug_the_same_steps_are_no_violation(case: Case, tmp_path: Path) -> None:
-    again = violation(case)
-    assert again.result.trace is not None
-    fixed = replay_trace(model, replace(case.scope, changed=(), release="fixed"), again.result.trace)
+def test_same_steps_conform_without_the_bug(case: Case, tmp_path: Path) -> None:
+    run = find_counterexample(case)
+    assert run.result.trace is not None
+    fixed = replay_trace(model, replace(case.scope, changed=(), release="fixed"), run.result.trace)
     assert fixed.result.trace is None
     assert fixed.result.reason
-    played = taken(fixed, tmp_path)
-    assert played.agrees, played.difference
+    replayed = replay_on_servers(fixed, tmp_path)
+    assert replayed.agrees, replayed.difference
     outcome = validated(tmp_path)
     assert outcome.verdict == "conforms", [outcome.reason, *map(str, outcome.findings)]
 
@@ -132,54 +131,52 @@ LONGER = Case("ZOOKEEPER-1136", "CommittedLogDurability")
 
 
 @pytest.mark.parametrize(
-    ("where", "name", "broken"),
+    ("owner", "name", "broken"),
     [
         pytest.param(Database, "apply", lambda *_: None, id="nothing is applied"),
         pytest.param(TransactionLog, "commit", lambda *_: None, id="nothing is logged"),
         pytest.param(Storage, "write_epochs", lambda *_: None, id="epochs are not written"),
-        pytest.param(entries, "encoded", lambda txn: b"?" * 32, id="proposals are other bytes"),
+        pytest.param(entries, "encode_entry", lambda txn: b"?" * 32, id="proposals are corrupted"),
     ],
 )
-def test_a_defect_of_files_or_bytes_is_found(
-    where: Any, name: str, broken: object, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_detects_storage_and_encoding_defects(
+    owner: Any, name: str, broken: object, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    again = violation(LONGER)
-    monkeypatch.setattr(where, name, broken)
+    run = find_counterexample(LONGER)
+    monkeypatch.setattr(owner, name, broken)
     try:
-        played = taken(again, tmp_path)
+        replayed = replay_on_servers(run, tmp_path)
     except ValueError:
-        return  # the bytes are no packet
-    assert not played.agrees
-    assert played.difference
+        return  # the corrupted packet cannot be decoded
+    assert not replayed.agrees
+    assert replayed.difference
 
 
-def test_a_server_that_does_something_else_is_found_at_its_step(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    again = violation(LONGER)
+def test_stops_at_the_diverging_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    run = find_counterexample(LONGER)
     monkeypatch.setattr(threads, "load_database", lambda me: None)
-    played = taken(again, tmp_path)
-    assert not played.agrees
-    assert played.steps < len(again.path)
+    replayed = replay_on_servers(run, tmp_path)
+    assert not replayed.agrees
+    assert replayed.steps < len(run.path)
 
 
-def test_a_crash_leaves_nothing_but_files(tmp_path: Path) -> None:
-    again = violation(LONGER)
-    taken(again, tmp_path)
-    said = again.evaluator.load_proxy(again.states[-1])
-    for sid, me in said.servers.items():
+def test_files_match_the_model_after_a_crash(tmp_path: Path) -> None:
+    run = find_counterexample(LONGER)
+    replay_on_servers(run, tmp_path)
+    final_state = run.evaluator.load_proxy(run.states[-1])
+    for sid, me in final_state.servers.items():
         files = read_stored_state(get_data_dir(tmp_path, sid), separate_files=False)
         assert to_model_value(files.log) == me.disk.log
-    assert any(step.instance.name == "crash" for step in again.path)
+    assert any(step.instance.name == "crash" for step in run.path)
 
 
 @pytest.mark.parametrize("number", [1, 12, -1])
-def test_a_write_is_a_transaction_and_comes_back(number: int) -> None:
+def test_write_number_round_trips(number: int) -> None:
     assert to_model_value(make_entry(number)) == number
 
 
-def walk(seed: int, scope: Scope, length: int) -> tuple[Evaluator, list[PathStep], list[Any]]:
-    """A random run of the model, faults among its steps."""
+def generate_run(seed: int, scope: Scope, length: int) -> tuple[Evaluator, list[PathStep], list[Any]]:
+    """Generate a random run of the model that includes faults."""
     random = Random(seed)
     evaluator = Evaluator(model, scope, build_selection(model, scope, ("P1s",)))
     states, path = [evaluator.initial[0]], list[PathStep]()
@@ -187,9 +184,9 @@ def walk(seed: int, scope: Scope, length: int) -> tuple[Evaluator, list[PathStep
         instances = list(evaluator.selection.transitions)
         random.shuffle(instances)
         for instance in instances:
-            found = list(evaluator.successors(states[-1], instance))
-            if found and (not model.transitions[instance.name].fault or random.random() < 0.3):
-                choices, after = random.choice(found)
+            successors = list(evaluator.successors(states[-1], instance))
+            if successors and (not model.transitions[instance.name].fault or random.random() < 0.3):
+                choices, after = random.choice(successors)
                 path.append(PathStep(instance, choices))
                 states.append(after)
                 break
@@ -212,8 +209,8 @@ BOUNDS: dict[str, Any] = {"crashes": 2, "transactions": 2, "partitions": 1}
     ],
     ids=["fine", "election", "coarse, with an observer", "storage"],
 )
-def test_servers_take_any_run(seed: int, scope: Scope, tmp_path: Path) -> None:
-    evaluator, path, states = walk(seed, scope, 60)
-    played = replay_in_process(evaluator, path, states, tmp_path)
-    assert played.difference == ""
-    assert played.agrees
+def test_replays_random_runs(seed: int, scope: Scope, tmp_path: Path) -> None:
+    evaluator, path, states = generate_run(seed, scope, 60)
+    replayed = replay_in_process(evaluator, path, states, tmp_path)
+    assert replayed.difference == ""
+    assert replayed.agrees

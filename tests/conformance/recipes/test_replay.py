@@ -1,4 +1,4 @@
-"""Counterexamples of recipes, taken by clients of real servers."""
+"""Replaying the counterexamples of recipes with kazoo clients on real servers."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-SHOWN = [
+STUCK_CLIENT_BUGS = [
     ("lock", "finds-without-sync"),
     ("lock", "creates-again"),
     ("lock", "as-taught"),
@@ -30,44 +30,44 @@ SHOWN = [
 ]
 
 
-def counterexample(name: str, flaw: str) -> ReplayedRun:
-    """The shortest run in which a known bug shows."""
+def find_counterexample(name: str, flaw: str) -> ReplayedRun:
+    """Find a shortest counterexample of a recipe's known bug and replay it on the model."""
     model: Any = shipped(name)
-    found = check(name, variant=flaw).counterexample
-    assert found is not None
-    return replay_trace(model, prepare_query(model, {}, variant=[flaw]).varied_scope, found)
+    trace = check(name, variant=flaw).counterexample
+    assert trace is not None
+    return replay_trace(model, prepare_query(model, {}, variant=[flaw]).varied_scope, trace)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "flaw"), [*SHOWN[:2], ("election", "resigns-blindly")])
-def test_a_connection_breaks_as_early_as_it_can(name: str, flaw: str) -> None:
-    run = counterexample(name, flaw)
+@pytest.mark.parametrize(("name", "flaw"), [*STUCK_CLIENT_BUGS[:2], ("election", "resigns-blindly")])
+def test_connection_loss_follows_the_clients_previous_step(name: str, flaw: str) -> None:
+    run = find_counterexample(name, flaw)
     early = hoist_connection_losses(run)
     assert early.states[-1] == run.states[-1]
     assert sorted(map(str, early.path)) == sorted(map(str, run.path))
-    steps = [(taken.instance.function, taken.instance.arguments) for taken in early.path]
-    losses = [place for place, (function, _) in enumerate(steps) if function is service.lose]
+    steps = [(step.instance.function, step.instance.arguments) for step in early.path]
+    losses = [index for index, (function, _) in enumerate(steps) if function is service.lose]
     assert losses
-    assert all(steps[place - 1][1] == steps[place][1] for place in losses if place)
+    assert all(steps[index - 1][1] == steps[index][1] for index in losses if index)
 
 
-def test_servers_are_as_far_as_in_the_model() -> None:
-    for moment in list_expected_progress(counterexample("lock", "as-taught")):
-        assert all(0 <= applied <= moment.logged for applied in moment.applied.values())
-    assert moment.logged == 3  # two nodes were made, and one was deleted
+def test_followers_never_exceed_the_leaders_log() -> None:
+    for progress in list_expected_progress(find_counterexample("lock", "as-taught")):
+        assert all(0 <= applied <= progress.logged for applied in progress.applied.values())
+    assert progress.logged == 3  # two creates and one delete
 
 
-def test_what_takes_too_long_is_refused() -> None:
-    assert "nodes before" in explain_unsupported(shipped("lock"), counterexample("lock", "counter-at-limit"))  # type: ignore[arg-type]
+def test_counter_overflow_cannot_be_replayed(golden) -> None:
+    golden(explain_unsupported(shipped("lock"), find_counterexample("lock", "counter-at-limit")))
 
 
 @pytest.mark.servers
-@pytest.mark.parametrize(("name", "flaw"), SHOWN)
+@pytest.mark.parametrize(("name", "flaw"), STUCK_CLIENT_BUGS)
 @pytest.mark.parametrize("software", ["ours", "Apache's"])
-def test_it_happens(name: str, flaw: str, software: str, tmp_path: Path) -> None:
+def test_reproduces_stuck_client(name: str, flaw: str, software: str, tmp_path: Path) -> None:
     if software != "ours" and not is_installed():
         pytest.skip("ZooKeeper is not installed")
-    run = counterexample(name, flaw)
+    run = find_counterexample(name, flaw)
     ensemble = ensemble_of(
         tmp_path, count_required_servers(run), None if software == "ours" else str(JARS[0].parent)
     )
@@ -82,11 +82,13 @@ def test_it_happens(name: str, flaw: str, software: str, tmp_path: Path) -> None
 
 
 @pytest.mark.servers
-def test_a_recipe_that_gets_on_is_told_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The run of a broken lock, taken by clients with the right one: they ask for something else."""
-    run = counterexample("lock", "finds-without-sync")
-    right: Callable[..., Any] = shipped("lock").recipe  # type: ignore[attr-defined]
-    monkeypatch.setattr(shipped("lock"), "recipe", lambda me, scope: right(me, type(scope)()))
+def test_correct_recipe_diverges_from_the_counterexample(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Clients with the correct lock recipe send other requests than the broken recipe's counterexample has."""
+    run = find_counterexample("lock", "finds-without-sync")
+    correct: Callable[..., Any] = shipped("lock").recipe  # type: ignore[attr-defined]
+    monkeypatch.setattr(shipped("lock"), "recipe", lambda me, scope: correct(me, type(scope)()))
     ensemble = ensemble_of(tmp_path, count_required_servers(run), None)
     try:
         ensemble.start()

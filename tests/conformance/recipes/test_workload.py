@@ -1,4 +1,4 @@
-"""Recipes on a real server: clients leave histories that conform, and mistakes of a recipe are told in one line."""
+"""Recipe workloads on a real server: histories conform, and bugs in a recipe are reported with their location."""
 
 from __future__ import annotations
 
@@ -27,84 +27,86 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
-def play(
+def run_workload(
     server: ServerProcess, model: Any, folder: Path, seconds: float = 0.5, faults: int = 0
 ) -> WorkloadResult:
-    """The outcome of a recipe that two clients, or as few as it takes, run for some time."""
-    over = threading.Event()
-    with RecipeWorkload(model, model.scope(), server.hosts, folder / "history.jsonl", over) as company:
+    """Run a recipe in its default scope for ``seconds``, with ``faults`` client faults, and return the result."""
+    stopping = threading.Event()
+    with RecipeWorkload(model, model.scope(), server.hosts, folder / "history.jsonl", stopping) as workload:
         random = Random(0)
         for _ in range(faults):
-            company.inject_client_fault(random)
-            over.wait(seconds / faults)
-        over.wait(seconds)
-        return company.finish()
+            workload.inject_client_fault(random)
+            stopping.wait(seconds / faults)
+        stopping.wait(seconds)
+        return workload.finish()
 
 
 @pytest.mark.parametrize("name", RECIPES)
 def test_recipes_conform_and_leave_nothing(
     shared_server: ServerProcess, client: KazooClient, tmp_path: Path, name: str
 ) -> None:
-    played = play(shared_server, shipped(name), tmp_path)
-    assert played.rounds
-    assert played.claims
-    assert played == WorkloadResult(played.rounds, played.claims)
+    result = run_workload(shared_server, shipped(name), tmp_path)
+    assert result.rounds
+    assert result.claims
+    assert result == WorkloadResult(result.rounds, result.claims)
     assert validate(tmp_path).verdict == "conforms"
     client.chroot = ""
     assert not [node for node in client.get_children("/") if node.startswith("zabcheck-")]
 
 
-def ends_badly(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+def raises_error(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
     yield Create("/a")
     raise ZeroDivisionError("nothing to divide")
 
 
-def asks_for_nonsense(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+def yields_invalid_request(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
     yield MySession()
     yield "coffee"
 
 
-def ends_at_once(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+def returns_immediately(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
     yield from ()
 
 
 @pytest.mark.parametrize(
-    ("recipe", "what"),
-    [(ends_badly, "ZeroDivisionError: nothing"), (asks_for_nonsense, "coffee: this is no")],
+    ("recipe", "message"),
+    [(raises_error, "ZeroDivisionError: nothing"), (yields_invalid_request, "coffee: this is no")],
 )
-def test_mistakes_have_a_place(shared_server: ServerProcess, tmp_path: Path, recipe: Any, what: str) -> None:
+def test_recipe_error_names_file_and_line(
+    shared_server: ServerProcess, tmp_path: Path, recipe: Any, message: str
+) -> None:
     model = coordination("mistaken", "a recipe with a mistake", recipe, lambda _scope: [])
     must_end(model)
     line = recipe.__code__.co_firstlineno + 2
-    with pytest.raises(UsageError, match=rf"test_company\.py:{line}: {what}"):
-        play(shared_server, model, tmp_path, 30)
+    with pytest.raises(UsageError, match=rf"test_workload\.py:{line}: {message}"):
+        run_workload(shared_server, model, tmp_path, 30)
 
 
 def test_a_recipe_may_end_at_once(shared_server: ServerProcess, tmp_path: Path) -> None:
-    model = coordination("nothing", "a recipe that asks for nothing", ends_at_once, lambda _scope: [])
+    model = coordination("nothing", "a recipe that asks for nothing", returns_immediately, lambda _scope: [])
     must_end(model)
-    assert play(shared_server, model, tmp_path, 0.1).rounds
+    assert run_workload(shared_server, model, tmp_path, 0.1).rounds
 
 
-def late_use(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
-    """Two clients take turns in a wrong way: each believes that it is the newest."""
+def uses_without_fencing(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+    """Claim the resource and use it without a fencing token. Client c2 has the older token."""
     yield Say(Belief("is here", "/x"), 1 if str(_me) == "c2" else 2)
     yield Create(f"/{_me}")
     yield Use()
     yield Delete(f"/{_me}")
 
 
-def test_uses_that_come_too_late_are_counted(shared_server: ServerProcess, tmp_path: Path) -> None:
-    model = coordination("late", "a recipe without fencing", late_use, lambda _scope: [])
+def test_counts_unfenced_uses(shared_server: ServerProcess, tmp_path: Path) -> None:
+    model = coordination("late", "a recipe without fencing", uses_without_fencing, lambda _scope: [])
     must_end(model)
-    played = play(shared_server, model, tmp_path, 1)
-    assert 0 < played.unfenced <= played.rounds
+    result = run_workload(shared_server, model, tmp_path, 1)
+    assert 0 < result.unfenced <= result.rounds
 
 
-def test_clients_lose_connections_and_sessions(shared_server: ServerProcess, tmp_path: Path) -> None:
-    played = play(shared_server, shipped("lock"), tmp_path, 1, faults=10)
-    assert played.rounds
-    assert not played.stuck
+def test_lock_conforms_under_client_faults(shared_server: ServerProcess, tmp_path: Path) -> None:
+    result = run_workload(shared_server, shipped("lock"), tmp_path, 1, faults=10)
+    assert result.rounds
+    assert not result.stuck
     outcome = validate(tmp_path)
     assert outcome.verdict == "conforms"
     states = re.findall('"state": "([A-Z]+)"', (tmp_path / "history.jsonl").read_text())
