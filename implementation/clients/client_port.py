@@ -188,6 +188,7 @@ class ClientPort:
             self._moved_connections.popleft().serve_unblocked_reads()
 
     def _on_sync_completed(self, session: int, cxid: int) -> None:
+        """Respond to the pending ``sync`` with this session and cxid, if there is one."""
         if (requester := self._pop_pending_request(session, cxid)) is not None:
             requester.on_sync_completed()
 

@@ -277,11 +277,13 @@ class ClientConnection(asyncio.Protocol):
         return True
 
     def _enqueue(self, request: PendingRequest) -> None:
+        """Append a request to the pending queue, pausing reads from the socket if the queue is full."""
         self._pending.append(request)
         self._pending_bytes += len(request.body)
         self._update_flow_control()
 
     def _dequeue(self) -> PendingRequest:
+        """Remove and return the oldest pending request."""
         self._pending_bytes -= len(self._pending[0].body)
         return self._pending.popleft()
 
@@ -344,6 +346,7 @@ class ClientConnection(asyncio.Protocol):
             self._reply(_EVENT_XID, zxid if behavior.events_have_zxid else -1, ErrorCode.OK, record)
 
     def _reply(self, xid: int, zxid: int, code: int, record: bytes = b"") -> None:
+        """Send a ``ReplyHeader`` followed by the response body ``record``."""
         self.sent += 1
         self.port.sent += 1
         self._send(_REPLY_HEADER.pack(16 + len(record), xid, zxid, code) + record)

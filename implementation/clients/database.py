@@ -187,6 +187,7 @@ class Database:
         self._update_config_node()
 
     def _update_config_node(self) -> None:
+        """Write the ensemble's configuration string to ``/zookeeper/config``, unless the server is standalone."""
         if self._ensemble is not None:
             self.tree.set_config(format_ensemble(self._ensemble), self._ensemble.version, self._clock())
 

@@ -212,6 +212,7 @@ class PrepRequestProcessor:
     def _prepare_delete(
         self, request: Request, opcode: int, operation: CheckVersionTxn, changes: Changes
     ) -> DeleteTxn:
+        """Validate a ``delete`` or ``deleteContainer``, and record the removal in ``changes``."""
         parent_path = get_parent_for_delete(operation.path)
         parent = self._get_record(parent_path, changes)
         if opcode == OpCode.DELETE:
@@ -247,6 +248,7 @@ class PrepRequestProcessor:
     def _prepare_check(
         self, request: Request, operation: CheckVersionTxn, changes: Changes
     ) -> CheckVersionTxn:
+        """Validate a multi's ``check`` operation, which compares the data version and changes nothing."""
         validate_path(operation.path)
         node = self._get_record(operation.path, changes)
         check_acl(node.acl, Permission.READ, request.auth)

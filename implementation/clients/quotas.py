@@ -73,4 +73,5 @@ class QuotaTracker:
 
 
 def _encode_stats(node_count: int, byte_count: int) -> bytes:
+    """Return the contents of a ``zookeeper_stats`` znode."""
     return b"count=%d,bytes=%d" % (node_count, byte_count)

@@ -134,6 +134,7 @@ class TransactionLog:
             yield offset, payload
 
     def _require_fd(self) -> int:
+        """Return the descriptor of the current log file; raise `ServerError` if none is open."""
         if self._fd is None:
             raise ServerError(f"the transaction log in {self.log_dir} is closed")
         return self._fd

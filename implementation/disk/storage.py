@@ -188,6 +188,7 @@ class Storage:
         self._unlock()
 
     def _unlock(self) -> None:
+        """Release the locks on the data directories."""
         for fd in self._lock_fds:
             os.close(fd)
         self._lock_fds.clear()

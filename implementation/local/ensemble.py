@@ -208,6 +208,7 @@ class LocalEnsemble:
         return self._find_exit_reasons()
 
     def _find_exit_reasons(self) -> dict[int, str]:
+        """Implement `ended`, whose return type the compatibility subclass overrides."""
         exited = {
             sid: self._describe_exit(sid, process.returncode)
             for sid, process in self._processes.items()

@@ -289,6 +289,7 @@ def free_ports(count: int, besides: Collection[int] = ()) -> list[int]:
 
 
 def _read_port_range() -> range:
+    """Return the range set by ``ZABCHECK_PORTS``, or the default range."""
     text = os.environ.get(PORTS_VARIABLE)
     if not text:
         return range(*DEFAULT_PORT_RANGE)

@@ -107,6 +107,7 @@ class EnsembleProxy:
         """
 
         async def serve(reader: EofAwareReader, writer: asyncio.StreamWriter) -> None:
+            """Identify the connecting server, then forward its connection until it ends."""
             with closing(writer), suppress(OSError, DecodeError):
                 source_sid, initial_data = await read_handshake(reader)
                 if (source_sid, route.sid) in self._link_up:
@@ -126,6 +127,7 @@ class EnsembleProxy:
                         del self._connections[connection]
 
         def accept(reader: EofAwareReader, writer: asyncio.StreamWriter) -> None:
+            """Serve a new connection in a task that `close` can cancel."""
             task = asyncio.create_task(serve(reader, writer))
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)

@@ -50,6 +50,7 @@ class WindowedHistory(History):
 
     @property
     def _value(self) -> Stored:
+        """The model's immutable view of the transactions held in memory."""
         if self._cached_value is None:
             prefix = Log(last=Txn(self._evicted_zxid, None) if self._evicted_zxid > ZERO_ZXID else None)
             self._cached_value = Stored(prefix.extend(tuple(self._txns)), self._zxid, self._base)
@@ -104,6 +105,7 @@ class CommittedWindow(CommittedLog):
 
     @property
     def _value(self) -> tuple[Txn, ...]:
+        """The model's immutable view of the transactions held in memory."""
         return tuple(self._latest)
 
     @_value.setter

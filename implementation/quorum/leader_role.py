@@ -48,6 +48,7 @@ class LeaderRole(BaseRole):
     """The leader's I/O: the quorum port, connections of unidentified learners, and pending ``sync`` responses."""
 
     def __post_init__(self) -> None:
+        # The leader owns the session tracker, so a touch takes effect directly.
         self.touch_session = self._machine.touch_session
         self._listener: asyncio.Server | None = None
         self._unidentified: set[QuorumConnection] = set()
@@ -118,6 +119,7 @@ class LeaderRole(BaseRole):
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,
     ) -> None:
+        """Start reading a new learner connection, unless too many others have yet to identify themselves."""
         connection = QuorumConnection(reader, writer)
         if self._listener is not None and len(self._unidentified) < MAX_UNIDENTIFIED_CONNECTIONS:
             self._unidentified.add(connection)

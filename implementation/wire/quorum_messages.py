@@ -117,6 +117,7 @@ def encode_log_records(records: Iterable[tuple[int, bytes]]) -> Iterator[bytes]:
 
 
 def _to_packet(message: QuorumMessage, *, sid: int, observer: bool, config: str) -> QuorumPacket:
+    """Convert a model or auxiliary message to the `QuorumPacket` that carries it."""
     match message:  # most frequent first; each reconfig form must precede its general form
         case messages.Commit(packet_zxid, designated=int(leader)):
             return QuorumPacket("COMMITANDACTIVATE", pack_zxid(packet_zxid), _LONG.pack(leader))

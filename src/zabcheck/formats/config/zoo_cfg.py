@@ -89,10 +89,10 @@ def _find_dynamic_file(static_path: Path, line: JavaProperty) -> Path:
     """
     name = Path(line.trimmed)
     candidates = (name, static_path.parent / name, static_path.parent / name.name)
-    found = next((path for path in candidates if path.is_file()), None)
-    if found is None:
+    dynamic_path = next((path for path in candidates if path.is_file()), None)
+    if dynamic_path is None:
         raise line.make_error(f"there is no file {line.value!r}, neither here nor beside {static_path}")
-    return found
+    return dynamic_path
 
 
 def _load_dynamic_properties(path: Path) -> dict[str, JavaProperty]:

@@ -59,6 +59,7 @@ class SeekableGzipReader(io.RawIOBase):
         self._reset()
 
     def _reset(self) -> None:
+        """Set the decompression state to the start of the file."""
         self.position = 0
         self.pending = b""
         self.decompressor: Any = None

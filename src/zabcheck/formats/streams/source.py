@@ -135,6 +135,7 @@ def _iter_file_sources(name: str, path: Path, size: int) -> Iterator[Source]:
 
 
 def _make_file_source(name: str, path: Path, size: int) -> Source:
+    """Return a source for a file that is not an archive, decompressing it if its name ends in ``.gz``."""
     if name.lower().endswith(".gz"):
         return Source(name, None, lambda: _open_gzip(name, _open_regular_file(name, path), size))
     return Source(name, size, lambda: _open_regular_file(name, path))
@@ -169,7 +170,10 @@ def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
     index = None if name.lower().endswith(".tar") else GzipIndex()
 
     def make_opener(member: str, info: tarfile.TarInfo, *, is_gzipped: bool) -> Callable[[], BinaryIO]:
+        """Return the ``open`` function for an archive member's `Source`."""
+
         def open_member() -> BinaryIO:
+            """Reopen the archive and return a guarded stream of this member."""
             tar = _open_tar(name, path, size, index)
             content = tar.extractfile(info)
             if content is None:
@@ -214,6 +218,7 @@ class _OwningTarFile(tarfile.TarFile):
 
 
 def _open_tar(name: str, path: Path, size: int, index: GzipIndex | None) -> _OwningTarFile:
+    """Open a tar archive, decompressing it with the checkpoints in ``index`` if one is given."""
     stream = _open_regular_file(name, path)
     if index is not None:
         stream = _open_gzip(name, stream, size, index)
@@ -243,7 +248,10 @@ def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
     """Yield a source for each regular file in a zip archive."""
 
     def make_opener(member: str, info: zipfile.ZipInfo) -> Callable[[], BinaryIO]:
+        """Return the ``open`` function for an archive member's `Source`."""
+
         def open_member() -> BinaryIO:
+            """Reopen the archive and return a guarded stream of this member."""
             if info.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
                 raise UnreadableError(member, None, f"packed by method {info.compress_type}, not by deflate")
             archive = _open_zip(name, path)
