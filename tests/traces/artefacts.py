@@ -1,4 +1,4 @@
-"""The files of a recording's folder, taken apart and put together again, without any of the readers under test."""
+"""Parses and edits the files of a recording for mutation tests, independently of the readers under test."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ def servers(folder: Path) -> list[int]:
 
 
 def configured(folder: Path) -> dict[int, tuple[str, bool]]:
-    """Of every server its address, and whether it votes."""
+    """Return each server's host and whether it votes, from zoo.cfg."""
     text = next(folder.glob("s*/zoo.cfg")).read_text()
-    found = re.findall(r"^server\.(\d+)=([\d.]+):\d+:\d+(:observer)?", text, re.MULTILINE)
-    return {int(sid): (host, not observer) for sid, host, observer in found}
+    matches = re.findall(r"^server\.(\d+)=([\d.]+):\d+:\d+(:observer)?", text, re.MULTILINE)
+    return {int(sid): (host, not observer) for sid, host, observer in matches}
 
 
 def voters(folder: Path) -> list[int]:
@@ -41,7 +41,7 @@ def is_quorum(folder: Path, sids: set[int]) -> bool:
 
 
 def pick(random: Random, options: list[Any]) -> Any:
-    """One of them, or nothing when there is none."""
+    """Return a random option, or ``None`` if there are none."""
     return random.choice(options) if options else None
 
 
@@ -63,7 +63,7 @@ def write_lines(folder: Path, sid: int, text: list[str], end: str = "\n") -> Non
 
 @dataclass(frozen=True)
 class Place:
-    """A line of a log that a pattern fits."""
+    """A log line that matches a pattern."""
 
     sid: int
     number: int
@@ -77,7 +77,7 @@ class Place:
 
 
 def places(folder: Path, pattern: str) -> list[Place]:
-    """The lines of all logs that a pattern fits."""
+    """Return the lines of all server logs that match a regular expression."""
     return [
         Place(sid, number, match)
         for sid in servers(folder)
@@ -87,13 +87,14 @@ def places(folder: Path, pattern: str) -> list[Place]:
 
 
 def edit_line(folder: Path, place: Place, change: Callable[[str], str]) -> None:
+    """Rewrite one line of a server's log."""
     text = lines(folder, place.sid)
     text[place.number] = change(text[place.number])
     write_lines(folder, place.sid, text)
 
 
 def set_group(folder: Path, place: Place, group: str, value: str) -> None:
-    """Replace what a group of the pattern matched."""
+    """Replace the text that a named group matched."""
     start, end = place.match.span(group)
     edit_line(folder, place, lambda line: line[:start] + value + line[end:])
 
@@ -121,46 +122,49 @@ STARTED = r"Starting quorum peer, myid"
 
 @dataclass
 class Election:
-    """The lines of one election in the log of a server, up to the role that it ends with."""
+    """The log lines of one election on one server, from its start until the server takes a role."""
 
     sid: int
     began: Place
+    # Notifications from the server itself, and from the others.
     own: list[Place] = field(default_factory=list)
     heard: list[Place] = field(default_factory=list)
     taken: Place | None = None
     after_start: bool = False
+    # Whether this is the first election after a process start.
     first_of_life: bool = False
 
 
 def elections(folder: Path) -> list[Election]:
-    """Those of voters, in the order of the logs."""
-    found: list[Election] = []
+    """Return the elections of all voters, in log order."""
+    result: list[Election] = []
     pattern = (
         f"(?:{NOTE})|(?:{BEGUN})|(?P<taken>Peer state changed: (?:leading|following)$)|(?P<start>{STARTED})"
     )
-    now: Election | None = None
+    current: Election | None = None
     sid = started = None
     for place in places(folder, _unnamed(pattern)):
         if place.sid != sid:
-            now, sid, started = None, place.sid, False
+            current, sid, started = None, place.sid, False
         text = lines_cached(folder, place.sid)[place.number]
         if re.search(STARTED, text):
-            started, now = True, None
+            started, current = True, None
         elif match := re.search(BEGUN, text):
-            now = Election(place.sid, Place(place.sid, place.number, match), first_of_life=bool(started))
+            current = Election(place.sid, Place(place.sid, place.number, match), first_of_life=bool(started))
             started = False
             if place.sid in voters(folder):
-                found.append(now)
+                result.append(current)
         elif match := re.search(TAKEN, text):
-            if now is not None:
-                now.taken, now = Place(place.sid, place.number, match), None
-        elif now is not None and (match := re.search(NOTE, text)):
-            note = Place(place.sid, place.number, match)
-            (now.own if int(note["sender"]) == place.sid else now.heard).append(note)
-    return found
+            if current is not None:
+                current.taken, current = Place(place.sid, place.number, match), None
+        elif current is not None and (match := re.search(NOTE, text)):
+            notification = Place(place.sid, place.number, match)
+            (current.own if int(notification["sender"]) == place.sid else current.heard).append(notification)
+    return result
 
 
 def _unnamed(pattern: str) -> str:
+    """Make all named groups non-capturing, so that patterns can be combined."""
     return re.sub(r"\(\?P<\w+>", "(?:", pattern)
 
 
@@ -168,7 +172,7 @@ _cache: dict[tuple[str, int, int], list[str]] = {}
 
 
 def lines_cached(folder: Path, sid: int) -> list[str]:
-    """The lines of a log, read once as long as it stays as it is."""
+    """Return the lines of a log, cached until the file changes."""
     stat = log_path(folder, sid).stat()
     key = (str(log_path(folder, sid)), stat.st_mtime_ns, stat.st_size)
     if key not in _cache:
@@ -182,7 +186,7 @@ def lines_cached(folder: Path, sid: int) -> list[str]:
 
 @dataclass
 class TransactionLog:
-    """A file of a transaction log: its header, the payloads of its records, and what is behind them."""
+    """A transaction log file: its header, its record payloads, and the bytes after the last record."""
 
     path: Path
     header: bytes
@@ -190,22 +194,23 @@ class TransactionLog:
     tail: bytes
 
     def write(self) -> None:
-        made = self.header
+        data = self.header
         for payload in self.records:
-            made += struct.pack(">Qi", adler32(payload), len(payload)) + payload + b"B"
-        self.path.write_bytes(made + self.tail)
+            data += struct.pack(">Qi", adler32(payload), len(payload)) + payload + b"B"
+        self.path.write_bytes(data + self.tail)
 
 
 def transaction_log(path: Path) -> TransactionLog:
+    """Parse a transaction log file."""
     data = path.read_bytes()
-    at, records = 16, []
-    while at + 12 <= len(data):
-        _, length = struct.unpack_from(">Qi", data, at)
-        if length <= 0 or at + 13 + length > len(data):
+    offset, records = 16, []
+    while offset + 12 <= len(data):
+        _, length = struct.unpack_from(">Qi", data, offset)
+        if length <= 0 or offset + 13 + length > len(data):
             break
-        records.append(data[at + 12 : at + 12 + length])
-        at += 13 + length
-    return TransactionLog(path, data[:16], records, data[at:])
+        records.append(data[offset + 12 : offset + 12 + length])
+        offset += 13 + length
+    return TransactionLog(path, data[:16], records, data[offset:])
 
 
 def zxid_of(payload: bytes) -> int:
@@ -221,7 +226,7 @@ def with_zxid(payload: bytes, zxid: int) -> bytes:
 
 
 def path_in(payload: bytes) -> str | None:
-    """The path of a create or set."""
+    """Return the znode path of a create or setData transaction, otherwise ``None``."""
     if type_of(payload) not in (SET_DATA, *CREATES):
         return None
     (length,) = struct.unpack_from(">i", payload, 32)
@@ -229,7 +234,7 @@ def path_in(payload: bytes) -> str | None:
 
 
 def value_span(payload: bytes) -> tuple[int, int] | None:
-    """Where the data of a create or set is, if there is any."""
+    """Return the byte range of the data in a create or setData transaction, or ``None`` if there is no data."""
     if type_of(payload) not in (SET_DATA, *CREATES):
         return None
     (length,) = struct.unpack_from(">i", payload, 32)
@@ -242,20 +247,20 @@ def version2(folder: Path, sid: int) -> Path:
 
 
 def logs(folder: Path, sid: int) -> list[TransactionLog]:
-    """The files of a server's transaction log, in their order."""
+    """Return a server's transaction log files in zxid order."""
     paths = sorted(version2(folder, sid).glob("log.*"), key=lambda p: int(p.name[4:], 16))
     return [transaction_log(path) for path in paths]
 
 
 def base(folder: Path, sid: int) -> int:
-    """The zxid of the newest snapshot of a server; up to there it covers everything."""
+    """Return the zxid of a server's newest snapshot."""
     names = [p.name[9:] for p in version2(folder, sid).glob("snapshot.*")]
     return max((int(name, 16) for name in names), default=0)
 
 
 @dataclass(frozen=True)
 class Spot:
-    """A record on a disk."""
+    """A transaction log record and its position: server, file index and record index."""
 
     sid: int
     file: int
@@ -268,7 +273,7 @@ class Spot:
 
 
 def spots(folder: Path, sid: int) -> list[Spot]:
-    """All records of a server, in the order of its log."""
+    """Return all records of a server in log order."""
     return [
         Spot(sid, number, index, payload)
         for number, log in enumerate(logs(folder, sid))
@@ -277,22 +282,22 @@ def spots(folder: Path, sid: int) -> list[Spot]:
 
 
 def living(folder: Path, sid: int) -> list[Spot]:
-    """The records behind the newest snapshot, each once."""
-    last, found = base(folder, sid), []
+    """Return the records that a server replays at startup: those after the newest snapshot, without duplicates."""
+    last, records = base(folder, sid), []
     for spot in spots(folder, sid):
         if spot.zxid > last:
             last = spot.zxid
-            found.append(spot)
-    return found
+            records.append(spot)
+    return records
 
 
 def all_zxids(folder: Path) -> set[int]:
-    """Those of all records, also in copies of disks that were taken earlier."""
+    """Return the zxids of all records, including those in earlier copies of disks."""
     return {zxid_of(p) for path in folder.rglob("version-2/log.*") for p in transaction_log(path).records}
 
 
 def edit_log(folder: Path, spot: Spot, change: Callable[[list[bytes], int], object]) -> None:
-    """Change the list of records in which one is."""
+    """Call ``change(records, index)`` on the file that contains a record, and write the file back."""
     log = logs(folder, spot.sid)[spot.file]
     change(log.records, spot.index)
     log.write()
@@ -306,13 +311,14 @@ def set_record(folder: Path, spot: Spot, payload: bytes) -> None:
 
 
 def remove_from(folder: Path, sid: int, zxid: int) -> None:
-    """Cut the log of a server before a zxid."""
+    """Truncate a server's log, removing ``zxid`` and all later records."""
     for log in logs(folder, sid):
         log.records = [p for p in log.records if zxid_of(p) < zxid]
         log.write()
 
 
 def epoch(folder: Path, sid: int, name: str) -> int:
+    """Read the epoch file called ``name``."""
     return int((version2(folder, sid) / name).read_text())
 
 
@@ -327,11 +333,12 @@ def operations(folder: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in (folder / "client-ops.jsonl").read_text().splitlines()]
 
 
-def write_operations(folder: Path, found: list[dict[str, Any]]) -> None:
-    (folder / "client-ops.jsonl").write_text("".join(json.dumps(each) + "\n" for each in found))
+def write_operations(folder: Path, entries: list[dict[str, Any]]) -> None:
+    (folder / "client-ops.jsonl").write_text("".join(json.dumps(entry) + "\n" for entry in entries))
 
 
 def zxid(operation: dict[str, Any], name: str = "zxid") -> int | None:
+    """Return a hexadecimal field of a client operation as an integer."""
     value = operation.get(name)
     return None if value is None else int(value, 16)
 
@@ -341,21 +348,22 @@ def path_of(operation: dict[str, Any]) -> str | None:
 
 
 def acknowledged(operation: dict[str, Any]) -> bool:
+    """Return whether a client operation is a write that succeeded."""
     return operation.get("ok") is True and operation.get("zxid") is not None
 
 
-# Recordings in our own schema
+# Event files
 
 
 def events(folder: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in (folder / "events.jsonl").read_text().splitlines()]
 
 
-def write_events(folder: Path, found: list[dict[str, Any]], *, renumber: bool = True) -> None:
-    """Write events; those of a track are numbered anew, unless a gap is meant to show."""
+def write_events(folder: Path, entries: list[dict[str, Any]], *, renumber: bool = True) -> None:
+    """Write an event file. Each track is renumbered unless ``renumber`` is false, which preserves gaps."""
     numbers: dict[str, int] = {}
-    for event in found:
+    for event in entries:
         if renumber:
             event["seq"] = numbers.get(event["track"], 0)
             numbers[event["track"]] = event["seq"] + 1
-    (folder / "events.jsonl").write_text("".join(json.dumps(each) + "\n" for each in found))
+    (folder / "events.jsonl").write_text("".join(json.dumps(entry) + "\n" for entry in entries))

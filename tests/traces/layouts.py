@@ -1,4 +1,4 @@
-"""The layouts that people meet, made of a log in ZooKeeper's own."""
+"""Converts a log from ZooKeeper's default layout to the layouts and collector prefixes found in practice."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", 
 
 
 class Entry(NamedTuple):
-    """A line in parts, and the lines of a stack trace behind it."""
+    """A log line split into fields, with its stack trace lines in ``more``."""
 
     date: str
     time: str
@@ -39,14 +39,14 @@ class Entry(NamedTuple):
 
 
 def entries(log: str) -> Iterator[Entry]:
-    """The lines of a log in ZooKeeper's layout."""
+    """Parse a log in ZooKeeper's default layout."""
     head: Any = None
     more: list[str] = []
     for line in log.splitlines():
-        if found := HEAD.fullmatch(line):
+        if match := HEAD.fullmatch(line):
             if head:
                 yield Entry._make([*head, tuple(more)])
-            head, more = found.groups(), []
+            head, more = match.groups(), []
         else:
             more.append(line)
     if head:
@@ -54,7 +54,7 @@ def entries(log: str) -> Iterator[Entry]:
 
 
 def _is_uncaught(e: Entry) -> bool:
-    """True if Java printed the exception, and no logger."""
+    """Return whether the JVM, rather than a logger, printed the entry's stack trace."""
     return bool(e.more) and e.more[0].startswith("Exception in thread")
 
 
@@ -63,6 +63,7 @@ def _json(e: Entry, **fields: object) -> str:
     return json.dumps(fields | trace)
 
 
+# Formatters by product name.
 LAYOUTS: dict[str, Callable[[Entry], str]] = {
     "upstream": lambda e: f"{e.stamp} [myid:] - {e.level:5} [{e.thread}:{e.name}@12] - {e.text}",
     "logback": lambda e: f"{e.stamp} [myid:] - {e.level:5} [{e.thread}:o.a.z.s.q.{e.name}@12] - {e.text}",
@@ -86,10 +87,10 @@ LAYOUTS: dict[str, Callable[[Entry], str]] = {
     "GCP": lambda e: _json(e, timestamp=f"{e.date}T{e.time}.{e.ms}Z", severity=e.level, message=e.text,
                            _thread=e.thread, _logger=PACKAGE + e.name),
 }  # fmt: skip
-"""By whose it is."""
 
 WITHOUT_THREADS = {"Kafka", "no time", "Cloudera", "Hadoop"}
 
+# Collector formats, which add a prefix to a line or wrap it.
 FRONTS: dict[str, Callable[[str, Entry, int], str]] = {
     "nothing": lambda line, _e, _sid: line,
     "indentation": lambda line, _e, _sid: f"    {line}",
@@ -107,16 +108,15 @@ FRONTS: dict[str, Callable[[str, Entry, int], str]] = {
     "Kibana": lambda line, e, sid: f"{e.syslog[:6]}, {e.date[:4]} @ {e.time}.{e.ms} zk-{sid - 1} {line}",
     "syslog": lambda line, e, sid: f"<134>1 {e.date}T{e.time}.{e.ms}Z host{sid} zookeeper 17 - - {line}",
 }
-"""The text that tools put in front of a line, or around it."""
+# The collector formats that identify the server.
 NAMING = ("docker compose", "kubectl --prefix", "kubectl with both", "stern", "journald", "Kibana", "syslog")
-"""Fronts that name the server."""
 
 
 def relaid(log: Iterable[Entry], layout: str, front: str = "nothing", sid: int = 1) -> list[str]:
-    """A log in another layout, line by line."""
-    found = []
+    """Format a log in another layout and collector format, and return its lines."""
+    lines = []
     for entry in log:
-        found.append(FRONTS[front](LAYOUTS[layout](entry), entry, sid))
+        lines.append(FRONTS[front](LAYOUTS[layout](entry), entry, sid))
         if layout not in ("ECS", "Logstash", "GCP") or _is_uncaught(entry):
-            found += [FRONTS[front](line, entry, sid) for line in entry.more]
-    return found
+            lines += [FRONTS[front](line, entry, sid) for line in entry.more]
+    return lines

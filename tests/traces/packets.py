@@ -1,4 +1,4 @@
-"""A packet capture as the messages in it, which can be changed, and a capture made of messages again."""
+"""Converts a capture to editable messages and back, independently of the readers under test."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ if TYPE_CHECKING:
 End = tuple[str, int]
 QUORUM_PORT = 2888
 SYN, FIN, ACK = 2, 1, 16
+# The packet types that mutations edit.
 TYPES = {
     2: "PROPOSAL", 3: "ACK", 4: "COMMIT", 5: "PING", 8: "INFORM", 10: "NEWLEADER", 11: "FOLLOWERINFO", 12: "UPTODATE",
     13: "DIFF", 14: "TRUNC", 15: "SNAP", 16: "OBSERVERINFO", 17: "LEADERINFO", 18: "ACKEPOCH",
 }  # fmt: skip
-"""The packets that are changed here."""
 SIGNATURE = b"\0\0\0\x0aBenWasHere"
 
 
@@ -37,19 +37,19 @@ class Frame:
 
 @dataclass(frozen=True)
 class Message:
-    """Something that was said whole: a packet of the quorum, or some bytes of an election; or a beginning or an end."""
+    """A quorum packet, a chunk of election traffic, or the beginning or end of a connection."""
 
     time: tuple[int, int]
     source: End
     target: End
+    # The connection's number.
     number: int
-    """of the connection"""
     kind: str
     data: bytes = b""
 
     @property
     def type(self) -> str:
-        """Of a quorum packet."""
+        """The quorum packet type, or an empty string for other messages."""
         return TYPES.get(struct.unpack_from(">i", self.data)[0], "") if self.kind == "packet" else ""
 
     @property
@@ -68,33 +68,34 @@ class Message:
         return replace(self, data=self.data[:4] + struct.pack(">q", zxid) + self.data[12:])
 
     def payload(self) -> bytes:
-        """The data of a quorum packet."""
+        """Return the data field of a quorum packet."""
         (length,) = struct.unpack_from(">i", self.data, 12)
         return self.data[16 : 16 + max(length, 0)]
 
     def with_payload(self, payload: bytes) -> Message:
-        """The same packet with other data of the same length."""
+        """Return a copy with a different payload of the same length."""
         return replace(self, data=self.data[:16] + payload + self.data[16 + len(payload) :])
 
 
 def capture(folder: Path) -> Path | None:
+    """Return the path of the recording's capture, if it has one."""
     return next(iter(folder.glob("*.pcap")), None)
 
 
 def frames(path: Path) -> tuple[bytes, list[Frame]]:
-    """The header of a capture of Ethernet frames, and the frames."""
+    """Return the file header and the frames of an Ethernet capture."""
     data = path.read_bytes()
-    at, found = 24, []
-    while at < len(data):
-        seconds, micros, size, _ = struct.unpack_from("<IIII", data, at)
-        raw = data[at + 16 : at + 16 + size]
-        at += 16 + size
+    offset, frame_list = 24, []
+    while offset < len(data):
+        seconds, micros, size, _ = struct.unpack_from("<IIII", data, offset)
+        raw = data[offset + 16 : offset + 16 + size]
+        offset += 16 + size
         header = (raw[14] & 15) * 4
         (total,) = struct.unpack_from(">H", raw, 16)
         tcp = raw[14 + header : 14 + total]
         ports = struct.unpack_from(">HH", tcp)
         (sequence,) = struct.unpack_from(">I", tcp, 4)
-        found.append(
+        frame_list.append(
             Frame(
                 (seconds, micros),
                 raw,
@@ -105,18 +106,18 @@ def frames(path: Path) -> tuple[bytes, list[Frame]]:
                 tcp[(tcp[12] >> 4) * 4 :],
             )
         )
-    return data[:24], found
+    return data[:24], frame_list
 
 
-def write_frames(path: Path, header: bytes, found: list[Frame]) -> None:
+def write_frames(path: Path, header: bytes, frame_list: list[Frame]) -> None:
     path.write_bytes(
-        header + b"".join(struct.pack("<IIII", *f.time, len(f.raw), len(f.raw)) + f.raw for f in found)
+        header + b"".join(struct.pack("<IIII", *f.time, len(f.raw), len(f.raw)) + f.raw for f in frame_list)
     )
 
 
 @dataclass
 class _Stream:
-    """One direction, put together."""
+    """The reassembly state of one direction of a connection."""
 
     number: int
     next: int
@@ -126,9 +127,9 @@ class _Stream:
 
 
 def messages(path: Path) -> list[Message]:
-    """The messages that were sent, in the order in which they were complete."""
+    """Return the messages in a capture, in the order in which they were completed."""
     streams: dict[tuple[End, End], _Stream] = {}
-    found: list[Message] = []
+    message_list: list[Message] = []
     count = 0
     for frame in frames(path)[1]:
         key = frame.source, frame.target
@@ -142,7 +143,7 @@ def messages(path: Path) -> list[Message]:
             else:
                 count += 1
                 number = count
-                found.append(Message(frame.time, frame.source, frame.target, number, "begin"))
+                message_list.append(Message(frame.time, frame.source, frame.target, number, "begin"))
             streams[key] = _Stream(number, frame.sequence + 1, quorum=QUORUM_PORT in (key[0][1], key[1][1]))
             continue
         stream = streams.get(key)
@@ -150,17 +151,18 @@ def messages(path: Path) -> list[Message]:
             continue
         if frame.data:
             stream.waiting[frame.sequence] = frame.data
-            fresh = _ready(stream)
-            found += [
+            fresh = _drain_in_order(stream)
+            message_list += [
                 Message(frame.time, *key, stream.number, "packet" if stream.quorum else "vote", data)
-                for data in (_packets(stream) if stream.quorum else [fresh] if fresh else [])
+                for data in (_pop_packets(stream) if stream.quorum else [fresh] if fresh else [])
             ]
         if frame.flags & FIN:
-            found.append(Message(frame.time, *key, stream.number, "end"))
-    return found
+            message_list.append(Message(frame.time, *key, stream.number, "end"))
+    return message_list
 
 
-def _ready(stream: _Stream) -> bytes:
+def _drain_in_order(stream: _Stream) -> bytes:
+    """Append the buffered bytes that are now in order to the stream, and return them."""
     fresh = b""
     for start in sorted(stream.waiting):
         data = stream.waiting[start]
@@ -174,65 +176,69 @@ def _ready(stream: _Stream) -> bytes:
     return fresh
 
 
-def _packets(stream: _Stream) -> list[bytes]:
-    """The quorum packets that are complete."""
-    found = []
-    while (size := _size(stream.bytes)) is not None:
-        found.append(stream.bytes[:size])
+def _pop_packets(stream: _Stream) -> list[bytes]:
+    """Remove and return the complete quorum packets at the start of the stream."""
+    message_list = []
+    while (size := _measure_packet(stream.bytes)) is not None:
+        message_list.append(stream.bytes[:size])
         stream.bytes = stream.bytes[size:]
-    return found
+    return message_list
 
 
-def _size(data: bytes) -> int | None:
+def _measure_packet(data: bytes) -> int | None:
+    """Return the length of the first quorum packet in ``data``, or ``None`` if it is incomplete."""
     try:
         kind, _, length = struct.unpack_from(">iqi", data)
-        at = 16 + max(length, 0)
-        (count,) = struct.unpack_from(">i", data, at)
-        at += 4
+        offset = 16 + max(length, 0)
+        (count,) = struct.unpack_from(">i", data, offset)
+        offset += 4
         for _ in range(2 * max(count, 0)):
-            at += 4 + int(struct.unpack_from(">i", data, at)[0])
+            offset += 4 + int(struct.unpack_from(">i", data, offset)[0])
     except struct.error:
         return None
     if TYPES.get(kind) == "SNAP":
-        end = data.find(SIGNATURE, at)
+        end = data.find(SIGNATURE, offset)
         return None if end < 0 else end + len(SIGNATURE)
-    return at if at <= len(data) else None
+    return offset if offset <= len(data) else None
 
 
-def write_messages(path: Path, found: list[Message], random: Random | None = None) -> None:
-    """A capture in which this was said; each message is a segment, or several if they are cut at random."""
-    made: list[Frame] = []
+def write_messages(path: Path, message_list: list[Message], random: Random | None = None) -> None:
+    """Write a capture with one segment per message or, with ``random``, with messages split at random points."""
+    output: list[Frame] = []
     numbers: dict[tuple[int, End], int] = {}
-    for each in found:
-        key = each.number, each.source
-        back = each.number, each.target
-        if each.kind == "begin":
+    for message in message_list:
+        key = message.number, message.source
+        back = message.number, message.target
+        if message.kind == "begin":
             numbers[key], numbers[back] = 1000, 5000
-            made += [_frame(each, 1000, 0, SYN), _frame(_turned(each), 5000, 1001, SYN | ACK)]
+            output += [
+                _build_frame(message, 1000, 0, SYN),
+                _build_frame(_reverse(message), 5000, 1001, SYN | ACK),
+            ]
             numbers[key], numbers[back] = 1001, 5001
-        elif each.kind == "end":
-            made.append(_frame(each, numbers[key], numbers[back], FIN | ACK))
+        elif message.kind == "end":
+            output.append(_build_frame(message, numbers[key], numbers[back], FIN | ACK))
             numbers[key] += 1
         else:
-            for piece in _cut(each.data, random):
-                made.append(_frame(each, numbers[key], numbers[back], ACK, piece))
+            for piece in _split(message.data, random):
+                output.append(_build_frame(message, numbers[key], numbers[back], ACK, piece))
                 numbers[key] += len(piece)
     header = struct.pack("<IHHiIII", 0xA1B2C3D4, 2, 4, 0, 0, 262144, 1)
-    write_frames(path, header, made)
+    write_frames(path, header, output)
 
 
-def _cut(data: bytes, random: Random | None) -> list[bytes]:
+def _split(data: bytes, random: Random | None) -> list[bytes]:
     if random is None or len(data) < 2:
-        return [data[at : at + 60000] for at in range(0, len(data), 60000)]
-    places = sorted({random.randrange(1, len(data)) for _ in range(random.randrange(3))})
-    return [data[a:b] for a, b in zip([0, *places], [*places, len(data)], strict=True)]
+        return [data[offset : offset + 60000] for offset in range(0, len(data), 60000)]
+    cuts = sorted({random.randrange(1, len(data)) for _ in range(random.randrange(3))})
+    return [data[a:b] for a, b in zip([0, *cuts], [*cuts, len(data)], strict=True)]
 
 
-def _turned(message: Message) -> Message:
+def _reverse(message: Message) -> Message:
     return replace(message, source=message.target, target=message.source)
 
 
-def _frame(message: Message, sequence: int, acknowledged: int, flags: int, data: bytes = b"") -> Frame:
+def _build_frame(message: Message, sequence: int, acknowledged: int, flags: int, data: bytes = b"") -> Frame:
     (source, sport), (target, dport) = message.source, message.target
     tcp = struct.pack(">HHIIBBHHH", sport, dport, sequence, acknowledged, 5 << 4, flags, 65535, 0, 0) + data
     ip = struct.pack(">BBHHHBBH", 0x45, 0, 20 + len(tcp), 0, 0, 64, 6, 0)

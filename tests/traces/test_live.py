@@ -1,4 +1,4 @@
-"""Logs that are followed while they are written: what is known in the end is what is known of them as a whole."""
+"""Following logs while they are written gives the same result as validating the finished logs."""
 
 from __future__ import annotations
 
@@ -29,15 +29,17 @@ RECORDING = "tests/data/recordings/zxid-rollover.tar.gz"
 
 @pytest.fixture(scope="module")
 def logs() -> dict[int, list[bytes]]:
-    """The lines of the log of each server."""
+    """Each server's log lines."""
     with tarfile.open(RECORDING) as tar:
-        found = {i: tar.extractfile(f"zxid-rollover/s{i}/zookeeper.log") for i in (1, 2, 3)}
-        return {i: file.read().splitlines(keepends=True) for i, file in found.items() if file}
+        files = {i: tar.extractfile(f"zxid-rollover/s{i}/zookeeper.log") for i in (1, 2, 3)}
+        return {i: file.read().splitlines(keepends=True) for i, file in files.items() if file}
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_logs_that_grow_and_rotate(logs: dict[int, list[bytes]], tmp_path: Path, seed: int) -> None:
-    """However the lines come, in halves too, and whenever a file is renamed."""
+def test_growing_rotated_logs_give_same_outcome_as_finished_logs(
+    logs: dict[int, list[bytes]], tmp_path: Path, seed: int
+) -> None:
+    """Data arrives in random chunks, which may split lines, and files are rotated at random."""
     random = Random(seed)
     rest = {i: b"".join(lines) for i, lines in logs.items()}
     for i in rest:
@@ -56,40 +58,39 @@ def test_logs_that_grow_and_rotate(logs: dict[int, list[bytes]], tmp_path: Path,
             rest[i] = data[size:]
 
     write(30_000)
-    following = LiveValidator(open_recording([str(tmp_path)]))
-    said: list[str] = []
+    validator = LiveValidator(open_recording([str(tmp_path)]))
+    updates: list[str] = []
     while any(rest.values()):
-        said += filter(None, map(describe_status_change, following.poll_events()))
+        updates += filter(None, map(describe_status_change, validator.poll_events()))
         write(random.randrange(1, 20_000))
-    said += filter(None, map(describe_status_change, following.poll_events()))
-    outcome, whole = following.finish(), validate_recording(open_recording([str(tmp_path)]))
-    assert (outcome.events, outcome.kinds) == (whole.events, whole.kinds)
-    assert (outcome.verdict, outcome.properties) == (whole.verdict, whole.properties)
-    assert sum("leads, epoch" in sentence for sentence in said) == whole.kinds["Activated"]
+    updates += filter(None, map(describe_status_change, validator.poll_events()))
+    outcome, expected = validator.finish(), validate_recording(open_recording([str(tmp_path)]))
+    assert (outcome.events, outcome.kinds) == (expected.events, expected.kinds)
+    assert (outcome.verdict, outcome.properties) == (expected.verdict, expected.properties)
+    assert sum("leads, epoch" in sentence for sentence in updates) == expected.kinds["Activated"]
 
 
-def test_a_file_that_is_emptied(logs: dict[int, list[bytes]], tmp_path: Path) -> None:
-    """``copytruncate`` of logrotate."""
+def test_tailer_restarts_after_truncation(logs: dict[int, list[bytes]], tmp_path: Path) -> None:
+    """This is how logrotate's ``copytruncate`` rotates a log."""
     path = tmp_path / "zookeeper.log"
     path.write_bytes(b"".join(logs[1][:100]))
-    growing = LogTailer(ServerLog.from_source(source_from_file(path)))
-    first = list(growing.read_new_lines())
-    assert list(growing.read_new_lines()) == []
+    tailer = LogTailer(ServerLog.from_source(source_from_file(path)))
+    first = list(tailer.read_new_lines())
+    assert list(tailer.read_new_lines()) == []
     path.write_bytes(b"".join(logs[1][:50]))
-    again = list(growing.read_new_lines())
+    again = list(tailer.read_new_lines())
     assert again == first[: len(again)]
     assert again
 
 
 @pytest.mark.parametrize("server", [1, 2, 3])
-def test_standard_input(
+def test_following_stdin_exits_with_final_status(
     logs: dict[int, list[bytes]],
     server: int,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
     tmp_path: Path,
 ) -> None:
-    """When it ends, the status is that of the last state."""
     path = tmp_path / "zookeeper.log"
     path.write_bytes(b"".join(logs[server]))
     status = main(["validate", str(path), "--quiet"])
@@ -100,18 +101,17 @@ def test_standard_input(
 
 
 @pytest.mark.parametrize("name", CASES)
-def test_outages(name: str, tmp_path: Path) -> None:
-    """Whoever follows the logs is told what the logs as a whole tell."""
+def test_following_reports_same_incident_as_validation(name: str, tmp_path: Path) -> None:
     write(name, tmp_path)
-    whole = open_recording([str(tmp_path / name)])
-    following = LiveValidator(whole)
-    assert list(following.poll_events())
-    incident, expected = following.finish().incident, validate_recording(whole).incident
+    recording = open_recording([str(tmp_path / name)])
+    validator = LiveValidator(recording)
+    assert list(validator.poll_events())
+    incident, expected = validator.finish().incident, validate_recording(recording).incident
     assert incident == expected
 
 
-def test_until_when(logs, tmp_path, capsys, monkeypatch):
-    """Files do not end, so time does; with JSON on standard output there is nothing else."""
+def test_following_stops_at_time_limit(logs, tmp_path, capsys, monkeypatch):
+    """With ``--json -``, standard output contains only the JSON report."""
     pauses = []  # the clock advances only while the command waits for more input
     clock = SimpleNamespace(monotonic=lambda: sum(pauses), sleep=pauses.append)
     monkeypatch.setattr("zabcheck.cli.validation.follow.time", clock)
@@ -122,7 +122,9 @@ def test_until_when(logs, tmp_path, capsys, monkeypatch):
     assert json.loads(capsys.readouterr().out)["verdict"] == "conforms"
 
 
-def test_nothing_to_follow(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_following_unrecognized_input_is_usage_error(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(b"hello\n")))
     assert main(["validate", "--follow", "-"]) == 2
     assert capsys.readouterr().err.count("\n") == 1

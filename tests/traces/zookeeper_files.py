@@ -1,4 +1,4 @@
-"""Writes the files of a ZooKeeper server byte by byte, to compare what the readers say with what is meant."""
+"""Builders for transaction logs and snapshots, independent of the readers under test."""
 
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ DIGEST = pack(">iq", 2, -77)
 
 
 def text(content: str | bytes | None) -> bytes:
+    """Encode a Jute string or buffer."""
     if content is None:
         return pack(">i", -1)
     data = content.encode() if isinstance(content, str) else content
@@ -31,39 +32,47 @@ def text(content: str | bytes | None) -> bytes:
 
 
 def vector(*items: bytes) -> bytes:
+    """Encode a Jute vector."""
     return pack(">i", len(items)) + b"".join(items)
 
 
 def payload(
     zxid: int, kind: int = 5, body: bytes | None = None, digest: bytes = DIGEST, cxid: int = 3
 ) -> bytes:
+    """Encode a transaction with its header and digest. The default is a setData."""
     if body is None:
         body = text("/a") + text(b"value") + pack(">i", 7)
     return pack(">QiQqi", SESSION, cxid, zxid, 1_700_000_000_500, kind) + body + digest
 
 
 def record(content: bytes, *, checksum: int | None = None, end: bytes = b"B") -> bytes:
+    """Frame a transaction as a log record: checksum, length, content and end marker."""
     return pack(">Qi", adler32(content) if checksum is None else checksum, len(content)) + content + end
 
 
 def log(*records: bytes, zeros: int = 100) -> bytes:
+    """Encode a transaction log file, padded with zeros as by preallocation."""
     return b"ZKLG" + pack(">iq", 2, 0) + b"".join(records) + bytes(zeros)
 
 
 def log_of(*zxids: int) -> bytes:
+    """Encode a transaction log file with one setData per zxid."""
     return log(*(record(payload(zxid)) for zxid in zxids))
 
 
 def node(path: str, data: bytes | None, zxid: int = 1, owner: int = 0) -> bytes:
+    """Encode a znode of a snapshot."""
     stat = pack(">QQqqiiiQQ", zxid, zxid + 1, 5, 6, 1, 2, 3, owner, zxid + 2)
     return text(path) + text(data) + pack(">q", -1) + stat
 
 
 def sealed(content: bytes) -> bytes:
+    """Append the checksum and the marker that end a section of a snapshot."""
     return content + pack(">Q", adler32(content)) + text("/")
 
 
 def tree(*nodes: bytes, sessions: tuple[int, ...] = (SESSION,)) -> bytes:
+    """Encode a snapshot's header, sessions, ACLs and znodes."""
     return (
         b"ZKSN"
         + pack(">iq", 2, -1)
@@ -84,23 +93,23 @@ def snapshot(*nodes: bytes, digest_zxid: int | None = 9, last_zxid: int | None =
 
 
 def events(read: Callable[[Source, Track], Iterable[Base]], name: str, data: bytes) -> list[Base]:
-    """The content that a reader makes of a file; the numbers of its events are looked at too."""
-    found = list(read(source_from_bytes(name, data), Track("s1/disk", 1)))
-    assert [event.seq for event in found] == list(range(len(found)))
-    assert {(event.track, event.server) for event in found} <= {("s1/disk", 1)}
-    return found
+    """Return the events that a reader yields for a file, after checking their track and numbering."""
+    items = list(read(source_from_bytes(name, data), Track("s1/disk", 1)))
+    assert [event.seq for event in items] == list(range(len(items)))
+    assert {(event.track, event.server) for event in items} <= {("s1/disk", 1)}
+    return items
 
 
-def kinds(found: Iterable[object]) -> list[str]:
-    return [type(item).__name__ for item in found]
+def kinds(items: Iterable[object]) -> list[str]:
+    return [type(item).__name__ for item in items]
 
 
-def zxids(found: Iterable[object]) -> list[int]:
-    return [item.zxid for item in found if isinstance(item, Record)]
+def zxids(items: Iterable[object]) -> list[int]:
+    return [item.zxid for item in items if isinstance(item, Record)]
 
 
 def memory_of(action: Callable[[], object]) -> int:
-    """Bytes that an action takes at most."""
+    """Return the peak memory that an action allocates, in bytes."""
     tracemalloc.start()
     try:
         action()
@@ -111,27 +120,27 @@ def memory_of(action: Callable[[], object]) -> int:
 
 @st.composite
 def damaged(draw: st.DrawFn, *files: bytes) -> bytes:
-    """One of the files with some bytes changed, cut out, put in, or cut off; or anything at all."""
+    """Generate one of the files with bytes changed, deleted, inserted or truncated, or else arbitrary bytes."""
     if draw(st.integers(0, 9)) == 0:
         return draw(st.binary(max_size=200))
     data = bytearray(draw(st.sampled_from(files)))
     for _ in range(draw(st.integers(1, 4))):
-        at = draw(st.integers(0, len(data)))
+        offset = draw(st.integers(0, len(data)))
         match draw(st.sampled_from(("change", "number", "cut", "insert", "end"))):
             case "change":
-                data[at : at + 1] = draw(st.binary(min_size=1, max_size=1))
+                data[offset : offset + 1] = draw(st.binary(min_size=1, max_size=1))
             case "number":
                 numbers = (-(2**31), -2, -1, 0, 1, 2, 0x7FFFFFFF, 0x100000, 0x4000000)
-                data[at : at + 4] = pack(">i", draw(st.sampled_from(numbers)))
+                data[offset : offset + 4] = pack(">i", draw(st.sampled_from(numbers)))
             case "cut":
-                del data[at : at + draw(st.integers(1, 20))]
+                del data[offset : offset + draw(st.integers(1, 20))]
             case "insert":
-                data[at:at] = draw(st.binary(max_size=20))
+                data[offset:offset] = draw(st.binary(max_size=20))
             case "end":
-                del data[at:]
+                del data[offset:]
     return bytes(data)
 
 
 def cut(data: bytes) -> Iterator[bytes]:
-    """Every beginning of a file."""
+    """Yield every proper prefix of ``data``."""
     return (data[:length] for length in range(len(data)))

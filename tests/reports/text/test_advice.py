@@ -10,7 +10,8 @@ from tests.traces.layouts import entries, relaid
 from tests.traces.rules.test_reported_incidents import REPORTS, save
 from zabcheck import validate
 from zabcheck.cli.main import main
-from zabcheck.reports.text.incident import describe_incident
+from zabcheck.reports.text.incident import describe_incident, format_advice
+from zabcheck.traces.results.incident import Advice, AdviceKind
 
 HARMFUL = re.compile(r"trust\.empty|version-2 (away|in place)|start all|restore the newest")
 FRAMES = "\n\tat org.apache.zookeeper.Example.run(Example.java:1)" * 12
@@ -34,8 +35,10 @@ def fail_to_start(logs, exception):
     return logs
 
 
-def explain(logs, tmp_path):
-    return "\n".join(describe_incident(validate(outages.save(logs, tmp_path / "logs"))))
+def diagnose(logs, tmp_path):
+    """Validate the logs and return the incident and its summary."""
+    outcome = validate(outages.save(logs, tmp_path / "logs"))
+    return outcome.incident, "\n".join(describe_incident(outcome))
 
 
 @pytest.mark.parametrize("before", [outages.healthy, outages.no_quorum])
@@ -52,29 +55,33 @@ def explain(logs, tmp_path):
     ],
 )
 def test_unknown_startup_error_is_quoted_without_a_remedy(message, before, tmp_path):
-    text = explain(fail_to_start(before(), wrap(message)), tmp_path)
+    incident, text = diagnose(fail_to_start(before(), wrap(message)), tmp_path)
     assert f"Server 1 does not start: {message} (" in text
+    assert incident.advice is None
     assert "Next:" not in text
 
 
 @pytest.mark.parametrize("refusals", [0, 2])
-def test_tls_error_is_not_blamed_on_the_network(refusals, tmp_path):
+def test_tls_error_is_not_blamed_on_the_network(refusals, tmp_path, golden):
     log = outages.ServerLog(1)
     log.start()
     log.cannot_reach(2, 3, times=refusals)
     log.cannot_reach(2, 3, why=wrap(TRUST_ERROR), times=8)
-    text = explain({1: log}, tmp_path)
-    assert f"cannot reach 2 and 3: {TRUST_ERROR}" in text
-    assert "Next:" not in text
+    incident, text = diagnose({1: log}, tmp_path)
+    assert incident.advice is None
+    golden(text)
 
 
-def test_known_innermost_error_gets_its_remedy(tmp_path):
-    text = explain(fail_to_start(outages.healthy(), wrap("No space left on device")), tmp_path)
-    assert "Next: make room on the disk of server 1" in text
+def test_known_innermost_error_gets_its_remedy(tmp_path, golden):
+    incident, text = diagnose(fail_to_start(outages.healthy(), wrap("No space left on device")), tmp_path)
+    assert (incident.advice.kind, incident.advice.server) == (AdviceKind.FREE_DISK_SPACE, 1)
+    golden(text)
 
 
-def test_server_ahead_of_its_leader_keeps_its_data(tmp_path):
-    assert "Next: back up server 1 and keep its data" in explain(outages.promised_epoch(), tmp_path)
+def test_server_ahead_of_its_leader_keeps_its_data(tmp_path, golden):
+    incident, text = diagnose(outages.promised_epoch(), tmp_path)
+    assert (incident.advice.kind, incident.advice.server) == (AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH, 1)
+    golden(text)
 
 
 @pytest.mark.parametrize(
@@ -96,3 +103,10 @@ def test_no_reported_outage_gets_destructive_advice(report, tmp_path):
     text = "\n".join(describe_incident(validate(tmp_path)))
     assert text
     assert not HARMFUL.search(text)
+
+
+@pytest.mark.parametrize("kind", AdviceKind, ids=lambda kind: kind.name)
+def test_every_kind_of_advice_has_harmless_text(kind, golden):
+    text = format_advice(Advice(kind, server=1, peers=(2, 3), addresses=("zk-2:3888", "zk-3:3888")))
+    assert not HARMFUL.search(text)
+    golden(text)

@@ -1,4 +1,4 @@
-"""Timelines: causes come before effects, whatever the clocks of the servers say."""
+"""Timelines order causes before effects, even if the servers' clocks are skewed."""
 
 from __future__ import annotations
 
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def genuine() -> list[Base]:
-    """The events of a recording of real servers, on one machine."""
-    whole = open_recording(["tests/data/recordings/zxid-rollover.tar.gz"])
-    return [whole.build_header(), *whole.read_events()]
+def real_events() -> list[Base]:
+    """The events of real servers that ran on one machine."""
+    recording = open_recording(["tests/data/recordings/zxid-rollover.tar.gz"])
+    return [recording.build_header(), *recording.read_events()]
 
 
-def kept(events: list[Base], path: Path, skews: dict[str, float]) -> Timeline:
-    """The timeline of these events, where some clocks are wrong by so many seconds."""
+def build_timeline(events: list[Base], path: Path, skews: dict[str, float]) -> Timeline:
+    """Return the timeline of these events after shifting the clocks in ``skews`` by that many seconds."""
     with path.open("wb") as stream:
         jsonl.write(
             (
@@ -48,22 +48,22 @@ def kept(events: list[Base], path: Path, skews: dict[str, float]) -> Timeline:
     return Timeline.from_recording(open_recording([str(path)]))
 
 
-def test_clocks_that_agree(genuine: list[Base], tmp_path: Path) -> None:
-    timeline = kept(genuine, tmp_path / "events.jsonl", {})
+def test_synchronized_clocks_need_no_correction(real_events: list[Base], tmp_path: Path) -> None:
+    timeline = build_timeline(real_events, tmp_path / "events.jsonl", {})
     assert not any(timeline.happens_before.skews.values())
     entries = list(timeline)
-    assert {(e.event.track, e.event.seq) for e in entries} == {(e.track, e.seq) for e in genuine[1:]}
+    assert {(e.event.track, e.event.seq) for e in entries} == {(e.track, e.seq) for e in real_events[1:]}
     times = [format_time_of_day(entry.time) for entry in entries if not entry.event.track.endswith("/disk")]
     assert times == sorted(times)
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_a_clock_that_is_wrong(genuine: list[Base], tmp_path: Path, seed: int) -> None:
+def test_estimates_skew_and_orders_causes_first(real_events: list[Base], tmp_path: Path, seed: int) -> None:
     random = Random(seed)
-    server, wrong = random.choice((1, 2, 3)), random.choice((-1, 1)) * random.uniform(0.5, 5000)
-    timeline = kept(genuine, tmp_path / "events.jsonl", {f"s{server}": wrong})
+    server, skew = random.choice((1, 2, 3)), random.choice((-1, 1)) * random.uniform(0.5, 5000)
+    timeline = build_timeline(real_events, tmp_path / "events.jsonl", {f"s{server}": skew})
     skews = timeline.happens_before.skews
-    assert skews[f"s{server}"] == pytest.approx(-wrong, abs=0.1)
+    assert skews[f"s{server}"] == pytest.approx(-skew, abs=0.1)
     assert not any(skew for clock, skew in skews.items() if clock != f"s{server}")
     events = [entry.event for entry in timeline]
     elections: set[int | None] = set()
@@ -79,26 +79,26 @@ def test_a_clock_that_is_wrong(genuine: list[Base], tmp_path: Path, seed: int) -
             assert (event.server, event.mode, event.zxid) in sent
 
 
-def test_threads_that_write_late(tmp_path: Path) -> None:
-    """The line that was made first comes first; when the clock is set back, the lines stay as they are."""
+def test_sorts_late_lines_by_timestamp(tmp_path: Path) -> None:
+    """Late lines are sorted by timestamp, but lines are not reordered across a clock reset."""
     times = (5.0, 5.2, 5.1, 7.0, 7.3, -4000.0, -3999.0)
     events = [Looking(track="s1/log", seq=i, server=1, wall=1e9 + time) for i, time in enumerate(times)]
     header = Recording(track="recording", seq=0, voters=(1, 2, 3))
-    seqs = [entry.event.seq for entry in kept([header, *events], tmp_path / "events.jsonl", {})]
+    seqs = [entry.event.seq for entry in build_timeline([header, *events], tmp_path / "events.jsonl", {})]
     assert seqs == [0, 2, 1, 3, 4, 5, 6]
 
 
-def test_without_clocks_tracks_stay_whole() -> None:
+def test_events_without_timestamps_add_no_constraints() -> None:
     events = list(legal().events())
     assert not HappensBefore(events).ordering_constraints
 
 
 @pytest.mark.slow
-def test_what_is_printed(genuine: list[Base], tmp_path: Path) -> None:
-    """The first column is sorted; the date, the zone and a wrong clock are said once."""
+def test_prints_sorted_times_and_reports_skew_once(real_events: list[Base], tmp_path: Path) -> None:
+    """Times are sorted, and the notes on the time zone and on a skewed clock appear once."""
 
-    def printed(skews: dict[str, float]) -> str:
-        timeline, stream = kept(genuine, tmp_path / "events.jsonl", skews), io.StringIO()
+    def render(skews: dict[str, float]) -> str:
+        timeline, stream = build_timeline(real_events, tmp_path / "events.jsonl", skews), io.StringIO()
         print_timeline(
             PlainConsole(stream, 80),
             timeline,
@@ -107,8 +107,8 @@ def test_what_is_printed(genuine: list[Base], tmp_path: Path) -> None:
         )
         return stream.getvalue()
 
-    first = [line.split()[0] for line in printed({}).splitlines()]
+    first = [line.split()[0] for line in render({}).splitlines()]
     assert first == sorted(first)
-    shown = printed({"s2": 30})
-    assert shown.count("the clock of server 2 is 30 s ahead") == 1
-    assert shown.count("times as in the logs") == 1
+    output = render({"s2": 30})
+    assert output.count("the clock of server 2 is 30 s ahead") == 1
+    assert output.count("times as in the logs") == 1

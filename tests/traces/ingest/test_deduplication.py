@@ -1,4 +1,4 @@
-"""A server that is told of twice in one folder is not seen to do everything twice."""
+"""Events are not duplicated when a folder holds two sources for the same track."""
 
 from __future__ import annotations
 
@@ -28,67 +28,69 @@ def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def validate(folder: Path) -> Outcome:
-    whole = open_recording([str(folder)])
-    validator = Validator(whole.members, list(whole.notes))
-    validator.feed(whole.read_events())
+    recording = open_recording([str(folder)])
+    validator = Validator(recording.members, list(recording.notes))
+    validator.feed(recording.read_events())
     return validator.build_outcome()
 
 
-def written(path: Path, events: Iterable[Base]) -> None:
+def write_events(path: Path, events: Iterable[Base]) -> None:
     path.parent.mkdir(exist_ok=True)
     with path.open("wb") as stream:
         jsonl.write(events, stream)
 
 
-def told(story: Story) -> list[Base]:
-    """The events of a story, and first of all who is in it."""
+def with_header(story: Story) -> list[Base]:
+    """Return the scenario's events, preceded by a header."""
     return [Recording(track="recording", seq=0, voters=(1, 2, 3)), *story.events()]
 
 
 @pytest.mark.parametrize(
-    "kept",
+    "is_stored",
     [
         lambda track: True,
         lambda track: track == "s2/log",
         lambda track: track.endswith("/disk"),
         lambda track: track.startswith(("wire", "client")),
     ],
-    ids=["everything", "a log", "the disks", "what is on no server"],
+    ids=["everything", "a log", "the disks", "captures and clients"],
 )
-def test_artefacts_and_their_events(kept: Callable[[str], bool], recorded: Path, tmp_path: Path) -> None:
+def test_event_file_supersedes_raw_files(
+    is_stored: Callable[[str], bool], recorded: Path, tmp_path: Path, golden
+) -> None:
     folder = tmp_path / "both"
     shutil.copytree(recorded, folder)
-    whole = open_recording([str(recorded)])
-    written(folder / "told.jsonl", (event for event in whole.read_events() if kept(event.track)))
+    recording = open_recording([str(recorded)])
+    write_events(
+        folder / "stored.jsonl", (event for event in recording.read_events() if is_stored(event.track))
+    )
     outcome = validate(folder)
     assert (outcome.verdict, outcome.findings) == ("conforms", ()), outcome.reason
-    assert any("is not used, since" in note and "told.jsonl" in note for note in outcome.notes)
+    golden(min(note for note in outcome.notes if "stored.jsonl" in note))
 
 
-def test_the_earlier_half_of_a_log_beside_the_whole_is_an_incomplete_log(
-    recorded: Path, tmp_path: Path
-) -> None:
+def test_skipped_log_marks_server_as_incomplete(recorded: Path, tmp_path: Path) -> None:
     folder = tmp_path / "half"
     shutil.copytree(recorded, folder)
     events = [e for e in open_recording([str(recorded)]).read_events() if e.track == "s3/log"]
-    written(folder / "half.jsonl", events[: len(events) // 2])
+    write_events(folder / "half.jsonl", events[: len(events) // 2])
     assert validate(folder).verdict != "violates"
 
 
-def test_a_recording_and_its_copy(tmp_path: Path) -> None:
+def test_duplicate_event_file_does_not_change_verdict(tmp_path: Path) -> None:
     for name in ("one", "two"):
-        written(tmp_path / name / "events.jsonl", told(legal()))
+        write_events(tmp_path / name / "events.jsonl", with_header(legal()))
     assert (outcome := validate(tmp_path)).verdict == "conforms", outcome.reason
-    wrong = legal()
-    vote(wrong, "s2/log", 2, 1, 0, 0)
+    violating = legal()
+    vote(violating, "s2/log", 2, 1, 0, 0)
     for name in ("one", "two"):
-        written(tmp_path / name / "events.jsonl", told(wrong))
+        write_events(tmp_path / name / "events.jsonl", with_header(violating))
     assert validate(tmp_path).verdict == "violates"
 
 
-def test_files_that_go_on_are_one_recording(tmp_path: Path) -> None:
-    events = told(legal())
-    written(tmp_path / "r" / "events-1.jsonl", events[:9])
-    written(tmp_path / "r" / "events-2.jsonl", events[9:])
-    whole = open_recording([str(tmp_path)])
-    assert list(whole.read_events()) == events
+def test_consecutive_event_files_are_concatenated(tmp_path: Path) -> None:
+    events = with_header(legal())
+    write_events(tmp_path / "r" / "events-1.jsonl", events[:9])
+    write_events(tmp_path / "r" / "events-2.jsonl", events[9:])
+    recording = open_recording([str(tmp_path)])
+    assert list(recording.read_events()) == events

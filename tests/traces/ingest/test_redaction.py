@@ -1,4 +1,4 @@
-"""Names in place of what identifies, and what they keep."""
+"""Redaction replaces identifying data and preserves the relations that rules compare."""
 
 from __future__ import annotations
 
@@ -41,46 +41,47 @@ from zabcheck.traces.ingest.redaction import Redactor, redact_error_message
         ),
     ],
 )
-def test_a_sentence_keeps_all_that_does_not_identify(text: str, shown: str) -> None:
+def test_redacts_only_identifying_text(text: str, shown: str) -> None:
     assert Redactor().redact_text(text) == shown
 
 
-def test_the_same_thing_has_one_name() -> None:
-    names = Redactor()
-    assert names.redact_text("zk1.example.com/10.0.0.1:2888 left") == "host-1:2888 left"
-    assert names.redact_address("10.0.0.1:3888") == "host-1:3888"
-    assert names.redact_address("ZK1.example.com:2181") == "host-1:2181"
-    assert names.redact_text("where is zk1.example.com?") == "where is host-1?"
+def test_host_name_and_address_share_a_pseudonym() -> None:
+    redactor = Redactor()
+    assert redactor.redact_text("zk1.example.com/10.0.0.1:2888 left") == "host-1:2888 left"
+    assert redactor.redact_address("10.0.0.1:3888") == "host-1:3888"
+    assert redactor.redact_address("ZK1.example.com:2181") == "host-1:2181"
+    assert redactor.redact_text("where is zk1.example.com?") == "where is host-1?"
     assert (
-        names.redact_text("/10.0.0.2:2888, which is zk2/10.0.0.2:2888") == "host-2:2888, which is host-2:2888"
+        redactor.redact_text("/10.0.0.2:2888, which is zk2/10.0.0.2:2888")
+        == "host-2:2888, which is host-2:2888"
     )
-    assert names.redact_text("where is zk2?") == "where is host-2?"
+    assert redactor.redact_text("where is zk2?") == "where is host-2?"
 
 
-def test_nodes_keep_their_places_and_numbers() -> None:
-    names = Redactor()
+def test_znodes_keep_parents_and_sequence_numbers() -> None:
+    redactor = Redactor()
     first, second = "/locks/printer/alice-0000000007", "/locks/printer/alice-0000000012"
-    assert names.redact_znode_path(first) == "/path-1/path-2/path-3-0000000007"
-    assert names.redact_znode_path(second) == "/path-1/path-2/path-3-0000000012"
-    assert names.redact_znode_path("/locks") == "/path-1"
-    assert [names.redact_znode_path(path) for path in ("/", "/zookeeper/config")] == [
+    assert redactor.redact_znode_path(first) == "/path-1/path-2/path-3-0000000007"
+    assert redactor.redact_znode_path(second) == "/path-1/path-2/path-3-0000000012"
+    assert redactor.redact_znode_path("/locks") == "/path-1"
+    assert [redactor.redact_znode_path(path) for path in ("/", "/zookeeper/config")] == [
         "/",
         "/zookeeper/config",
     ]
 
 
-def test_files_keep_what_is_zookeepers_own_and_the_line() -> None:
-    names = Redactor()
+def test_locations_keep_standard_file_names_and_positions() -> None:
+    redactor = Redactor()
     assert (
-        names.redact_location("/home/alice/prod/version-2/log.100000001 at byte 77")
+        redactor.redact_location("/home/alice/prod/version-2/log.100000001 at byte 77")
         == "folder-1/log.100000001 at byte 77"
     )
-    assert names.redact_location("/home/alice/prod/zookeeper-alice.log:626") == "folder-2/file-1.log:626"
-    assert names.redact_location("standard input:12") == "standard input:12"
+    assert redactor.redact_location("/home/alice/prod/zookeeper-alice.log:626") == "folder-2/file-1.log:626"
+    assert redactor.redact_location("standard input:12") == "standard input:12"
 
 
-def test_values_can_still_be_compared() -> None:
-    """A transaction log has the checksum of what a client says that it wrote."""
+def test_redacted_checksum_matches_redacted_value() -> None:
+    """A record's redacted checksum must match the client's redacted value."""
     written, read = (
         Operation(track="client/alice", seq=0, client="alice", op="set", path="/a", value="pin 1234"),
         Record(track="s1/disk", seq=0, zxid=Hex(1), body=Hex(1), value=Hex(fingerprint_bytes(b"pin 1234"))),
@@ -99,7 +100,7 @@ def test_values_can_still_be_compared() -> None:
     assert written.value == "pin 1234"
 
 
-def test_a_field_that_is_new_is_a_sentence() -> None:
+def test_unlisted_field_is_redacted_as_free_text() -> None:
     (alarm,) = Redactor().redact_events(
         [Alarm(track="s1/log", seq=0, what="replay failed", text="from 10.0.0.1")]
     )
@@ -107,6 +108,6 @@ def test_a_field_that_is_new_is_a_sentence() -> None:
     assert (alarm.what, alarm.text) == ("replay failed", "from host-1")
 
 
-def test_mistakes_name_no_files() -> None:
-    said = redact_error_message("/home/alice/x.log: no such file", ["/home/alice/x.log", "--redact"])
-    assert said == "folder-1/file-1.log: no such file"
+def test_redacts_paths_in_error_messages() -> None:
+    message = redact_error_message("/home/alice/x.log: no such file", ["/home/alice/x.log", "--redact"])
+    assert message == "folder-1/file-1.log: no such file"

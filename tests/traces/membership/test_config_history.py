@@ -1,4 +1,4 @@
-"""The quorums that a zxid needs in an ensemble that changed."""
+"""The quorum that each zxid requires in a reconfigured ensemble."""
 
 from __future__ import annotations
 
@@ -27,7 +27,9 @@ NEW = Configuration(Majority(frozenset({2, 3, 4})), version=Zxid(1, 5))
         (Zxid(2, 1), False, True, True),
     ],
 )
-def test_quorums(zxid: Zxid, *, is_committed: bool, old_suffices: bool, new_suffices: bool) -> None:
+def test_required_quorum_depends_on_zxid_and_commit_status(
+    zxid: Zxid, *, is_committed: bool, old_suffices: bool, new_suffices: bool
+) -> None:
     committed = frozenset({OLD.version, (NEW if is_committed else OLD).version})
     quorums = ConfigHistory((OLD, NEW), committed).get_quorum_for(zxid)
     assert (quorums.contains_quorum({1, 2}), quorums.contains_quorum({3, 4})) == (old_suffices, new_suffices)
@@ -36,7 +38,7 @@ def test_quorums(zxid: Zxid, *, is_committed: bool, old_suffices: bool, new_suff
 
 
 @pytest.mark.parametrize("has_voted", [True, False])
-def test_a_change_excuses_only_a_learner_that_took_a_role_without_an_election(*, has_voted: bool) -> None:
+def test_reconfiguration_excuses_only_learners_that_skipped_the_election(*, has_voted: bool) -> None:
     later = Configuration(Majority(frozenset({1, 2, 3, 4})), version=Zxid(9, 1))
     story = legal()
     inputs = story.find("s3/log", SyncInputs, 1)

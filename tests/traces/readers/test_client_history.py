@@ -1,4 +1,4 @@
-"""Client histories: lines as events."""
+"""Reading client histories as events."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ LINES = [
 ]
 
 
-def test_operations_and_states() -> None:
+def test_reads_operations_and_state_changes() -> None:
     unknown: Counter[str] = Counter()
     state, create, get = read_client_history(LINES, "x.jsonl", unknown)
     assert isinstance(state, SessionState)
@@ -55,13 +55,13 @@ def test_operations_and_states() -> None:
         b"[" * 100_000,
     ],
 )
-def test_a_bad_line_is_named(line: bytes) -> None:
+def test_error_names_the_bad_line(line: bytes) -> None:
     with pytest.raises(UnreadableError, match=r"^x.jsonl, line 2: "):
         list(read_client_history([LINES[0], line], "x.jsonl"))
 
 
 @given(st.binary(max_size=80), st.integers(0, len(LINES[2])))
-def test_any_bytes(noise: bytes, at: int) -> None:
-    for line in (noise, LINES[2][:at] + noise + LINES[2][at + len(noise) :]):
+def test_arbitrary_bytes_raise_only_unreadable_error(noise: bytes, offset: int) -> None:
+    for line in (noise, LINES[2][:offset] + noise + LINES[2][offset + len(noise) :]):
         with suppress(UnreadableError):
             list(read_client_history([line], "x"))

@@ -1,4 +1,4 @@
-"""Traces of Apalache and Quint as steps."""
+"""Reading Apalache and Quint traces as steps."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def steps(*states: Any) -> list[Any]:
     )
 
 
-def test_quint() -> None:
+def test_reads_quint_trace() -> None:
     first, second = steps(
         {"#meta": {"index": 0}, "mbt::actionTaken": "init", "x": {"#bigint": "0"}},
         {
@@ -55,7 +55,9 @@ def test_quint() -> None:
         ({}, ("", ())),
     ],
 )
-def test_names_of_transitions(taken: dict[str, Any], expected: tuple[str, tuple[int, ...]]) -> None:
+def test_finds_transition_name_and_arguments(
+    taken: dict[str, Any], expected: tuple[str, tuple[int, ...]]
+) -> None:
     _, step = steps({"x": 1}, {"x": 2, **taken})
     assert (step.transition, step.arguments) == expected
 
@@ -71,7 +73,7 @@ def test_names_of_transitions(taken: dict[str, Any], expected: tuple[str, tuple[
         (-7, "-7"),
     ],
 )
-def test_values_as_text(value: Any, expected: str) -> None:
+def test_formats_values_canonically(value: Any, expected: str) -> None:
     (step,) = steps({"x": value})
     assert (step.transition, step.seen) == ("init", {"x": expected})
 
@@ -91,7 +93,7 @@ def test_values_as_text(value: Any, expected: str) -> None:
         b"[" * 100_000,
     ],
 )
-def test_what_is_no_trace(raw: bytes) -> None:
+def test_rejects_malformed_traces(raw: bytes) -> None:
     with pytest.raises(UnreadableError, match=r"^t: |^t, state 0: "):
         list(read_itf_trace(raw, "t"))
 
@@ -109,7 +111,7 @@ VALUES = st.recursive(
 
 
 @given(st.dictionaries(st.sampled_from(["#meta", "action", "mbt::nondetPicks", "x"]), VALUES, max_size=4))
-def test_any_state(state: dict[str, Any]) -> None:
+def test_arbitrary_state_raises_only_unreadable_error(state: dict[str, Any]) -> None:
     try:
         steps(state)
     except UnreadableError:

@@ -1,4 +1,4 @@
-"""Snapshots: whole ones, and those that a server would pass over."""
+"""Reading valid snapshots, and detecting those that a server would skip."""
 
 from __future__ import annotations
 
@@ -35,27 +35,27 @@ if TYPE_CHECKING:
 NAME = "snapshot.5"
 
 
-def test_nodes_and_sessions() -> None:
+def test_reads_nodes_and_sessions() -> None:
     nodes = SnapshotReader(
         source_from_bytes(NAME, snapshot(node("", b""), node("/a", None, 7, SESSION), last_zxid=11))
     )
     assert list(nodes)[1] == SnapshotNode("/a", None, -1, StatPersisted(7, 8, 5, 6, 1, 2, 3, SESSION, 9))
     assert nodes.sessions == {SESSION: 4000}
     assert nodes.trailer == SnapshotTrailer(9, -77, 11)
-    assert [found.data for found in SnapshotReader(source_from_bytes(NAME, snapshot()))] == [b"", b"value"]
+    assert [result.data for result in SnapshotReader(source_from_bytes(NAME, snapshot()))] == [b"", b"value"]
 
 
 @pytest.mark.parametrize("digest_zxid", [None, 0, 9])
 @pytest.mark.parametrize("last_zxid", [None, 11])
-def test_what_follows_the_tree_may_be_missing(digest_zxid: int | None, last_zxid: int | None) -> None:
-    (found,) = events(read_snapshot, NAME, snapshot(digest_zxid=digest_zxid, last_zxid=last_zxid))
-    assert isinstance(found, Snapshot)
-    assert (found.zxid, found.valid) == (5, True)
-    assert (found.digest_zxid, found.digest) == ((9, -77) if digest_zxid else (None, None))
+def test_trailer_sections_are_optional(digest_zxid: int | None, last_zxid: int | None) -> None:
+    (result,) = events(read_snapshot, NAME, snapshot(digest_zxid=digest_zxid, last_zxid=last_zxid))
+    assert isinstance(result, Snapshot)
+    assert (result.zxid, result.valid) == (5, True)
+    assert (result.digest_zxid, result.digest) == ((9, -77) if digest_zxid else (None, None))
 
 
-def test_a_snapshot_that_is_cut_off_is_not_valid() -> None:
-    """Except where a server of an older release would have ended it."""
+def test_truncated_snapshot_is_invalid() -> None:
+    """The exceptions are the positions at which an older release ends the file."""
     ends = [len(snapshot(digest_zxid=None)), len(snapshot())]
     for part in cut(snapshot(last_zxid=11)):
         first, *more = events(read_snapshot, NAME, part)
@@ -64,8 +64,8 @@ def test_a_snapshot_that_is_cut_off_is_not_valid() -> None:
         assert kinds(more) == ([] if len(part) in ends else ["Unrecognised"])
 
 
-def test_a_file_that_goes_on_must_end_as_a_snapshot_does() -> None:
-    """A later release may write more, with another seal; anything else makes ZooKeeper pass the file over."""
+def test_trailing_data_must_end_with_a_seal() -> None:
+    """A later release may append another sealed section. Any other trailing data makes ZooKeeper skip the file."""
     for more, valid in (
         (bytes(9) + b"\0\0\0\1/", True),
         (b"\0\0\0\1/", True),
@@ -79,23 +79,23 @@ def test_a_file_that_goes_on_must_end_as_a_snapshot_does() -> None:
         assert ("bytes behind the snapshot" in last.what) == valid
 
 
-def test_every_changed_byte_of_a_tree_is_noticed() -> None:
-    whole = snapshot()
-    for at in range(len(whole)):
-        changed = bytearray(whole)
-        changed[at] ^= 0x10
+def test_detects_every_corrupted_byte() -> None:
+    intact = snapshot()
+    for offset in range(len(intact)):
+        changed = bytearray(intact)
+        changed[offset] ^= 0x10
         first, *more = events(read_snapshot, NAME, bytes(changed))
         assert isinstance(first, Snapshot)
         assert not first.valid
         assert kinds(more) == ["Unrecognised"]
 
 
-def test_compressed_ones(tmp_path: Path) -> None:
+def test_reads_gzip_and_snappy_snapshots(tmp_path: Path) -> None:
     (tmp_path / "snapshot.5.gz").write_bytes(gzip.compress(snapshot()))
     (source,) = walk_sources(tmp_path)
-    (found,) = read_snapshot(source, Track("s"))
-    assert isinstance(found, Snapshot)
-    assert found.valid
+    (result,) = read_snapshot(source, Track("s"))
+    assert isinstance(result, Snapshot)
+    assert result.valid
     block = bytes(cramjam.snappy.compress_raw(snapshot()))
     packed = b"\x82SNAPPY\0" + pack(">iii", 1, 1, len(block)) + block
     (unpacked,) = events(read_snapshot, "snapshot.5.snappy", packed)
@@ -104,13 +104,14 @@ def test_compressed_ones(tmp_path: Path) -> None:
     assert kinds(events(read_snapshot, "snapshot.5.snappy", b"")) == ["Snapshot", "Unrecognised"]
 
 
-def test_another_name_is_refused() -> None:
-    with pytest.raises(UnreadableError, match="is called"):
+def test_rejects_invalid_file_name(golden) -> None:
+    with pytest.raises(UnreadableError) as error:
         events(read_snapshot, "snapshot.g", snapshot())
+    golden(error.value)
 
 
 @pytest.mark.parametrize("length", [b"\x7f\xff\xff\xff", b"\x04\0\0\0", b"\xff\xff\xff\xf0"])
-def test_lengths_take_no_memory(length: bytes) -> None:
+def test_huge_length_field_allocates_no_memory(length: bytes) -> None:
     start = b"ZKSN" + pack(">iq", 2, -1)
     none = vector()
     files = [start + length, start + none + length, start + none + none + length]
@@ -120,7 +121,7 @@ def test_lengths_take_no_memory(length: bytes) -> None:
 
 
 @given(damaged(snapshot(), snapshot(last_zxid=11), snapshot(digest_zxid=None)))
-def test_anything_is_read_or_refused(data: bytes) -> None:
+def test_corrupt_snapshot_is_valid_or_reported(data: bytes) -> None:
     first, *more = events(read_snapshot, NAME, data)
     assert isinstance(first, Snapshot)
     assert first.valid or kinds(more) == ["Unrecognised"]

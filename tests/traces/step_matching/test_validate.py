@@ -1,7 +1,8 @@
-"""Recordings of the models' own steps: what was recorded is accepted, what cannot have happened never is."""
+"""Step matching accepts recorded runs of a model and never accepts impossible ones."""
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from dataclasses import dataclass
 from random import Random
@@ -32,32 +33,32 @@ SCOPES: dict[str, tuple[Model[Any], Any]] = {
     "observers": (model, Scope(observers=1, discovery="coarse", **FAULTS)),
     "zab": (zab, ZabScope(timeouts=2, transactions=2, epochs=3, restarts=1)),
 }
+# Enough for almost every valid walk. The rest would be slow and are allowed to be inconclusive.
 QUICK = Limits(states=4_000, seconds=None)
-"""Enough for nearly every walk that is a run; what needs more says nothing, and costs the most."""
 
 
-def server_fields(label: str) -> bool:
+def is_server_field(label: str) -> bool:
     return label.startswith("servers")
 
 
 def shuffled(events: list[Step], random: Random) -> list[Step]:
-    """Another order of the file: between tracks, and inside them, only the numbers count."""
+    """Shuffle the events. Only sequence numbers define the order within a track."""
     return random.sample(events, len(events))
 
 
-def judged(name: str, events: list[Step], **options: Any) -> StepOutcome:
+def match_steps(name: str, events: list[Step], **options: Any) -> StepOutcome:
     return validate_steps(*SCOPES[name], events, QUICK, properties=False, **options)
 
 
-# -- what was recorded --
+# Valid recordings
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SCOPES)
-def test_walks_are_accepted(name: str) -> None:
+def test_accepts_random_walks(name: str) -> None:
     random = Random(1)
     verdicts = Counter(
-        judged(name, shuffled(record_walk(*SCOPES[name], seed, 60), random)).verdict for seed in range(6)
+        match_steps(name, shuffled(record_walk(*SCOPES[name], seed, 60), random)).verdict for seed in range(6)
     )
     assert verdicts["rejected"] == 0
     assert verdicts["inconclusive"] <= 1
@@ -66,10 +67,10 @@ def test_walks_are_accepted(name: str) -> None:
 @pytest.mark.slow
 @given(name=st.sampled_from(sorted(SCOPES)), seed=st.integers(0, 10**6), data=st.data())
 @settings(max_examples=15)
-def test_walks_with_steps_missing_are_never_rejected(name: str, seed: int, data: st.DataObject) -> None:
-    walk = record_walk(*SCOPES[name], seed, 40, server_fields if seed % 2 else lambda _: False)
+def test_never_rejects_walks_with_hidden_steps(name: str, seed: int, data: st.DataObject) -> None:
+    walk = record_walk(*SCOPES[name], seed, 40, is_server_field if seed % 2 else lambda _: False)
     missing = data.draw(st.sets(st.integers(0, len(walk) - 1), max_size=len(walk) // 3))
-    outcome = judged(name, hide_steps(walk, missing))
+    outcome = match_steps(name, hide_steps(walk, missing))
     assert outcome.verdict in ("conforms", "inconclusive"), outcome.reason
     if outcome.verdict == "conforms":
         assert sum(outcome.tracks.values()) == len(walk) == len(outcome.path)
@@ -77,20 +78,20 @@ def test_walks_with_steps_missing_are_never_rejected(name: str, seed: int, data:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SCOPES)
-def test_few_walks_with_a_tenth_missing_remain_undecided(name: str) -> None:
+def test_hiding_a_tenth_of_the_steps_is_rarely_inconclusive(name: str) -> None:
     verdicts: Counter[str] = Counter()
     for seed in range(6):
-        walk = record_walk(*SCOPES[name], seed, 40, server_fields)
+        walk = record_walk(*SCOPES[name], seed, 40, is_server_field)
         random = Random(seed)
         missing = {n for n in range(len(walk)) if random.random() < 0.1}
-        verdicts[judged(name, hide_steps(walk, missing)).verdict] += 1
+        verdicts[match_steps(name, hide_steps(walk, missing)).verdict] += 1
     assert verdicts["rejected"] == 0
     assert verdicts["inconclusive"] <= 1
 
 
-def test_the_run_found_agrees_with_the_recording() -> None:
+def test_found_run_matches_recorded_transitions() -> None:
     walk = record_walk(*SCOPES["fine"], 5, 40)
-    outcome = judged("fine", hide_steps(walk, {3, 9, 20}))
+    outcome = match_steps("fine", hide_steps(walk, {3, 9, 20}))
     assert outcome.verdict == "conforms"
     for track in outcome.tracks:
         taken = [t.instance for t in outcome.path if get_step_track(model, t.instance) == track]
@@ -99,14 +100,14 @@ def test_the_run_found_agrees_with_the_recording() -> None:
                 assert taken[event.seq].name == event.transition
 
 
-def test_a_recording_can_be_kept() -> None:
-    walk = record_walk(*SCOPES["zab"], 3, 20, server_fields)
+def test_accepts_walk_after_json_round_trip() -> None:
+    walk = record_walk(*SCOPES["zab"], 3, 20, is_server_field)
     written = b"".join(map(jsonl.line, walk))
     read = [msgspec.json.decode(line, type=Step) for line in written.splitlines()]
-    assert judged("zab", read).verdict == "conforms"
+    assert match_steps("zab", read).verdict == "conforms"
 
 
-def test_a_recording_names_its_bounds() -> None:
+def test_header_bounds_override_scope() -> None:
     wide = Scope(crashes=3, partitions=2, transactions=4, epochs=8)
     walk = record_walk(model, wide, 2, 60)
     narrow = Scope(crashes=0)
@@ -115,7 +116,7 @@ def test_a_recording_names_its_bounds() -> None:
     assert validate_steps(model, narrow, [head, *walk], QUICK, properties=False).verdict == "conforms"
 
 
-def test_what_comes_after_the_end_of_a_track_may_be_missing() -> None:
+def test_accepts_unbounded_gap_at_end_of_track() -> None:
     walk = record_walk(*SCOPES["coarse"], 4, 30)
     last = [event for event in walk if event.track == "s1/steps"][-3:]
     kept = [event for event in walk if event not in last]
@@ -124,67 +125,67 @@ def test_what_comes_after_the_end_of_a_track_may_be_missing() -> None:
     assert outcome.verdict == "conforms"
 
 
-# -- what cannot have happened --
+# Impossible recordings
 
 
-def event_of(instance_name: str, track: str, seq: int, **arguments: str) -> Step:
+def make_step(instance_name: str, track: str, seq: int, **arguments: str) -> Step:
     return Step(track=track, seq=seq, transition=instance_name, arguments=arguments)
 
 
-def at_end(walk: list[Step], track: str) -> int:
+def count_steps(walk: list[Step], track: str) -> int:
     return sum(event.track == track for event in walk)
 
 
 @pytest.mark.slow
 @given(seed=st.integers(0, 10**6), share=st.sampled_from([0.0, 0.1]))
 @settings(max_examples=15)
-def test_a_transaction_beyond_the_bounds_is_never_accepted(seed: int, share: float) -> None:
-    # Every client write is counted, so one more than the bound is proposed in no run whatsoever.
+def test_never_accepts_transactions_beyond_the_bound(seed: int, share: float) -> None:
+    # The model counts client writes, so no run proposes more than the bound.
     walk = record_walk(*SCOPES["coarse"], seed, 40)
     random = Random(seed)
     events = hide_steps(walk, {n for n in range(len(walk)) if random.random() < share})
-    end = at_end(walk, "s2/steps")
+    end = count_steps(walk, "s2/steps")
     for n in range(3):
-        events.append(event_of("leader_process_request", "s2/steps", end + n, leader="2"))
-    assert judged("coarse", events).verdict in ("rejected", "inconclusive")
+        events.append(make_step("leader_process_request", "s2/steps", end + n, leader="2"))
+    assert match_steps("coarse", events).verdict in ("rejected", "inconclusive")
 
 
 @pytest.mark.slow
 @given(seed=st.integers(0, 10**6), share=st.sampled_from([0.0, 0.1]))
 @settings(max_examples=15)
-def test_a_value_that_no_state_has_is_never_accepted(seed: int, share: float) -> None:
+def test_never_accepts_unreachable_field_value(seed: int, share: float) -> None:
     walk = record_walk(*SCOPES["coarse"], seed, 40)
     random = Random(seed)
     wrong = random.randrange(len(walk))
     walk[wrong] = msgspec.structs.replace(walk[wrong], seen={"servers[1].current_epoch": "77"})
     events = hide_steps(walk, {n for n in range(len(walk)) if n != wrong and random.random() < share})
-    assert judged("coarse", events).verdict in ("rejected", "inconclusive")
+    assert match_steps("coarse", events).verdict in ("rejected", "inconclusive")
 
 
-def test_a_vote_that_nobody_sent() -> None:
-    # A server with number 3 and no mail from the observer, who never sends but when asked.
+def test_rejects_notification_that_was_never_sent() -> None:
+    # The observer (server 4) cannot receive two notifications from server 1 here.
     scope = Scope(election="fine", observers=1, crashes=0)
-    first = event_of("process_notification", "s4/steps", 0, receiver="4", sender="1")
-    twice = event_of("process_notification", "s4/steps", 1, receiver="4", sender="1")
+    first = make_step("process_notification", "s4/steps", 0, receiver="4", sender="1")
+    twice = make_step("process_notification", "s4/steps", 1, receiver="4", sender="1")
     outcome = validate_steps(model, scope, [first, twice], QUICK)
     assert outcome.verdict == "rejected"
 
 
-ELECTED = event_of("elect", "s3/steps", 0, leader="3", supporters="⟨1, 2, 3⟩")
+ELECTED = make_step("elect", "s3/steps", 0, leader="3", supporters="⟨1, 2, 3⟩")
 
 
 @pytest.mark.parametrize(
     ("event", "guard"),
     [
-        (event_of("learner_process_commit", "s1/steps", 0, learner="1", leader="3"), ".take(kind)"),
-        (event_of("leader_process_ack", "s3/steps", 1, leader="3", learner="1"), ".take(Ack)"),
-        (event_of("leader_process_request", "s3/steps", 1, leader="3"), "Phase.BROADCAST"),
-        (event_of("elect", "s3/steps", 1, leader="3", supporters="⟨1, 2, 3⟩"), "Role.LOOKING"),
-        (event_of("heal", "environment/steps", 0, one="1", other="2"), "state.apart[one, other]"),
-        (event_of("restart", "s1/steps", 0, server="1"), "Role.DOWN"),
+        (make_step("learner_process_commit", "s1/steps", 0, learner="1", leader="3"), ".take(kind)"),
+        (make_step("leader_process_ack", "s3/steps", 1, leader="3", learner="1"), ".take(Ack)"),
+        (make_step("leader_process_request", "s3/steps", 1, leader="3"), "Phase.BROADCAST"),
+        (make_step("elect", "s3/steps", 1, leader="3", supporters="⟨1, 2, 3⟩"), "Role.LOOKING"),
+        (make_step("heal", "environment/steps", 0, one="1", other="2"), "state.apart[one, other]"),
+        (make_step("restart", "s1/steps", 0, server="1"), "Role.DOWN"),
     ],
 )
-def test_a_step_without_its_cause_is_rejected(event: Step, guard: str) -> None:
+def test_rejects_disabled_step_and_names_its_guard(event: Step, guard: str) -> None:
     outcome = validate_steps(*SCOPES["fine"], [ELECTED, event], QUICK)
     assert outcome.verdict == "rejected"
     assert outcome.rejection is not None
@@ -195,87 +196,81 @@ def test_a_step_without_its_cause_is_rejected(event: Step, guard: str) -> None:
     assert guard in blocked.candidates[0].guard.source
 
 
-def test_steps_of_one_server_in_the_wrong_order() -> None:
+def test_rejects_misordered_steps_within_a_track() -> None:
     walk = [
         ELECTED,
-        event_of("connect", "s1/steps", 1, learner="1", leader="3"),
-        event_of("learner_process_leaderinfo", "s1/steps", 0, learner="1", leader="3"),
-        event_of("leader_process_followerinfo", "s3/steps", 1, leader="3", learner="1"),
+        make_step("connect", "s1/steps", 1, learner="1", leader="3"),
+        make_step("learner_process_leaderinfo", "s1/steps", 0, learner="1", leader="3"),
+        make_step("leader_process_followerinfo", "s3/steps", 1, leader="3", learner="1"),
     ]
     assert validate_steps(*SCOPES["fine"], walk, QUICK).verdict == "rejected"
     walk[1], walk[2] = (msgspec.structs.replace(event, seq=1 - event.seq) for event in walk[1:3])
     assert validate_steps(*SCOPES["fine"], walk, QUICK).verdict == "conforms"
 
 
-def test_a_rejection_says_why() -> None:
+def test_rejection_explains_cut_and_mismatches(golden) -> None:
     walk = [
         ELECTED,
         msgspec.structs.replace(
-            event_of("connect", "s1/steps", 0, learner="1", leader="3"),
+            make_step("connect", "s1/steps", 0, learner="1", leader="3"),
             seen={"servers[1].connected": "False"},
             at="server-1.jsonl, line 7",
         ),
-        event_of("leader_process_ack", "s3/steps", 1, leader="3", learner="2"),
+        make_step("leader_process_ack", "s3/steps", 1, leader="3", learner="2"),
     ]
     outcome = validate_steps(*SCOPES["fine"], walk, QUICK)
     assert outcome.rejection is not None
     text = "\n".join(outcome.rejection.format_lines())
-    assert "the furthest consistent cut: s1/steps 0 of 1, s3/steps 1 of 2" in text
-    assert "server-1.jsonl, line 7" in text
-    assert "connect(1, 3) leads to servers[1].connected = True, but False was observed" in text
-    taking = "packet = state.links[leader][learner].take(Ack)"
-    assert f"leader_process_ack(3, 2) is not enabled: {taking} (replication.py:" in text
-    assert ", where links[3][2] = ⟨End()⟩" in text
-    assert "possible instead: " in text
+    golden(re.sub(r"\.py:\d+", ".py:N", text))
 
 
-def test_a_step_with_another_effect_is_named_before_one_that_may_wait_for_it() -> None:
-    dropped = event_of("connect", "s2/steps", 0, learner="2", leader="3")
+def test_step_with_different_effect_is_reported_first(golden) -> None:
+    dropped = make_step("connect", "s2/steps", 0, learner="2", leader="3")
     walk = [
         ELECTED,
-        event_of("learner_process_leaderinfo", "s1/steps", 0, learner="1", leader="3"),
+        make_step("learner_process_leaderinfo", "s1/steps", 0, learner="1", leader="3"),
         msgspec.structs.replace(dropped, seen={"servers[2].connected": "False"}),
     ]
     outcome = validate_steps(*SCOPES["fine"], walk, QUICK)
-    assert (
-        outcome.reason == "no run of the model goes on to event 0 of s2/steps, connect(learner=2, leader=3)"
-    )
+    assert outcome.rejection is not None
+    assert outcome.rejection.blocked[0].event == walk[2]
+    golden(outcome.reason)
 
 
-# -- one order is enough --
+# Partial-order reduction
 
 
 @pytest.mark.slow
 @given(name=st.sampled_from(sorted(SCOPES)), seed=st.integers(0, 10**6), data=st.data())
 @settings(max_examples=25)
-def test_the_verdict_is_that_of_all_orders(name: str, seed: int, data: st.DataObject) -> None:
-    walk = record_walk(*SCOPES[name], seed, 12, server_fields if seed % 3 == 0 else lambda _: False)
-    events = damaged(walk, data)
-    full = judged(name, events, reduced=False)
-    reduced = judged(name, events)
+def test_reduction_preserves_verdict(name: str, seed: int, data: st.DataObject) -> None:
+    walk = record_walk(*SCOPES[name], seed, 12, is_server_field if seed % 3 == 0 else lambda _: False)
+    events = mutate_walk(walk, data)
+    full = match_steps(name, events, reduced=False)
+    reduced = match_steps(name, events)
     assert full.verdict in ("conforms", "rejected", "inconclusive")
     if "inconclusive" not in (full.verdict, reduced.verdict):
         assert reduced.verdict == full.verdict
 
 
-def damaged(walk: list[Step], data: st.DataObject) -> list[Step]:
-    """The walk with steps hidden, swapped, put elsewhere, or taken by another walk's leave."""
-    places = st.integers(0, len(walk) - 1)
+def mutate_walk(walk: list[Step], data: st.DataObject) -> list[Step]:
+    """Return the walk with some steps swapped, a track truncated, or steps hidden."""
+    indexes = st.integers(0, len(walk) - 1)
     events = list(walk)
     for _ in range(data.draw(st.integers(0, 2))):
-        one, other = data.draw(places), data.draw(places)
+        one, other = data.draw(indexes), data.draw(indexes)
         a, b = events[one], events[other]
         if a.track == b.track:
             events[one] = msgspec.structs.replace(a, seq=b.seq)
             events[other] = msgspec.structs.replace(b, seq=a.seq)
     if data.draw(st.booleans()):
-        gone = events[data.draw(places)]
-        events = [e for e in events if e.track != gone.track or e.seq < gone.seq] or events
+        first_dropped = events[data.draw(indexes)]
+        events = [e for e in events if e.track != first_dropped.track or e.seq < first_dropped.seq] or events
     hidden = data.draw(st.sets(st.integers(0, len(events) - 1), max_size=2))
     return hide_steps(sorted(events, key=lambda event: event.seq), hidden)
 
 
-def test_independent_steps_are_not_tried_in_all_orders() -> None:
+def test_reduction_explores_one_interleaving_of_independent_steps() -> None:
     @dataclass(frozen=True)
     class Size:
         servers: int = 3
@@ -298,8 +293,8 @@ def test_independent_steps_are_not_tried_in_all_orders() -> None:
     def stop(state: Counters, server: int) -> None:
         require(state.counts[server] > 100)
 
-    events = [event_of("count", f"s{s}/steps", n, server=str(s)) for s in range(3) for n in range(20)]
-    events.append(event_of("stop", "s2/steps", 20, server="2"))
+    events = [make_step("count", f"s{s}/steps", n, server=str(s)) for s in range(3) for n in range(20)]
+    events.append(make_step("stop", "s2/steps", 20, server="2"))
     reduced = validate_steps(counting, Size(), events)
     assert reduced.verdict == "rejected"
     assert reduced.states == 61
@@ -308,12 +303,12 @@ def test_independent_steps_are_not_tried_in_all_orders() -> None:
     assert full.states == 21**3
 
 
-# -- properties --
+# Properties
 
 
 @dataclass(frozen=True)
-class Nothing:
-    """No bounds."""
+class EmptyScope:
+    """An empty scope."""
 
 
 @dataclass
@@ -322,118 +317,122 @@ class Lamps:
     dim: bool = False
 
 
-def lamps() -> Model[Nothing]:
-    made = Model("lamps", "two lamps, of which only one may be on", Nothing)
-    never_dim = made.assertion("NeverDim", "a lamp is not switched on dim")
+def lamps() -> Model[EmptyScope]:
+    lamp_model = Model("lamps", "two lamps, of which only one may be on", EmptyScope)
+    never_dim = lamp_model.assertion("NeverDim", "a lamp is not switched on dim")
 
-    @made.initial
-    def initial(scope: Nothing) -> Lamps:
+    @lamp_model.initial
+    def initial(scope: EmptyScope) -> Lamps:
         return Lamps({1: False, 2: False})
 
-    @made.transition(over=lambda _: (1, 2))
+    @lamp_model.transition(over=lambda _: (1, 2))
     def switch(state: Lamps, lamp: int) -> None:
         state.on[lamp] = not state.on[lamp]
 
-    @made.transition(over=lambda _: (1, 2))
+    @lamp_model.transition(over=lambda _: (1, 2))
     def glow(state: Lamps, lamp: int) -> None:
         state.dim = choose((False, True))
         never_dim.check(not state.dim)
 
-    @made.invariant()
+    @lamp_model.invariant()
     def one(state: Lamps) -> bool:
         return not (state.on[1] and state.on[2])
 
-    return made
+    return lamp_model
 
 
-def switched(lamp: int, seq: int) -> Step:
-    return event_of("switch", f"s{lamp}/steps", seq, lamp=str(lamp))
+def make_switch_step(lamp: int, seq: int) -> Step:
+    return make_step("switch", f"s{lamp}/steps", seq, lamp=str(lamp))
 
 
-def test_a_property_that_every_run_violates() -> None:
-    outcome = validate_steps(lamps(), Nothing(), [switched(1, 0), switched(2, 0)])
+def test_violates_if_every_matching_run_violates() -> None:
+    outcome = validate_steps(lamps(), EmptyScope(), [make_switch_step(1, 0), make_switch_step(2, 0)])
     assert outcome.verdict == "violates"
     assert outcome.properties == {"one": "after step 2, switch(2)"}
 
 
-def test_a_property_that_some_runs_violate() -> None:
-    events = [switched(1, 0), switched(1, 1), switched(2, 0), switched(2, 1)]
-    outcome = validate_steps(lamps(), Nothing(), events)
+def test_inconclusive_if_only_some_matching_runs_violate(golden) -> None:
+    events = [make_switch_step(1, 0), make_switch_step(1, 1), make_switch_step(2, 0), make_switch_step(2, 1)]
+    outcome = validate_steps(lamps(), EmptyScope(), events)
     assert outcome.verdict == "inconclusive"
-    assert outcome.reason == "some behaviours consistent with the recording violate one"
+    assert list(outcome.properties) == ["one"]
+    golden(outcome.reason)
 
 
-def test_an_assertion_on_the_run() -> None:
-    glowing = [event_of("glow", "s1/steps", 0, lamp="1"), event_of("glow", "s1/steps", 1, lamp="1")]
-    assert validate_steps(lamps(), Nothing(), glowing).verdict == "conforms"
+def test_assertion_depends_on_recorded_choices() -> None:
+    glowing = [make_step("glow", "s1/steps", 0, lamp="1"), make_step("glow", "s1/steps", 1, lamp="1")]
+    assert validate_steps(lamps(), EmptyScope(), glowing).verdict == "conforms"
     glowing[0] = msgspec.structs.replace(glowing[0], choices=(1,))
-    outcome = validate_steps(lamps(), Nothing(), glowing)
+    outcome = validate_steps(lamps(), EmptyScope(), glowing)
     assert (outcome.verdict, list(outcome.properties)) == ("violates", ["NeverDim"])
 
 
-# -- bounds, and recordings that are none --
+# Limits and malformed recordings
 
 
-def test_a_bound_is_no_verdict() -> None:
+def test_reaching_state_limit_is_inconclusive(golden) -> None:
     walk = record_walk(*SCOPES["fine"], 1, 40)
     outcome = validate_steps(*SCOPES["fine"], walk, Limits(states=10))
     assert outcome.verdict == "inconclusive"
-    assert outcome.reason.startswith("the limit of 10 states was reached")
-    forbidden = [ELECTED, event_of("restart", "s1/steps", 0, server="1")]
+    golden(outcome.reason)
+    forbidden = [ELECTED, make_step("restart", "s1/steps", 0, server="1")]
     assert validate_steps(*SCOPES["fine"], forbidden, Limits(states=1)).verdict == "inconclusive"
 
 
 @pytest.mark.parametrize(
-    ("events", "complaint"),
+    "events",
     [
-        ([], "the recording has no step"),
-        ([event_of("elect", "s9/steps", 0)], "no server of the scope has a track s9/steps"),
-        ([event_of("fly", "s1/steps", 0)], "the model has no transition fly"),
-        ([event_of("crash", "s1/steps", 0, who="1")], "crash has no parameter who"),
-        ([ELECTED, ELECTED], "there is another event with number 0"),
-        ([msgspec.structs.replace(ELECTED, seen={"mood": "good"})], "the state has no field mood"),
-        ([Recording(track="recording", seq=0, bounds={"mood": 1}), ELECTED], "the scope has no option mood"),
-        ([Activated(track="s1/steps", seq=0, epoch=Hex(1))], "a Activated is no step of the model"),
+        pytest.param([], id="no steps"),
+        pytest.param([make_step("elect", "s9/steps", 0)], id="unknown track"),
+        pytest.param([make_step("fly", "s1/steps", 0)], id="unknown transition"),
+        pytest.param([make_step("crash", "s1/steps", 0, who="1")], id="unknown parameter"),
+        pytest.param([ELECTED, ELECTED], id="duplicate seq"),
+        pytest.param([msgspec.structs.replace(ELECTED, seen={"mood": "good"})], id="unknown field"),
+        pytest.param([Recording(track="recording", seq=0, bounds={"mood": 1}), ELECTED], id="unknown option"),
+        pytest.param([Activated(track="s1/steps", seq=0, epoch=Hex(1))], id="not a step"),
     ],
 )
-def test_recordings_that_are_none(events: list[Any], complaint: str) -> None:
-    with pytest.raises(UsageError, match=complaint):
+def test_malformed_recording_raises_usage_error(events: list[Any], golden) -> None:
+    with pytest.raises(UsageError) as error:
         validate_steps(*SCOPES["fine"], events)
+    golden(error.value)
 
 
-def test_arguments_outside_of_the_scope_are_rejected() -> None:
-    outcome = validate_steps(*SCOPES["fine"], [event_of("connect", "s1/steps", 0, learner="1", leader="9")])
+def test_rejects_arguments_outside_scope(golden) -> None:
+    outcome = validate_steps(*SCOPES["fine"], [make_step("connect", "s1/steps", 0, learner="1", leader="9")])
     assert outcome.verdict == "rejected"
     assert outcome.rejection is not None
-    assert "    the scope has no such step" in outcome.rejection.format_lines()
+    assert not outcome.rejection.blocked[0].candidates
+    golden("\n".join(outcome.rejection.format_lines()))
 
 
-# -- what is remembered is what is so --
+# Memoization
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", SCOPES)
-def test_remembered_answers_are_those_of_the_functions(name: str) -> None:
+def test_memoized_evaluator_agrees_with_direct_evaluation(name: str) -> None:
     declared, scope = SCOPES[name]
     evaluator = Evaluator(declared, scope, build_selection(declared, scope))
     bare = Evaluator(declared, scope, build_selection(declared, scope, ("Deadlock",)))
-    remembering, random = MemoizedEvaluator(bare), Random(7)
+    memoized, random = MemoizedEvaluator(bare), Random(7)
     for _ in range(6):
         state = bare.initial[0]
         for _ in range(25):
-            ids = remembering.intern_state(state)
-            ways = []
+            ids = memoized.intern_state(state)
+            successors = []
             for instance in bare.selection.transitions:
                 expected = list(bare.successors(state, instance))
-                got = remembering.get_effects(instance, ids).branches
+                got = memoized.get_effects(instance, ids).branches
                 assert [
-                    (way.choices, remembering.decode_state(remembering.apply_branch(ids, way))) for way in got
+                    (branch.choices, memoized.decode_state(memoized.apply_branch(ids, branch)))
+                    for branch in got
                 ] == expected
-                ways += expected
+                successors += expected
             for prop, instance in evaluator.selection.predicates:
-                assert bool(remembering.evaluate(prop, instance, ids)) == bool(
+                assert bool(memoized.evaluate(prop, instance, ids)) == bool(
                     evaluator.evaluate(state, prop, instance)
                 )
-            if not ways:
+            if not successors:
                 break
-            state = random.choice(ways)[1]
+            state = random.choice(successors)[1]

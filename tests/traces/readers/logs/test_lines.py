@@ -1,4 +1,4 @@
-"""Log lines are found in whatever is in the file."""
+"""Splitting arbitrary file content into log lines."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from zabcheck.traces.readers.logs.lines import (
 PEER = "QuorumPeer[myid=1](plain=127.0.0.11:2181)(secure=disabled)"
 
 
-def lines(text: str | bytes, tally: ParseStats | None = None) -> list[LogLine]:
+def read_lines(text: str | bytes, stats: ParseStats | None = None) -> list[LogLine]:
     raw = text if isinstance(text, bytes) else text.encode()
-    return list(read_log_lines(io.BytesIO(raw), "zookeeper.log", tally))
+    return list(read_log_lines(io.BytesIO(raw), "zookeeper.log", stats))
 
 
 @pytest.mark.parametrize(
@@ -43,54 +43,56 @@ def lines(text: str | bytes, tally: ParseStats | None = None) -> list[LogLine]:
          "main", "Learner", "quotes [x:Leader@2] - y", ""),
     ],
 )  # fmt: skip
-def test_layouts(text: str, thread: str, class_name: str, message: str, myid: str) -> None:
+def test_parses_default_layout_variants(
+    text: str, thread: str, class_name: str, message: str, myid: str
+) -> None:
     wall = datetime(2026, 11, 22, 19, 27, 5, 951000, tzinfo=UTC).timestamp()
     for end in ("\n", "\r\n"):
-        (line,) = lines(text + end)
+        (line,) = read_lines(text + end)
         assert (line.thread, line.class_name, line.text, line.myid) == (thread, class_name, message, myid)
         assert line.wall == pytest.approx(wall)
 
 
-def test_places_and_what_follows_a_line() -> None:
-    tally = ParseStats()
+def test_records_location_and_continuation_lines() -> None:
+    stats = ParseStats()
     head = "2026-11-22 19:27:05,951 - WARN  [main:Follower@1] - "
     trace = "".join(f"\tat method{i}\n" for i in range(20))
-    first, second = lines(f"Using config\n{head}one\njava.io.EOFException\n{trace}{head}two\n", tally)
+    first, second = read_lines(f"Using config\n{head}one\njava.io.EOFException\n{trace}{head}two\n", stats)
     assert (first.location, first.text) == ("zookeeper.log:2", "one")
     assert first.continuation[:2] == ("java.io.EOFException", "\tat method0")
     assert len(first.continuation) == MAX_CONTINUATION_LINES
     assert (second.number, second.continuation) == (24, ())
-    assert tally == ParseStats(lines=24, with_header=2, without_header=22)
+    assert stats == ParseStats(lines=24, with_header=2, without_header=22)
 
 
-def test_only_some_classes() -> None:
+def test_filters_by_class() -> None:
     text = "".join(
         f"2026-11-22 19:27:05,951 - WARN  [main:{name}@1] - {name}\nmore of {name}\n"
         for name in ("Leader", "o.a.z.s.q.Leader$LearnerCnxAcceptor", "LeaderBean", "Follower")
     )
-    tally = ParseStats()
-    found = list(read_log_lines(io.BytesIO(text.encode()), "", tally, {b"Leader"}))
-    assert [line.class_name for line in found] == ["Leader", "Leader$LearnerCnxAcceptor"]
-    assert [line.continuation for line in found] == [
+    stats = ParseStats()
+    parsed = list(read_log_lines(io.BytesIO(text.encode()), "", stats, {b"Leader"}))
+    assert [line.class_name for line in parsed] == ["Leader", "Leader$LearnerCnxAcceptor"]
+    assert [line.continuation for line in parsed] == [
         ("more of Leader",),
         ("more of o.a.z.s.q.Leader$LearnerCnxAcceptor",),
     ]
-    assert (tally.with_header, tally.without_header) == (4, 4)
+    assert (stats.with_header, stats.without_header) == (4, 4)
 
 
-def test_a_time_that_is_none() -> None:
-    (line,) = lines("2026-13-40 99:99:99,999 - INFO  [main:Leader@1] - LEADING\n")
+def test_invalid_timestamp_gives_no_time() -> None:
+    (line,) = read_lines("2026-13-40 99:99:99,999 - INFO  [main:Leader@1] - LEADING\n")
     assert line.wall is None
 
 
-def test_a_line_that_the_file_ends_in_is_none() -> None:
+def test_ignores_final_line_without_newline() -> None:
     head = "2026-11-22 19:27:05,951 - INFO  [main:Learner@1] - Getting a snapshot from leader 0x30"
-    tally = ParseStats()
-    assert lines(f"{head}\n{head}", tally) == lines(f"{head}\n")
-    assert (tally.with_header, tally.without_header) == (1, 1)
+    stats = ParseStats()
+    assert read_lines(f"{head}\n{head}", stats) == read_lines(f"{head}\n")
+    assert (stats.with_header, stats.without_header) == (1, 1)
 
 
-def test_a_long_line_is_cut_and_costs_little() -> None:
+def test_truncates_long_lines_in_bounded_memory() -> None:
     head = b"2026-11-22 19:27:05,951 - INFO  [main:Leader@1] - "
     text = (
         head
@@ -102,16 +104,16 @@ def test_a_long_line_is_cut_and_costs_little() -> None:
         + b"end\n"
     )
     stream = io.BytesIO(text)
-    tally = ParseStats()
+    stats = ParseStats()
     tracemalloc.start()
     try:
-        found = list(read_log_lines(stream, "", tally))
+        parsed = list(read_log_lines(stream, "", stats))
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
-    assert [len(line.text) for line in found] == [MAX_LINE_BYTES - len(head), 3]
-    assert found[1].number == 3
-    assert tally.truncated == 2
+    assert [len(line.text) for line in parsed] == [MAX_LINE_BYTES - len(head), 3]
+    assert parsed[1].number == 3
+    assert stats.truncated == 2
     assert peak < 20 * MAX_LINE_BYTES
 
 
@@ -120,13 +122,13 @@ def test_a_long_line_is_cut_and_costs_little() -> None:
         st.binary() | st.sampled_from([b"2026-11-22 19:27:05,951 - INFO  [main:Leader@1] - ", b":a@1] - "])
     )
 )
-def test_any_bytes_are_read(parts: list[bytes]) -> None:
-    tally = ParseStats()
+def test_counts_every_line_of_arbitrary_bytes(parts: list[bytes]) -> None:
+    stats = ParseStats()
     raw = b"".join(parts)
-    found = lines(raw, tally)
-    assert len(found) == tally.with_header
+    parsed = read_lines(raw, stats)
+    assert len(parsed) == stats.with_header
     assert (
-        tally.with_header + tally.without_header
-        == tally.lines
+        stats.with_header + stats.without_header
+        == stats.lines
         == raw.count(b"\n") + (raw[-1:] not in (b"", b"\n"))
     )

@@ -1,4 +1,4 @@
-"""Events of which a server tells in several lines become one each, as they happened."""
+"""The log parser combines related lines into single events, in order."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.traces.readers.logs.test_patterns import LINES
-from zabcheck.traces import event as e
+from zabcheck.traces.event import Event, LearnerLost, Left, Missing, RoleTaken, Started, SyncSent
 from zabcheck.traces.readers.logs.lines import ParseStats, read_log_lines
 from zabcheck.traces.readers.logs.parser import MAX_LEARNER_THREADS, extract_server_id, parse_server_log
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
@@ -24,7 +24,7 @@ SNAPSHOT = (
     "Sending snapshot last zxid of peer is 0x16, zxid of leader is 0x20, send zxid of db as 0x21, "
     "1 concurrent snapshot sync, snapshot sync was exempt from throttle"
 )
-BASE = {"track", "seq", "server", "wall", "at"}
+COMMON_FIELDS = {"track", "seq", "server", "wall", "at"}
 
 
 def line(class_name: str, text: str, thread: str = PEER, level: str = "INFO ") -> str:
@@ -35,44 +35,44 @@ def log(*lines: tuple[str, ...] | str) -> bytes:
     return "".join(text if isinstance(text, str) else line(*text) for text in lines).encode()
 
 
-def events(
-    *lines: tuple[str, ...] | str, tally: ParseStats | None = None, after_start: bool = True
-) -> list[e.Event]:
+def parse(
+    *lines: tuple[str, ...] | str, stats: ParseStats | None = None, after_start: bool = True
+) -> list[Event]:
     start = line("QuorumPeerMain", "Starting quorum peer, myid=1", "main") if after_start else ""
     track = Track("s1/log", 1)
-    found = list(
+    parsed = list(
         parse_server_log(
-            read_log_lines(io.BytesIO(log(start, *lines)), "zookeeper.log", tally, LOGGER_CLASSES),
+            read_log_lines(io.BytesIO(log(start, *lines)), "zookeeper.log", stats, LOGGER_CLASSES),
             track,
-            tally,
+            stats,
         )
     )
-    assert [event.seq for event in found] == list(range(len(found)))
-    assert track.length == len(found)
-    return found[1:] if after_start else found
+    assert [event.seq for event in parsed] == list(range(len(parsed)))
+    assert track.length == len(parsed)
+    return parsed[1:] if after_start else parsed
 
 
-def short(found: list[e.Event]) -> list[tuple[str, dict[str, Any]]]:
-    """Kind and what is not the default, without what every event has."""
+def summarize(parsed: list[Event]) -> list[tuple[str, dict[str, Any]]]:
+    """Return each event's tag and its kind-specific fields that are not at their defaults."""
     return [
         (
             str(event.__struct_config__.tag),
             {
                 field.name: value
                 for field in msgspec.structs.fields(event)
-                if field.name not in BASE and (value := getattr(event, field.name)) != field.default
+                if field.name not in COMMON_FIELDS and (value := getattr(event, field.name)) != field.default
             },
         )
-        for event in found
+        for event in parsed
     ]
 
 
-def kinds(found: list[e.Event]) -> list[str]:
-    return [kind for kind, _ in short(found)]
+def kinds(parsed: list[Event]) -> list[str]:
+    return [kind for kind, _ in summarize(parsed)]
 
 
-def test_a_follower_from_its_start() -> None:
-    found = events(
+def test_parses_follower_from_startup_to_broadcast() -> None:
+    parsed = parse(
         ("QuorumPeerConfig", "Reading configuration from: zoo.cfg", "main"),
         ("QuorumPeerMain", "Starting quorum peer, myid=1", "main"),
         (
@@ -109,7 +109,7 @@ def test_a_follower_from_its_start() -> None:
         ("Follower", "Got zxid 0x100000001 expected 0x1"),
         after_start=False,
     )
-    assert short(found) == [
+    assert summarize(parsed) == [
         ("started", {"release": "3.8.0"}),
         ("snapshot_taken", {"zxid": 0, "file": "snapshot.0"}),
         ("loaded", {"zxid": 0, "digest": 1371985504}),
@@ -129,25 +129,25 @@ def test_a_follower_from_its_start() -> None:
         ("phase_entered", {"role": "following", "phase": "broadcast"}),
         ("first_proposal", {"zxid": 0x100000001}),
     ]
-    assert (found[0].at, found[1].at) == ("zookeeper.log:1", "zookeeper.log:4")
-    assert {event.server for event in found} == {1}
+    assert (parsed[0].at, parsed[1].at) == ("zookeeper.log:1", "zookeeper.log:4")
+    assert {event.server for event in parsed} == {1}
 
 
-def test_the_leader_of_a_role_is_named_at_debug_only() -> None:
+def test_role_event_names_leader_only_if_logged() -> None:
     taken = ("QuorumPeer", "Peer state changed: leading")
     connection = ("LearnerHandler", "Follower sid: 2 : info : 127.0.0.12:2888:3888:participant", HANDLER)
     elected = (
         "FastLeaderElection",
         "About to leave FLE instance: leader=1, zxid=0x0, my id=1, my state=LEADING",
     )
-    assert short(events(taken, elected)) == [("role_taken", {"role": "leading", "leader": 1})]
-    assert short(events(taken, elected, ("QuorumPeer", "LEADING"))) == short(events(taken, elected))
-    assert short(events(taken)) == [("role_taken", {"role": "leading"})]
-    assert kinds(events(taken, connection, elected)) == ["role_taken", "learner_came"]
+    assert summarize(parse(taken, elected)) == [("role_taken", {"role": "leading", "leader": 1})]
+    assert summarize(parse(taken, elected, ("QuorumPeer", "LEADING"))) == summarize(parse(taken, elected))
+    assert summarize(parse(taken)) == [("role_taken", {"role": "leading"})]
+    assert kinds(parse(taken, connection, elected)) == ["role_taken", "learner_came"]
 
 
-def test_a_follower_leaves_once() -> None:
-    found = events(
+def test_follower_shutdown_is_one_event() -> None:
+    parsed = parse(
         ("QuorumPeer", "FOLLOWING"),
         ("Follower", "Exception when following the leader", PEER, "WARN "),
         "java.io.EOFException\n\tat java.base/java.io.DataInputStream.readInt(DataInputStream.java:386)\n",
@@ -160,7 +160,7 @@ def test_a_follower_leaves_once() -> None:
         ("QuorumPeer", "PeerState set to LOOKING", PEER, "WARN "),
         ("QuorumPeer", "LOOKING"),
     )
-    assert short(found) == [
+    assert summarize(parsed) == [
         ("role_taken", {"role": "following"}),
         ("left", {"role": "following", "reason": "java.io.EOFException"}),
         ("phase_entered", {"role": "looking", "phase": "election"}),
@@ -168,8 +168,8 @@ def test_a_follower_leaves_once() -> None:
     ]
 
 
-def test_a_leader_leaves_once() -> None:
-    found = events(
+def test_leader_shutdown_is_one_event() -> None:
+    parsed = parse(
         ("QuorumPeer", "LEADING"),
         ("Leader", "Quit leading due to voter changed mind.", "WorkerReceiver[myid=1]"),
         ("QuorumPeer", "Unexpected exception", PEER, "WARN "),
@@ -183,7 +183,7 @@ def test_a_leader_leaves_once() -> None:
         ("Leader", "Shutdown called"),
         "java.lang.Exception: shutdown Leader! reason: Not sufficient followers synced\n",
     )
-    assert short(found) == [
+    assert summarize(parsed) == [
         ("role_taken", {"role": "leading"}),
         ("left", {"role": "leading", "reason": "Quit leading due to voter changed mind."}),
         ("role_taken", {"role": "leading"}),
@@ -193,40 +193,40 @@ def test_a_leader_leaves_once() -> None:
     ]
 
 
-def test_the_lines_of_a_loss_may_be_missing() -> None:
-    found = events(("QuorumPeer", "OBSERVING"), ("QuorumPeer", "LOOKING"))
-    assert short(found)[1:] == [("left", {"role": "observing"}), ("looking", {})]
-    failed_election = events(("QuorumPeer", "LOOKING"), ("QuorumPeer", "Unexpected exception"))
+def test_looking_implies_end_of_previous_role() -> None:
+    parsed = parse(("QuorumPeer", "OBSERVING"), ("QuorumPeer", "LOOKING"))
+    assert summarize(parsed)[1:] == [("left", {"role": "observing"}), ("looking", {})]
+    failed_election = parse(("QuorumPeer", "LOOKING"), ("QuorumPeer", "Unexpected exception"))
     assert kinds(failed_election) == ["looking"]
 
 
-def test_a_role_that_changes_in_a_reconfiguration() -> None:
-    found = events(
+def test_parses_role_change_without_election() -> None:
+    parsed = parse(
         ("QuorumPeer", "FOLLOWING"),
         ("Follower", "shutdown Follower"),
         ("QuorumPeer", "Peer state changed: leading - broadcast"),
         ("QuorumPeer", "LEADING"),
         ("QuorumPeer", "Peer state changed: leading - discovery"),
     )
-    assert short(found)[1:] == [
+    assert summarize(parsed)[1:] == [
         ("left", {"role": "following"}),
         ("role_taken", {"role": "leading"}),
         ("phase_entered", {"role": "leading", "phase": "discovery"}),
     ]
 
 
-def test_the_mode_of_an_earlier_synchronization_is_not_believed() -> None:
-    found = events(
+def test_ignores_stale_sync_mode() -> None:
+    parsed = parse(
         ("QuorumPeer", "Peer state changed: following - diff"),
         ("QuorumPeer", "Peer state changed: following - discovery - diff"),
         ("QuorumPeer", "Peer state changed: following - synchronization - diff"),
         ("QuorumPeer", "Peer state changed: following - synchronization - snap"),
     )
-    assert [getattr(event, "mode", None) for event in found] == [None, None, None, "snap"]
+    assert [getattr(event, "mode", None) for event in parsed] == [None, None, None, "snap"]
 
 
-def test_a_commit_without_proposal() -> None:
-    found = events(
+def test_commit_without_proposal_raises_alarm() -> None:
+    parsed = parse(
         ("QuorumPeer", "FOLLOWING"),
         ("Follower", "Exception when following the leader", PEER, "WARN "),
         'java.lang.NullPointerException: Cannot read field "hdr" because "pif" is null\n',
@@ -234,7 +234,7 @@ def test_a_commit_without_proposal() -> None:
         ("Follower", "shutdown Follower"),
     )
     text = 'java.lang.NullPointerException: Cannot read field "hdr" because "pif" is null'
-    assert short(found)[1:] == [
+    assert summarize(parsed)[1:] == [
         ("left", {"role": "following", "reason": text}),
         ("alarm", {"what": "null proposal", "text": text}),
     ]
@@ -245,8 +245,8 @@ def synchronizing(sid: int, peer_last: str, thread: str) -> tuple[str, str, str]
     return "LearnerHandler", f"Synchronizing with Learner sid: {sid} {text}", thread
 
 
-def test_threads_that_serve_learners_interleave() -> None:
-    found = events(
+def test_separates_interleaved_learner_handlers() -> None:
+    parsed = parse(
         ("LearnerHandler", "Follower sid: 2 : info : 127.0.0.12:2888:3888:participant", HANDLER),
         ("LearnerHandler", "Follower sid: 3 : info : 127.0.0.13:2888:3888:observer", OTHER),
         synchronizing(2, "0x15", HANDLER),
@@ -261,7 +261,7 @@ def test_threads_that_serve_learners_interleave() -> None:
         ("LearnerHandler", "******* GOODBYE /127.0.0.14:1 ********", "LearnerHandler-/127.0.0.14:1", "WARN "),
     )  # fmt: skip
     inputs = {"max_committed": 0x20, "min_committed": 0x10, "last_processed": 0x20}
-    assert short(found) == [
+    assert summarize(parsed) == [
         ("learner_came", {"learner": 2, "address": "127.0.0.12:42469"}),
         ("learner_came", {"learner": 3, "observer": True, "address": "127.0.0.13:36661"}),
         ("sync_inputs", {"learner": 2, "peer_last": 0x15, **inputs}),
@@ -273,10 +273,10 @@ def test_threads_that_serve_learners_interleave() -> None:
     ]
 
 
-def test_where_a_diff_comes_from() -> None:
+def test_infers_diff_source() -> None:
     disk = "Use txnlog and committedLog for peer sid: 2"
     diff = ("LearnerHandler", "Sending DIFF zxid=0x20 for peer sid: 2", HANDLER)
-    found = events(
+    parsed = parse(
         diff,
         synchronizing(2, "0x20", HANDLER),
         diff,
@@ -286,7 +286,7 @@ def test_where_a_diff_comes_from() -> None:
         synchronizing(2, "0x20", HANDLER),
         diff,
     )
-    assert [event.source for event in found if isinstance(event, e.SyncSent)] == [
+    assert [event.source for event in parsed if isinstance(event, SyncSent)] == [
         None,
         "nothing",
         "disk",
@@ -294,30 +294,32 @@ def test_where_a_diff_comes_from() -> None:
     ]
 
 
-def test_trunc_is_believed_only_inside_an_epoch() -> None:
+def test_ignores_trunc_for_learner_at_epoch_start() -> None:
     trunc = ("LearnerHandler", "Sending TRUNC zxid=0x10000000a  for peer sid: 2", HANDLER)
-    found = events(
+    parsed = parse(
         trunc,
         synchronizing(2, "0x200000000", HANDLER),
         trunc,
         synchronizing(2, "0x10000000b", HANDLER),
         trunc,
     )
-    assert short(found)[2:] == [("sync_sent", {"learner": 2, "mode": "trunc", "zxid": 0x10000000A})]
+    assert summarize(parsed)[2:] == [("sync_sent", {"learner": 2, "mode": "trunc", "zxid": 0x10000000A})]
 
 
-def test_a_snapshot_for_an_unknown_learner_is_no_event() -> None:
-    assert events(("LearnerHandler", SNAPSHOT, HANDLER)) == []
+def test_ignores_snap_for_unknown_learner() -> None:
+    assert parse(("LearnerHandler", SNAPSHOT, HANDLER)) == []
 
 
-def test_lives_in_one_file() -> None:
+def test_detects_each_process_start() -> None:
     config = ("QuorumPeerConfig", "Reading configuration from: zoo.cfg", "main")
     peer = ("QuorumPeerMain", "Starting quorum peer, myid=1", "main")
     release = ("Environment", "Server environment:zookeeper.version=3.9.5-abc, built", "main")
     looking = ("QuorumPeer", "LOOKING")
 
     def starts(*lines: tuple[str, ...]) -> list[tuple[str, str | None]]:
-        return [(k, f.get("release")) for k, f in short(events(*lines, after_start=False)) if k != "looking"]
+        return [
+            (k, f.get("release")) for k, f in summarize(parse(*lines, after_start=False)) if k != "looking"
+        ]
 
     first, unknown = ("started", "3.9.5"), ("started", None)
     assert starts(config, peer, release, looking, config, peer, release, looking) == [first, first]
@@ -328,33 +330,38 @@ def test_lives_in_one_file() -> None:
     assert starts(release) == [first]
 
 
-def test_nothing_of_an_earlier_life_is_believed() -> None:
-    found = events(
+def test_restart_resets_parser_state() -> None:
+    parsed = parse(
         ("LearnerHandler", "Follower sid: 2 : info : 127.0.0.12:2888:3888:participant", HANDLER),
         ("QuorumPeer", "FOLLOWING"),
         ("QuorumPeerMain", "Starting quorum peer, myid=1", "main"),
         ("QuorumPeer", "LOOKING"),
         ("LearnerHandler", "******* GOODBYE /127.0.0.12:42469 ********", HANDLER),
     )
-    assert kinds(found) == ["learner_came", "role_taken", "started", "looking", "learner_lost"]
-    assert found[-1] == e.LearnerLost(
-        track="s1/log", seq=5, server=1, wall=found[-1].wall, at="zookeeper.log:6", address="127.0.0.12:42469"
+    assert kinds(parsed) == ["learner_came", "role_taken", "started", "looking", "learner_lost"]
+    assert parsed[-1] == LearnerLost(
+        track="s1/log",
+        seq=5,
+        server=1,
+        wall=parsed[-1].wall,
+        at="zookeeper.log:6",
+        address="127.0.0.12:42469",
     )
 
 
-def test_a_log_that_begins_in_the_middle() -> None:
-    found = events(
+def test_log_starting_mid_run_begins_with_missing() -> None:
+    parsed = parse(
         ("Follower", "Disconnected from leader (with address: /127.0.0.13:2888). Was connected for 1ms."),
         ("Follower", "shutdown Follower"),
         ("QuorumPeer", "LOOKING"),
         after_start=False,
     )
-    assert short(found) == [
+    assert summarize(parsed) == [
         ("missing", {"what": "the log begins in the middle of a life"}),
         ("left", {"role": "following", "reason": "disconnected"}),
         ("looking", {}),
     ]
-    phase = events(
+    phase = parse(
         ("QuorumPeer", "Peer state changed: leading - broadcast"),
         ("QuorumPeer", "LOOKING"),
         after_start=False,
@@ -362,22 +369,22 @@ def test_a_log_that_begins_in_the_middle() -> None:
     assert kinds(phase) == ["missing", "phase_entered", "left", "looking"]
 
 
-def test_a_server_that_cannot_start() -> None:
-    found = events(
+def test_reports_first_startup_error_only() -> None:
+    parsed = parse(
         ("QuorumPeer", "Unable to load database on disk", "main", "ERROR"),
         "java.io.IOException: The current epoch, 2, is older than the last zxid, 12884901888\n",
         ("QuorumPeer", "Unable to load database on disk", "main", "ERROR"),
     )
     reason = "java.io.IOException: The current epoch, 2, is older than the last zxid, 12884901888"
-    assert short(found) == [("refused", {"reason": reason})]
+    assert summarize(parsed) == [("refused", {"reason": reason})]
 
 
-def test_single_transactions() -> None:
+def test_parses_transactions_at_debug_and_trace() -> None:
     def request(zxid: str) -> str:
         return f"sessionid:0x3000012aab60000 type:delete cxid:0x3 zxid:{zxid} txntype:2 reqpath:n/a"
 
     worker = "CommitProcessor:1"
-    found = events(
+    parsed = parse(
         ("LearnerHandler", "Follower sid: 2 : info : 127.0.0.12:2888:3888:participant", HANDLER),
         ("Leader", "Ack zxid: 0x100000000", HANDLER, "TRACE"),
         ("Leader", f"Proposing:: {request('0x100000001')}", "ProcessThread(sid:1 cport:-1):", "DEBUG"),
@@ -397,7 +404,7 @@ def test_single_transactions() -> None:
         ("FinalRequestProcessor", f"Processing request:: {request('0x100000002')}", worker, "DEBUG"),
         ("FinalRequestProcessor", f"Processing request:: {request('0x100000003')}", worker, "DEBUG"),
     )
-    assert short(found)[1:] == [
+    assert summarize(parsed)[1:] == [
         ("proposed", {"zxid": 0x100000001}),
         ("counted", {"zxid": 0x100000001, "sender": 2}),
         ("counted", {"zxid": 0x100000001, "sender": 1}),
@@ -410,13 +417,15 @@ def test_single_transactions() -> None:
     ]
 
 
-def test_an_alarm_has_the_text() -> None:
+def test_alarm_keeps_message_text() -> None:
     text = "NEWLEADER ACK from sid: 1 is from a different epoch - current 0x200000000 received 0x100000007"
-    assert short(events(("Leader", text))) == [("alarm", {"what": "foreign acknowledgement", "text": text})]
+    assert summarize(parse(("Leader", text))) == [
+        ("alarm", {"what": "foreign acknowledgement", "text": text})
+    ]
 
 
-def test_an_observer_knows_its_leader() -> None:
-    found = events(
+def test_observer_connection_names_leader() -> None:
+    parsed = parse(
         ("QuorumPeer", "OBSERVING"),
         ("Observer", "Observing new leader sid=3 addr=/127.0.0.13:2888"),
         (
@@ -425,19 +434,19 @@ def test_an_observer_knows_its_leader() -> None:
             "Connector",
         ),
     )
-    assert short(found)[1:] == [("connected", {"address": "127.0.0.13:2888", "leader": 3})]
+    assert summarize(parsed)[1:] == [("connected", {"address": "127.0.0.13:2888", "leader": 3})]
 
 
-def test_how_much_was_understood() -> None:
-    tally = ParseStats()
-    events(("QuorumPeer", "LOOKING"), ("QuorumPeer", "tickTime set to 500"), "no log line\n", tally=tally)
-    assert tally == ParseStats(lines=4, with_header=3, without_header=1, recognised=2)
+def test_counts_recognized_lines() -> None:
+    stats = ParseStats()
+    parse(("QuorumPeer", "LOOKING"), ("QuorumPeer", "tickTime set to 500"), "no log line\n", stats=stats)
+    assert stats == ParseStats(lines=4, with_header=3, without_header=1, recognised=2)
 
 
-def test_who_wrote_a_log() -> None:
+def test_extracts_server_id() -> None:
     def sid(text: str | bytes) -> int | None:
-        found = read_log_lines(io.BytesIO(text if isinstance(text, bytes) else text.encode()))
-        return next(filter(None, map(extract_server_id, found)), None)
+        parsed = read_log_lines(io.BytesIO(text if isinstance(text, bytes) else text.encode()))
+        return next(filter(None, map(extract_server_id, parsed)), None)
 
     starting = line("QuorumPeerMain", "Starting quorum peer, myid=12", "main")
     assert sid(line("ManagedUtil", "Log4j 1.2 jmx support found and enabled.", "main") + starting) == 12
@@ -447,7 +456,7 @@ def test_who_wrote_a_log() -> None:
     assert sid(b"\xff\n") is None
 
 
-def test_a_track_gets_the_server_that_the_log_names() -> None:
+def test_track_adopts_server_id_from_log() -> None:
     track = Track("log")
     raw = log(("FileTxnLog", "Creating new log file: log.1", "SyncThread"), ("QuorumPeer", "LOOKING"))
     assert [event.server for event in parse_server_log(read_log_lines(io.BytesIO(raw)), track)] == [
@@ -457,44 +466,44 @@ def test_a_track_gets_the_server_that_the_log_names() -> None:
     ]
 
 
-def printed(known: tuple[str, str, Any, Any], thread: str) -> bytes:
+def format_known_line(known: tuple[str, str, Any, Any], thread: str) -> bytes:
     return line(known[0], known[1], thread).encode(errors="replace")
 
 
 @given(
     st.lists(
         st.builds(
-            printed, st.sampled_from(LINES), st.sampled_from([PEER, HANDLER, OTHER, "main", "SyncThread:1"])
+            format_known_line,
+            st.sampled_from(LINES),
+            st.sampled_from([PEER, HANDLER, OTHER, "main", "SyncThread:1"]),
         )
         | st.binary(max_size=80).map(lambda raw: raw + b"\n")
     ),
     st.integers(0, 200),
 )
-def test_any_log_is_read(lines: list[bytes], cut: int) -> None:
-    tally = ParseStats()
+def test_arbitrary_lines_yield_well_formed_events(lines: list[bytes], cut: int) -> None:
+    stats = ParseStats()
     track = Track("s1/log", 1)
-    found = list(
+    parsed = list(
         parse_server_log(
-            read_log_lines(io.BytesIO(b"".join(lines)[cut:]), "zookeeper.log", tally), track, tally
+            read_log_lines(io.BytesIO(b"".join(lines)[cut:]), "zookeeper.log", stats), track, stats
         )
     )
-    assert [event.seq for event in found] == list(range(len(found)))
-    assert bool(found) <= bool(tally.recognised)
-    for event in found:
-        written = msgspec.json.encode(event, enc_hook=str)
+    assert [event.seq for event in parsed] == list(range(len(parsed)))
+    assert bool(parsed) <= bool(stats.recognised)
+    for event in parsed:
+        encoded = msgspec.json.encode(event, enc_hook=str)
         assert (
-            msgspec.json.decode(written, type=type(event), dec_hook=lambda kind, text: kind(int(text, 16)))
+            msgspec.json.decode(encoded, type=type(event), dec_hook=lambda kind, text: kind(int(text, 16)))
             == event
         )
-    if found:
-        assert isinstance(found[0], e.Started | e.Missing)
-    roles = [event for event in found if isinstance(event, e.Started | e.RoleTaken | e.Left)]
-    assert all(
-        not isinstance(b, e.Left) for a, b in itertools.pairwise(roles) if isinstance(a, e.Left | e.Started)
-    )
+    if parsed:
+        assert isinstance(parsed[0], Started | Missing)
+    roles = [event for event in parsed if isinstance(event, Started | RoleTaken | Left)]
+    assert all(not isinstance(b, Left) for a, b in itertools.pairwise(roles) if isinstance(a, Left | Started))
 
 
-def test_threads_without_end_cost_no_memory_without_end() -> None:
+def test_bounds_number_of_tracked_threads() -> None:
     came = [
         ("LearnerHandler", "Follower sid: 2 not in the current config 0", f"LearnerHandler-/10.0.0.1:{port}")
         for port in range(MAX_LEARNER_THREADS + 2)
@@ -503,12 +512,12 @@ def test_threads_without_end_cost_no_memory_without_end() -> None:
         ("LearnerHandler", f"******* GOODBYE /10.0.0.1:{port} ********", f"LearnerHandler-/10.0.0.1:{port}")
         for port in (0, MAX_LEARNER_THREADS + 1)
     ]
-    assert [event.learner for event in events(*came, *lost) if isinstance(event, e.LearnerLost)] == [None, 2]
+    assert [event.learner for event in parse(*came, *lost) if isinstance(event, LearnerLost)] == [None, 2]
 
 
-def test_a_digest_of_another_transaction() -> None:
+def test_digest_is_not_attached_to_another_zxid() -> None:
     request = "sessionid:0x1 type:delete cxid:0x3 zxid:0x100000001 txntype:2 reqpath:n/a"
-    found = events(
+    parsed = parse(
         ("FinalRequestProcessor", f"Processing request:: {request}", "CommitProcessor:1", "DEBUG"),
         (
             "DataTree",
@@ -516,7 +525,7 @@ def test_a_digest_of_another_transaction() -> None:
             "CommitProcessor:1",
         ),
     )
-    assert short(found) == [
+    assert summarize(parsed) == [
         ("applied", {"zxid": 0x100000001}),
         ("applied", {"zxid": 0x100000002, "digest": 5}),
     ]

@@ -1,4 +1,4 @@
-"""Each kind of line is recognised by a line of a real server."""
+"""Every message pattern matches a line from a real server."""
 
 from __future__ import annotations
 
@@ -6,17 +6,44 @@ from typing import Any
 
 import pytest
 
-from zabcheck.traces.readers.logs.patterns import MessageKind
-from zabcheck.traces import event as e
-from zabcheck.traces.event import Hex
+from zabcheck.traces.event import (
+    Activated,
+    Alarm,
+    Base,
+    Committed,
+    ElectionBegan,
+    ElectionRestarted,
+    EpochSet,
+    FirstProposal,
+    Hex,
+    Loaded,
+    LogFileOpened,
+    LoggedAgain,
+    NewleaderAcked,
+    NewleaderReceived,
+    NotificationSent,
+    Notified,
+    Proposed,
+    SnapshotTaken,
+    Steered,
+    SyncReceived,
+    SyncSent,
+    UptodateReceived,
+    VoteTimeout,
+)
 from zabcheck.traces.readers.logs import parser
-from zabcheck.traces.readers.logs.patterns import MESSAGE_PATTERNS, PATTERNS_BY_CLASS, match_message
+from zabcheck.traces.readers.logs.patterns import (
+    MESSAGE_PATTERNS,
+    PATTERNS_BY_CLASS,
+    MessageKind,
+    match_message,
+)
 
 VOTE = {"sender": 3, "state": "leading", "leader": 3, "zxid": Hex(0x100000002), "epoch": Hex(2), "round": Hex(1),
         "my_state": "looking"}  # fmt: skip
 REQUEST = "sessionid:0x3000012aab60000 type:delete cxid:0x3 zxid:0x10000000a txntype:2 reqpath:n/a"
 
-LINES: list[tuple[str, str, type[e.Base] | MessageKind, dict[str, Any]]] = [
+LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
     ("QuorumPeerConfig", "Reading configuration from: zoo.cfg", MessageKind.READING_CONFIG, {}),
     ("QuorumPeerMain", "Starting quorum peer, myid=12", MessageKind.STARTING_PEER, {"sid": 12}),
     ("QuorumPeerMain", "Starting quorum peer", MessageKind.STARTING_PEER, {}),
@@ -33,18 +60,20 @@ LINES: list[tuple[str, str, type[e.Base] | MessageKind, dict[str, Any]]] = [
      {"to": 2, "address": "127.0.0.1:23022"}),
     ("QuorumCnxManager", "Cannot open channel to 3 at election address zk-2.zk:3888", MessageKind.CONNECT_FAILED,
      {"to": 3, "address": "zk-2.zk:3888"}),
-    ("QuorumCnxManager", "Cannot open secure channel to 2 at election address zk-1/10.0.0.2:3888", MessageKind.CONNECT_FAILED,
+    ("QuorumCnxManager", "Cannot open secure channel to 2 at election address zk-1/10.0.0.2:3888",
+     MessageKind.CONNECT_FAILED,
      {"to": 2, "address": "10.0.0.2:3888"}),
     ("QuorumCnxManager$Listener", "Exception while listening", MessageKind.LISTEN_FAILED, {}),
     ("QuorumCnxManager$Listener$ListenerHandler", "Exception while listening to address zk-0.zk/<unresolved>:3888",
      MessageKind.LISTEN_FAILED, {"address": "zk-0.zk:3888"}),
     ("QuorumCnxManager", ("We got a connection request from a server with our own ID. This should be either a "
-     "configuration error, or a bug."), e.Alarm, {"what": "same id"}),
-    ("", "java.lang.OutOfMemoryError: Java heap space", e.Alarm, {"what": "out of memory"}),
-    ("FileSnap", "invalid snapshot /data/version-2/snapshot.100000001", e.Alarm, {"what": "invalid snapshot"}),
-    ("FileSnap", "problem reading snap file /data/version-2/snapshot.1", e.Alarm, {"what": "invalid snapshot"}),
-    ("SnapStream", "Invalid snapshot snapshot.1. too short, len = 0 bytes", e.Alarm, {"what": "invalid snapshot"}),
-    ("QuorumPeer$QuorumServer", "Failed to resolve address: zk-1.zk", MessageKind.CONNECT_FAILED, {"address": "zk-1.zk"}),
+     "configuration error, or a bug."), Alarm, {"what": "same id"}),
+    ("", "java.lang.OutOfMemoryError: Java heap space", Alarm, {"what": "out of memory"}),
+    ("FileSnap", "invalid snapshot /data/version-2/snapshot.100000001", Alarm, {"what": "invalid snapshot"}),
+    ("FileSnap", "problem reading snap file /data/version-2/snapshot.1", Alarm, {"what": "invalid snapshot"}),
+    ("SnapStream", "Invalid snapshot snapshot.1. too short, len = 0 bytes", Alarm, {"what": "invalid snapshot"}),
+    ("QuorumPeer$QuorumServer", "Failed to resolve address: zk-1.zk",
+     MessageKind.CONNECT_FAILED, {"address": "zk-1.zk"}),
     ("Learner", "Unexpected exception, tries=0, connecting to /127.0.0.1:23013", MessageKind.CONNECT_FAILED,
      {"address": "127.0.0.1:23013"}),
     ("Learner", "Unexpected exception, tries=1, remaining init limit=3999, connecting to /127.0.0.1:23013",
@@ -52,37 +81,38 @@ LINES: list[tuple[str, str, type[e.Base] | MessageKind, dict[str, Any]]] = [
     ("Learner$LeaderConnector", ("Unexpected exception, retries exceeded. tries=3, remaining init limit=1, connecting "
      "to zk-1/10.0.0.2:2888"), MessageKind.CONNECT_FAILED, {"address": "10.0.0.2:2888"}),
     ("QuorumPeer", "Unable to load database on disk", MessageKind.START_REFUSED, {}),
-    ("ZKDatabase", "Snapshot loaded in 292 ms, highest zxid is 0x1000000d1, digest is 1371985504", e.Loaded,
+    ("ZKDatabase", "Snapshot loaded in 292 ms, highest zxid is 0x1000000d1, digest is 1371985504", Loaded,
      {"zxid": Hex(0x1000000D1), "digest": 1371985504}),
     ("QuorumPeer", ("currentEpoch not found! Creating with a reasonable default of 0. This should only happen when you "
-     "are upgrading your installation"), e.EpochSet, {"epoch": Hex(0)}),
-    ("QuorumPeer", "./data/version-2/currentEpoch.tmp found. Setting current epoch to 11.", e.EpochSet,
+     "are upgrading your installation"), EpochSet, {"epoch": Hex(0)}),
+    ("QuorumPeer", "./data/version-2/currentEpoch.tmp found. Setting current epoch to 11.", EpochSet,
      {"epoch": Hex(11)}),
-    ("FastLeaderElection", "New election. My id = 4, proposed zxid=0x8000000000000000", e.ElectionBegan,
+    ("FastLeaderElection", "New election. My id = 4, proposed zxid=0x8000000000000000", ElectionBegan,
      {"zxid": Hex(1 << 63)}),
-    ("FastLeaderElection", "New election. My id =  1, proposed zxid=0x10000002b", e.ElectionBegan,
+    ("FastLeaderElection", "New election. My id =  1, proposed zxid=0x10000002b", ElectionBegan,
      {"zxid": Hex(0x10000002B)}),
     ("FastLeaderElection", ("Notification: my state:LOOKING; n.sid:3, n.state:LEADING, n.leader:3, n.round:0x1, "
-     "n.peerEpoch:0x2, n.zxid:0x100000002, message format version:0x2, n.config version:0x0"), e.Notified, VOTE),
+     "n.peerEpoch:0x2, n.zxid:0x100000002, message format version:0x2, n.config version:0x0"), Notified, VOTE),
     ("FastLeaderElection", ("Notification: 2 (message format version), 3 (n.leader), 0x100000002 (n.zxid), 0x1 "
      "(n.round), LEADING (n.state), 3 (n.sid), 0x2 (n.peerEPoch), LOOKING (my state)100000006 (n.config version)"),
-     e.Notified, VOTE),
+     Notified, VOTE),
     ("FastLeaderElection", ("Notification: 3 (n.leader), 0x100000002 (n.zxid), 0x1 (n.round), LEADING (n.state), 3 "
-     "(n.sid), 0x2 (n.peerEPoch), LOOKING (my state)"), e.Notified, VOTE),
+     "(n.sid), 0x2 (n.peerEPoch), LOOKING (my state)"), Notified, VOTE),
     ("FastLeaderElection", ("Notification: my state:OBSERVING; n.sid:4, n.state:LOOKING, n.leader:-9223372036854775808,"
      " n.round:0xffffffffffffffff, n.peerEpoch:0x8000000000000000, n.zxid:0x8000000000000000, message format "
-     "version:0x2, n.config version:0x0"), e.Notified,
+     "version:0x2, n.config version:0x0"), Notified,
      {"sender": 4, "state": "looking", "leader": -(1 << 63), "zxid": Hex(1 << 63), "epoch": Hex(1 << 63),
       "round": Hex((1 << 64) - 1), "my_state": "observing"}),
-    ("FastLeaderElection", "Notification time out: 400 ms", e.VoteTimeout, {"milliseconds": 400}),
-    ("FastLeaderElection", "Notification time out: 60000", e.VoteTimeout, {"milliseconds": 60000}),
+    ("FastLeaderElection", "Notification time out: 400 ms", VoteTimeout, {"milliseconds": 400}),
+    ("FastLeaderElection", "Notification time out: 60000", VoteTimeout, {"milliseconds": 60000}),
     ("FastLeaderElection", ("Sending Notification: 1 (n.leader), 0x2 (n.zxid), 0x3 (n.round), 4 (recipient), 5 (myid), "
-     "0x6 (n.peerEpoch) "), e.NotificationSent,
+     "0x6 (n.peerEpoch) "), NotificationSent,
      {"leader": 1, "zxid": Hex(2), "round": Hex(3), "to": 4, "epoch": Hex(6)}),
     ("FastLeaderElection", ("Sending Notification: 1 (n.leader), 0x2 (n.zxid), 0x6 (n.peerEpoch), 0x3 (n.round), 4 "
-     "(recipient), 5 (myid) "), e.NotificationSent,
+     "(recipient), 5 (myid) "), NotificationSent,
      {"leader": 1, "zxid": Hex(2), "round": Hex(3), "to": 4, "epoch": Hex(6)}),
-    ("FastLeaderElection", "About to leave FLE instance: leader=3, zxid=0x0, my id=1, my state=FOLLOWING", MessageKind.LEADER_ELECTED,
+    ("FastLeaderElection", "About to leave FLE instance: leader=3, zxid=0x0, my id=1, my state=FOLLOWING",
+     MessageKind.LEADER_ELECTED,
      {"leader": 3}),
     ("QuorumPeer", "LOOKING", MessageKind.LOOKING, {}),
     ("QuorumPeer", "OBSERVING", MessageKind.ROLE, {"role": "observing"}),
@@ -92,7 +122,8 @@ LINES: list[tuple[str, str, type[e.Base] | MessageKind, dict[str, Any]]] = [
     ("QuorumPeer", "Peer state changed: looking - diff", MessageKind.PEER_STATE, {"role": "looking", "mode": "diff"}),
     ("Leader", "Quit leading due to voter changed mind.", MessageKind.EXIT_REASON, {}),
     ("Leader", "Shutdown called. For the reason Not sufficient followers synced, only synced with sids: [ [3] ]",
-     MessageKind.ROLE_ENDED, {"role": "leading", "reason": "Not sufficient followers synced, only synced with sids: [ [3] ]"}),
+     MessageKind.ROLE_ENDED,
+     {"role": "leading", "reason": "Not sufficient followers synced, only synced with sids: [ [3] ]"}),
     ("Leader", "Shutdown called", MessageKind.ROLE_ENDED, {"role": "leading"}),
     ("Follower", "Exception when following the leader", MessageKind.ROLE_ENDED, {"role": "following"}),
     ("Observer", "Exception when observing the leader", MessageKind.ROLE_ENDED, {"role": "observing"}),
@@ -104,7 +135,8 @@ LINES: list[tuple[str, str, type[e.Base] | MessageKind, dict[str, Any]]] = [
     ("Observer", "shutdown called", MessageKind.ROLE_ENDED, {"role": "observing"}),
     ("QuorumPeer", "Unexpected exception", MessageKind.UNEXPECTED_EXCEPTION, {}),
     ("QuorumPeer", "PeerState set to LOOKING", MessageKind.ROLE_ENDED, {}),
-    ("LearnerHandler", "Follower sid: 1 : info : 127.0.0.11:2888:3888:participant;0.0.0.0:2181", MessageKind.LEARNER_INFO,
+    ("LearnerHandler", "Follower sid: 1 : info : 127.0.0.11:2888:3888:participant;0.0.0.0:2181",
+     MessageKind.LEARNER_INFO,
      {"learner": 1, "info": "127.0.0.11:2888:3888:participant;0.0.0.0:2181"}),
     ("LearnerHandler", "Follower sid: 7 not in the current config 100000000", MessageKind.LEARNER_INFO, {"learner": 7}),
     ("LearnerHandler", ("Synchronizing with Learner sid: 2 maxCommittedLog=0x1 minCommittedLog=0x2 lastProcessedZxid="
@@ -113,95 +145,104 @@ LINES: list[tuple[str, str, type[e.Base] | MessageKind, dict[str, Any]]] = [
     ("LearnerHandler", ("Synchronizing with Follower sid: 2 maxCommittedLog=0x1 minCommittedLog=0x2 "
      "lastProcessedZxid=0x3 peerLastZxid=0x4"), MessageKind.SYNC_INPUTS,
      {"learner": 2, "max_committed": Hex(1), "min_committed": Hex(2), "last_processed": Hex(3), "peer_last": Hex(4)}),
-    ("LearnerHandler", "Using committedLog for peer sid: 5", MessageKind.DIFF_SOURCE, {"source": "memory", "learner": 5}),
-    ("LearnerHandler", "Use txnlog and committedLog for peer sid: 5", MessageKind.DIFF_SOURCE, {"source": "disk", "learner": 5}),
+    ("LearnerHandler", "Using committedLog for peer sid: 5",
+     MessageKind.DIFF_SOURCE, {"source": "memory", "learner": 5}),
+    ("LearnerHandler", "Use txnlog and committedLog for peer sid: 5",
+     MessageKind.DIFF_SOURCE, {"source": "disk", "learner": 5}),
     ("LearnerHandler", "Sending DIFF zxid=0x200000059  for peer sid: 5", MessageKind.DIFF,
      {"zxid": Hex(0x200000059), "learner": 5}),
     ("LearnerHandler", "Sending DIFF zxid=0x0 for peer sid: 2", MessageKind.DIFF, {"zxid": Hex(0), "learner": 2}),
     ("LearnerHandler", "Sending TRUNC zxid=0x10000001a  for peer sid: 3", MessageKind.TRUNC,
      {"zxid": Hex(0x10000001A), "learner": 3}),
-    ("LearnerHandler", "Sending TRUNC to follower zxidToSend=0x100000010 for peer sid:3", e.SyncSent,
+    ("LearnerHandler", "Sending TRUNC to follower zxidToSend=0x100000010 for peer sid:3", SyncSent,
      {"learner": 3, "mode": "trunc", "zxid": Hex(0x100000010)}),
-    ("LearnerHandler", "Cannot send TRUNC to peer sid: 3 peer zxid is from different epoch", MessageKind.TRUNC_CROSSES_EPOCH,
+    ("LearnerHandler", "Cannot send TRUNC to peer sid: 3 peer zxid is from different epoch",
+     MessageKind.TRUNC_CROSSES_EPOCH,
      {"learner": 3}),
     ("LearnerHandler", ("Sending snapshot last zxid of peer is 0x1000000ab, zxid of leader is 0x2000000d1, send zxid "
      "of db as 0x2000000d2, 1 concurrent snapshot sync, snapshot sync was exempt from throttle"), MessageKind.SNAP,
      {"zxid": Hex(0x2000000D2)}),
     ("LearnerHandler", ("Sending snapshot last zxid of peer is 0x0, zxid of leader is 0x100000000, send zxid of db as "
-     "0x100000000, 1 concurrent snapshots, snapshot was exempt from throttle"), MessageKind.SNAP, {"zxid": Hex(0x100000000)}),
-    ("LearnerHandler", "******* GOODBYE /127.0.0.11:52089 ********", MessageKind.LEARNER_LOST, {"address": "127.0.0.11:52089"}),
+     "0x100000000, 1 concurrent snapshots, snapshot was exempt from throttle"),
+     MessageKind.SNAP, {"zxid": Hex(0x100000000)}),
+    ("LearnerHandler", "******* GOODBYE /127.0.0.11:52089 ********",
+     MessageKind.LEARNER_LOST, {"address": "127.0.0.11:52089"}),
     ("Leader", "Have quorum of supporters, sids: [[1, 3]]; starting up and setting last processed zxid: 0x1300000000",
-     e.Activated, {"supporters": (1, 3), "epoch": Hex(0x13)}),
+     Activated, {"supporters": (1, 3), "epoch": Hex(0x13)}),
     ("Leader", ("Have quorum of supporters, sids: [[2, 1],[1, 2, 3]]; starting up and setting last processed zxid: "
-     "0x500000000"), e.Activated, {"supporters": (1, 2, 3), "epoch": Hex(5)}),
+     "0x500000000"), Activated, {"supporters": (1, 2, 3), "epoch": Hex(5)}),
     ("Leader", "Have quorum of supporters, sids: [ 1,2 ]; starting up and setting last processed zxid: 0x500000000",
-     e.Activated, {"supporters": (1, 2), "epoch": Hex(5)}),
+     Activated, {"supporters": (1, 2), "epoch": Hex(5)}),
     ("Leader", "NEWLEADER ACK from sid: 1 is from a different epoch - current 0x200000000 received 0x100000007",
-     e.Alarm, {"what": "foreign acknowledgement"}),
-    ("FastLeaderElection", "zabcheck's debugger sets the round of the next election to 4", e.Steered, {}),
-    ("FastLeaderElection", "restarting leader election", e.ElectionRestarted, {}),
-    ("QuorumPeer", "Restarting Leader Election", e.ElectionRestarted, {}),
-    ("Leader", "Going to commit null: 0x100000007", e.Alarm, {"what": "null proposal"}),
-    ("Leader", f"Proposing:: {REQUEST}", e.Proposed, {"zxid": Hex(0x10000000A)}),
+     Alarm, {"what": "foreign acknowledgement"}),
+    ("FastLeaderElection", "zabcheck's debugger sets the round of the next election to 4", Steered, {}),
+    ("FastLeaderElection", "restarting leader election", ElectionRestarted, {}),
+    ("QuorumPeer", "Restarting Leader Election", ElectionRestarted, {}),
+    ("Leader", "Going to commit null: 0x100000007", Alarm, {"what": "null proposal"}),
+    ("Leader", f"Proposing:: {REQUEST}", Proposed, {"zxid": Hex(0x10000000A)}),
     ("Leader", "Ack zxid: 0x200000000", MessageKind.ACK, {"zxid": Hex(0x200000000)}),
     ("Observer", "Observing new leader sid=3 addr=/127.0.0.13:2888", MessageKind.LEADER_ELECTED, {"leader": 3}),
-    ("Learner$LeaderConnector", "Successfully connected to leader, using address: node3/127.0.0.13:2888", MessageKind.CONNECTED,
+    ("Learner$LeaderConnector", "Successfully connected to leader, using address: node3/127.0.0.13:2888",
+     MessageKind.CONNECTED,
      {"address": "127.0.0.13:2888"}),
     ("Learner$LeaderConnector", "Successfully connected to leader, using address: node3/<unresolved>:2888",
      MessageKind.CONNECTED, {"address": "node3:2888"}),
-    ("Learner", "Getting a diff from the leader 0x200000059", e.SyncReceived,
+    ("Learner", "Getting a diff from the leader 0x200000059", SyncReceived,
      {"mode": "diff", "zxid": Hex(0x200000059)}),
-    ("Learner", "Getting a snapshot from leader 0x3000000cf", e.SyncReceived,
+    ("Learner", "Getting a snapshot from leader 0x3000000cf", SyncReceived,
      {"mode": "snap", "zxid": Hex(0x3000000CF)}),
-    ("Learner", "Truncating log to get in sync with the leader 0x100000010", e.SyncReceived,
+    ("Learner", "Truncating log to get in sync with the leader 0x100000010", SyncReceived,
      {"mode": "trunc", "zxid": Hex(0x100000010)}),
-    ("Learner", "Learner received NEWLEADER message", e.NewleaderReceived, {}),
-    ("Learner", "Set the current epoch to 11", e.EpochSet, {"epoch": Hex(11)}),
-    ("Learner", "Sent NEWLEADER ack to leader with zxid b00000000", e.NewleaderAcked, {"epoch": Hex(11)}),
-    ("Learner", "Learner received UPTODATE message", e.UptodateReceived, {}),
-    ("Follower", "Got zxid 0x100000217 expected 0x1", e.FirstProposal, {"zxid": Hex(0x100000217)}),
-    ("Learner", "DIFF sync got first proposal 0x100000217", e.FirstProposal, {"zxid": Hex(0x100000217)}),
-    ("Learner", "Committing 0x100000217, but got no proposal", e.Alarm, {"what": "null proposal"}),
-    ("FollowerZooKeeperServer", "Committing 100000217 without seeing txn", e.Alarm, {"what": "null proposal"}),
-    ("FileTxnSnapLog", "Snapshotting: 0x200000091 to ./data/version-2/snapshot.200000091", e.SnapshotTaken,
+    ("Learner", "Learner received NEWLEADER message", NewleaderReceived, {}),
+    ("Learner", "Set the current epoch to 11", EpochSet, {"epoch": Hex(11)}),
+    ("Learner", "Sent NEWLEADER ack to leader with zxid b00000000", NewleaderAcked, {"epoch": Hex(11)}),
+    ("Learner", "Learner received UPTODATE message", UptodateReceived, {}),
+    ("Follower", "Got zxid 0x100000217 expected 0x1", FirstProposal, {"zxid": Hex(0x100000217)}),
+    ("Learner", "DIFF sync got first proposal 0x100000217", FirstProposal, {"zxid": Hex(0x100000217)}),
+    ("Learner", "Committing 0x100000217, but got no proposal", Alarm, {"what": "null proposal"}),
+    ("FollowerZooKeeperServer", "Committing 100000217 without seeing txn", Alarm, {"what": "null proposal"}),
+    ("FileTxnSnapLog", "Snapshotting: 0x200000091 to ./data/version-2/snapshot.200000091", SnapshotTaken,
      {"zxid": Hex(0x200000091), "file": "snapshot.200000091"}),
-    ("FileTxnLog", "Creating new log file: log.10000000b", e.LogFileOpened, {"zxid": Hex(0x10000000B)}),
-    ("FileTxnLog", "Current zxid 4294967298 is <= 4294967299 for create", e.LoggedAgain,
+    ("FileTxnLog", "Creating new log file: log.10000000b", LogFileOpened, {"zxid": Hex(0x10000000B)}),
+    ("FileTxnLog", "Current zxid 4294967298 is <= 4294967299 for create", LoggedAgain,
      {"zxid": Hex(0x100000002), "last": Hex(0x100000003)}),
-    ("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : SyncThread:1", e.Alarm,
+    ("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : SyncThread:1", Alarm,
      {"what": "log thread died"}),
     ("FileTxnSnapLog", ("Highest txn zxid 0x10000000f is not covering the snapshot digest zxid 0x100000011, which "
-     "might lead to inconsistent state"), e.Alarm, {"what": "replay failed"}),
-    ("DataTree", "First digest mismatch on txn: 216173866868080640,50,4294967482,1795561288120,2", e.Alarm,
+     "might lead to inconsistent state"), Alarm, {"what": "replay failed"}),
+    ("DataTree", "First digest mismatch on txn: 216173866868080640,50,4294967482,1795561288120,2", Alarm,
      {"what": "digest mismatch"}),
-    ("RateLogger", "Message:Digests are not matching. Value is Zxid. Value:4294967482", e.Alarm,
+    ("RateLogger", "Message:Digests are not matching. Value is Zxid. Value:4294967482", Alarm,
      {"what": "digest mismatch"}),
-    ("CommitProcessor", f"Committing request:: {REQUEST}", e.Committed, {"zxid": Hex(0x10000000A)}),
+    ("CommitProcessor", f"Committing request:: {REQUEST}", Committed, {"zxid": Hex(0x10000000A)}),
     ("FinalRequestProcessor", f"Processing request:: {REQUEST}", MessageKind.APPLYING, {"zxid": Hex(0x10000000A)}),
-    ("DataTree", "Digests are matching for Zxid: 10000000a, Digest in log and actual tree: 15546659409", MessageKind.DIGEST_MATCHED,
+    ("DataTree", "Digests are matching for Zxid: 10000000a, Digest in log and actual tree: 15546659409",
+     MessageKind.DIGEST_MATCHED,
      {"zxid": Hex(0x10000000A), "digest": 15546659409}),
 ]  # fmt: skip
 
 
-@pytest.mark.parametrize(("printed_by", "text", "meaning", "fields"), LINES)
-def test_recognised(printed_by: str, text: str, meaning: type[e.Base] | MessageKind, fields: dict[str, Any]) -> None:
-    found = match_message(printed_by.partition("$")[0], text)
-    assert found is not None
-    assert (found[0].kind, found[1]) == (meaning, fields)
-    assert all(isinstance(found[1][name], Hex) for name, value in fields.items() if isinstance(value, Hex))
+@pytest.mark.parametrize(("logger", "text", "kind", "fields"), LINES)
+def test_extracts_kind_and_fields(
+    logger: str, text: str, kind: type[Base] | MessageKind, fields: dict[str, Any]
+) -> None:
+    match = match_message(logger.partition("$")[0], text)
+    assert match is not None
+    assert (match[0].kind, match[1]) == (kind, fields)
+    assert all(isinstance(match[1][name], Hex) for name, value in fields.items() if isinstance(value, Hex))
 
 
-def test_every_row_has_a_line() -> None:
-    seen = {id(found[0]) for line in LINES if (found := match_message(line[0].partition("$")[0], line[1]))}
-    assert [row for row in MESSAGE_PATTERNS if id(row) not in seen] == []
+def test_every_pattern_has_a_sample_line() -> None:
+    seen = {id(match[0]) for line in LINES if (match := match_message(line[0].partition("$")[0], line[1]))}
+    assert [pattern for pattern in MESSAGE_PATTERNS if id(pattern) not in seen] == []
 
 
-def test_every_meaning_is_known() -> None:
-    words = {row.kind for row in MESSAGE_PATTERNS if isinstance(row.kind, MessageKind)}
-    assert words == {*parser.MESSAGE_HANDLERS, *parser.STARTUP_MESSAGES}
-    for row in MESSAGE_PATTERNS:
-        if not isinstance(row.kind, MessageKind):
-            assert {*row.converters, *row.constants} <= set(row.kind.__struct_fields__)
+def test_every_pattern_has_a_handler_or_valid_event_fields() -> None:
+    kinds = {pattern.kind for pattern in MESSAGE_PATTERNS if isinstance(pattern.kind, MessageKind)}
+    assert kinds == {*parser.MESSAGE_HANDLERS, *parser.STARTUP_MESSAGES} == set(MessageKind)
+    for pattern in MESSAGE_PATTERNS:
+        if not isinstance(pattern.kind, MessageKind):
+            assert {*pattern.converters, *pattern.constants} <= set(pattern.kind.__struct_fields__)
 
 
 @pytest.mark.parametrize(
@@ -219,9 +260,11 @@ def test_every_meaning_is_known() -> None:
         ("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : FollowerRequestProcessor:3"),
     ],
 )  # fmt: skip
-def test_not_recognised(outer: str, text: str) -> None:
+def test_rejects_similar_messages(outer: str, text: str) -> None:
     assert match_message(outer, text) is None
 
 
-def test_rows_are_found_by_class() -> None:
-    assert all(row in PATTERNS_BY_CLASS[outer] for row in MESSAGE_PATTERNS for outer in row.classes)
+def test_patterns_are_indexed_by_class() -> None:
+    assert all(
+        pattern in PATTERNS_BY_CLASS[outer] for pattern in MESSAGE_PATTERNS for outer in pattern.classes
+    )

@@ -21,12 +21,12 @@ from zabcheck.traces.readers.logs.rotation import sort_rotated_files
         ["s1/2026-11-22/zookeeper.log.2", "s1/2026-11-22/zookeeper.log.1", "s1/2026-11-22/zookeeper.log"],
     ],
 )  # fmt: skip
-def test_the_oldest_part_comes_first(in_order: list[str]) -> None:
+def test_sorts_oldest_file_first(in_order: list[str]) -> None:
     assert sort_rotated_files(reversed(in_order)) == in_order
     assert sort_rotated_files(sorted(in_order)) == in_order
 
 
 @given(st.lists(st.text()))
-def test_any_names_have_an_order(names: list[str]) -> None:
+def test_sorting_is_an_idempotent_permutation(names: list[str]) -> None:
     assert sorted(sort_rotated_files(names)) == sorted(names)
     assert sort_rotated_files(sort_rotated_files(names)) == sort_rotated_files(names)
