@@ -182,7 +182,7 @@ def _read_pcapng_frames(source: _CaptureStream) -> Iterator[tuple[float, int, by
                     order + ("HxxIII" if kind == 2 else "IIII"), body
                 )
                 interface = interfaces[number]
-                time = interface.offset + (high << 32 | low) / interface.ticks_per_second
+                time = interface.time_offset + (high << 32 | low) / interface.ticks_per_second
                 yield time, interface.link_type, body[20 : 20 + size]
             elif kind == 3:  # Simple Packet Block, which has no timestamp
                 yield 0.0, interfaces[0].link_type, body[4 : 4 + struct.unpack_from(order + "I", body)[0]]
