@@ -130,8 +130,8 @@ class HappensBefore:
                 self._add_effect(timed, "vote", event.sender, event.state, *vote)
                 self._add_effect(timed, "ballot", event.sender, event.server, event.state, *vote)
             else:
-                own = (event.server,) if event.leader == event.server else vote
-                if trigger := self._vote_triggers.get((event.server, *own)):
+                vote_key = (event.server,) if event.leader == event.server else vote
+                if trigger := self._vote_triggers.get((event.server, *vote_key)):
                     self._add_cause(trigger, "vote", event.sender, event.state, *vote)
         elif isinstance(event, (NotificationSent, Ballot)):
             ballot = (event.state, event.leader, event.zxid, event.epoch, event.round)

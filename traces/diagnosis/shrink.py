@@ -38,7 +38,7 @@ def _shrink_finding(validator: Validator, finding: Finding) -> Finding:
     if finding.doubt or not _reproduces_finding(validator, events, finding):
         return finding
     for event in finding.events:
-        candidate = tuple(e for e in events if e is not event)
+        candidate = tuple(other for other in events if other is not event)
         if _reproduces_finding(validator, candidate, finding):
             events = candidate
     return replace(finding, events=events, minimal=True)
@@ -53,10 +53,12 @@ def _reproduces_finding(validator: Validator, events: tuple[Base, ...], finding:
     tracks = {event.track for event in events}
     rank = {track: index for index, track in enumerate(validator.track_lengths)}
     context = [
-        e for e in validator.context_events if e.track in tracks and not any(e is own for own in events)
+        other
+        for other in validator.context_events
+        if other.track in tracks and not any(other is kept for kept in events)
     ]
     fresh = Validator(validator.members, detect_gaps=False)
-    fresh.feed(sorted([*context, *events], key=lambda e: (rank.get(e.track, 0), e.seq)))
+    fresh.feed(sorted([*context, *events], key=lambda other: (rank.get(other.track, 0), other.seq)))
     return any(
         other.property == finding.property and other.observed == finding.observed and not other.doubt
         for other in fresh.build_outcome().findings

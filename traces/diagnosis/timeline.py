@@ -122,6 +122,7 @@ class Timeline:
         blocked: dict[int, tuple[float, TimelineEntry]] = {}
 
         def advance(index: int) -> None:
+            """Push the next event of a stream onto the heap, unless the stream is exhausted."""
             if (head := next(streams[index], None)) is not None:
                 heapq.heappush(heads, (head[0], index, head[1]))
 

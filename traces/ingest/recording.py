@@ -128,6 +128,7 @@ class OpenRecording:
         return [self._read_logs_added_by_view(view) for view in range(1, self.view_count)]
 
     def _read_logs_added_by_view(self, view: int) -> Iterator[Base]:
+        """Yield the events of the logs that ``view`` has and the preceding view does not."""
         for event in chain(
             self.read_stored_events(view) if self.stored_log_counts else (),
             merge_by_wall_clock(self.read_server_logs(view)),
@@ -456,21 +457,21 @@ def _group_disk_images(
     elsewhere.
     """
     home = files.server_folders.get(sid)
-    own = {f: s for f, s in folders.items() if home is not None and f"{f}/".startswith(f"{home}/")}
-    if not own and len(folders) == 1:
-        own = dict(folders)
-    if not own:
+    final = {f: s for f, s in folders.items() if home is not None and f"{f}/".startswith(f"{home}/")}
+    if not final and len(folders) == 1:
+        final = dict(folders)
+    if not final:
         depth = min(f.count("/") for f in folders)
-        own = {f: s for f, s in folders.items() if f.count("/") == depth}
-    names = sorted(own)
-    with_logs = [f for f in names if any("/log." in s.name for s in own[f])]
+        final = {f: s for f, s in folders.items() if f.count("/") == depth}
+    names = sorted(final)
+    with_logs = [f for f in names if any("/log." in s.name for s in final[f])]
     if len(with_logs) > 1:
         raise UsageError(
             f"server {sid} has several transaction logs: {', '.join(with_logs)}; give the folder of one recording"
         )
-    yield "", list(chain.from_iterable(own.values()))
+    yield "", list(chain.from_iterable(final.values()))
     for folder, sources in sorted(folders.items()):
-        if folder not in own:
+        if folder not in final:
             yield folder, sources
 
 

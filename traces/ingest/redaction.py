@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
 
-# ZooKeeper's own file names, which identify nobody.
+# ZooKeeper's own file names, which are not sensitive.
 STANDARD_FILE_PATTERN = re.compile(
     r"(log|snapshot)\.[0-9a-f]+(\.(gz|snappy))?|acceptedEpoch|currentEpoch|updatingEpoch|myid|zoo\.cfg|version-2"
 )

@@ -105,8 +105,8 @@ def read_data_dir(
         *IGNORED_FILES,
         *(source.basename for source in snapshots + logs),
     }
-    for base, source in sorted(by_name.items()):
-        if base not in known:
+    for basename, source in sorted(by_name.items()):
+        if basename not in known:
             yield track.create_event(Unrecognised, source.name, what="a file that does not belong there")
     for source in snapshots:
         yield from read_snapshot(source, track)
@@ -128,8 +128,10 @@ def read_data_dir(
 
 def _sort_by_zxid(files: dict[str, Source], prefix: str) -> list[Source]:
     """Return the files named ``<prefix>.<zxid>`` in zxid order."""
-    by_zxid = [(zxid, base) for base in files if (zxid := parse_zxid_from_name(base, prefix)) is not None]
-    return [files[base] for _, base in sorted(by_zxid)]
+    by_zxid = [
+        (zxid, basename) for basename in files if (zxid := parse_zxid_from_name(basename, prefix)) is not None
+    ]
+    return [files[basename] for _, basename in sorted(by_zxid)]
 
 
 def read_transaction_log(

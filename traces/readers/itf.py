@@ -117,7 +117,7 @@ def format_itf_value(value: Any, depth: int = 0) -> str:
 
     def format_items(values: Any) -> list[str]:
         if not isinstance(values, list):
-            raise ValueError("#tup, #set and #map must hold a list")  # noqa: TRY004 - the file is wrong, not the code
+            raise ValueError("#tup, #set and #map must hold a list")  # noqa: TRY004 - invalid input, not a programming error
         return [format_itf_value(v, depth + 1) for v in values]
 
     if isinstance(value, dict):

@@ -162,11 +162,11 @@ def _explain_mismatch(
     """Explain why ``instance`` does not match ``step``, using the branch with the fewest differences."""
     nearest: tuple[tuple[str, str, str], ...] | None = None
     for choices, after in step_tracks.evaluator.successors(state, instance):
-        differs = step_tracks.find_differences(step, after)
+        differences = step_tracks.find_differences(step, after)
         if step.choices not in (None, choices):
-            differs = (("the options taken", str(step.choices), str(choices)), *differs)
-        if nearest is None or len(differs) < len(nearest):
-            nearest = differs
+            differences = (("the options taken", str(step.choices), str(choices)), *differences)
+        if nearest is None or len(differences) < len(nearest):
+            nearest = differences
     if nearest is None:
         return CandidateMismatch(str(instance), find_false_guard(step_tracks.evaluator, state, instance))
     return CandidateMismatch(str(instance), None, nearest)

@@ -152,10 +152,7 @@ class TraceSearch:
         self._random = random.Random(0)
         # By track and prefix length: the number of observed steps in the prefix.
         self._observed_counts = [
-            [
-                sum(step_to_match.event is not None for step_to_match in items[:n])
-                for n in range(len(items) + 1)
-            ]
+            [sum(step.event is not None for step in items[:n]) for n in range(len(items) + 1)]
             for items in step_tracks.tracks
         ]
 
@@ -391,9 +388,9 @@ class TraceSearch:
         total = frame.subtree_accesses
         for t in self._rank_unfinished_tracks(frame):
             reads, writes, _ = self._get_attempt(frame, t)
-            here = AccessSummary(reads, writes, reads, writes, 0, 0)
+            local = AccessSummary(reads, writes, reads, writes, 0, 0)
             position = (t, frame.cut[t])
-            total[position] = self._intern(total[position].merge(here) if position in total else here)
+            total[position] = self._intern(total[position].merge(local) if position in total else local)
         return total
 
     def _intern(self, summary: AccessSummary) -> AccessSummary:

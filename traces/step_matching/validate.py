@@ -153,11 +153,13 @@ class RunPropertyChecker:
         invariants = [pair for pair in selection.predicates if pair[0].kind is PropertyKind.INVARIANT]
 
         def violates(state: State) -> bool:
+            """Return whether the state has a failed assertion or violates the selected invariant."""
             return bool(state[evaluator.schema.failed_index]) or not all(
                 evaluator.evaluate(state, declared, instance) for declared, instance in invariants
             )
 
         def forbids(before: StateIds, taken: PathStep, after: StateIds) -> bool:
+            """Return whether taking this step violates the property, so that the search must avoid it."""
             if invariants:
                 return violates(search.memoized.decode_state(after))
             successor = evaluator.take_step(search.memoized.decode_state(before), taken)

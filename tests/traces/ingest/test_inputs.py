@@ -128,7 +128,8 @@ def test_bad_file_is_reported_and_the_rest_validated(
     location = damage(folder)
     outcome = validate(folder)
     assert outcome.verdict == "inconclusive"
-    golden(next(remark for remark in (*outcome.remarks, *outcome.notes) if location in remark))
+    message = next(remark for remark in (*outcome.remarks, *outcome.notes) if location in remark)
+    golden(re.sub(r"at byte [1-9]\d*", "at byte N", message))  # Compressed offsets depend on zlib.
     assert sum(result.verdict == "holds" for result in outcome.properties) > 10
     assert not outcome.findings
 

@@ -117,11 +117,11 @@ class LogTailer:
 
     def _was_rotated(self) -> bool:
         """Return whether the path now refers to a different file, or the file was truncated."""
-        now = get_file_id(self._log.name)
-        if now is None:
+        file_id = get_file_id(self._log.name)
+        if file_id is None:
             return False  # Renamed, but the new file does not exist yet.
         try:
-            return now != self._file_id or os.path.getsize(self._log.name) < self._stream.tell()  # noqa: PTH202 - a name
+            return file_id != self._file_id or os.path.getsize(self._log.name) < self._stream.tell()  # noqa: PTH202 - the path is a str
         except (OSError, UnreadableError):
             return False
 
@@ -129,7 +129,7 @@ class LogTailer:
 def get_file_id(name: str) -> tuple[int, int] | None:
     """Return a file's (device, inode), which survives renaming, or ``None`` if the file is inaccessible."""
     try:
-        status = os.stat(name)  # noqa: PTH116 - a name
+        status = os.stat(name)  # noqa: PTH116 - the path is a str
     except OSError:
         return None
     return status.st_dev, status.st_ino

@@ -308,6 +308,7 @@ class _CaptureParser:
                 side.sid = self.resolver.resolve(side.flow.source)
 
     def _create_event(self, side: _FlowState, kind: type[Base], **fields: object) -> Base:
+        """Create the next event on a flow's track, at the current frame and time."""
         return side.track.create_event(kind, self.location, server=side.sid, wall=self.time, **fields)
 
 

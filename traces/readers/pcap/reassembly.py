@@ -262,6 +262,7 @@ class TcpReassembler:
 
     @staticmethod
     def _abandon_flow(flow: TcpFlow) -> StreamLost:
+        """Finish a flow that has a gap, and discard its buffered data."""
         flow.is_finished = True
         flow.out_of_order.clear()
         return StreamLost(flow, "bytes of the connection were not captured")
