@@ -12,14 +12,14 @@ from dataclasses import replace
 from itertools import pairwise, starmap
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.checker.counterexample.lifecycle import Standing
+from zabcheck.checker.result import Standing
 from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent
+    from zabcheck.checker.result import Lifecycle, LifecycleEvent
 
 # A longer lifecycle has its consecutive minor events merged.
 MAX_UNMERGED_EVENTS = 10
@@ -130,7 +130,7 @@ def _merge_minor_events(
 
 def _loses_nothing(before: LifecycleEvent, after: LifecycleEvent) -> bool:
     """Return whether the status is unchanged, no actor crashes or loses its copy, and no recorded client acts."""
-    is_client_event = bool(after.time) and after.happening.startswith("client ")
+    is_client_event = bool(after.time) and after.by_client
     return (
         before.status == after.status
         and not is_client_event

@@ -8,7 +8,7 @@ from dataclasses import replace
 from operator import itemgetter
 from typing import TYPE_CHECKING, TypeGuard
 
-from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 from zabcheck.traces.diagnosis.happens_before import UTC_CLOCKS, get_clock_name
 from zabcheck.traces.diagnosis.lifecycle import (
     EVENT_HANDLERS,
@@ -118,6 +118,7 @@ def _build_lifecycle_events(
             standings=tuple(step.actor_states.get(actor, Standing()) for actor in actors),
             status=step.status,
             time=format_log_time(step.time).rpartition(" ")[2],
+            by_client=any(actor.kind == "client" for actor in step.actors),
         )
         for index, step in enumerate(steps)
     )

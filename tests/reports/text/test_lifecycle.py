@@ -7,7 +7,7 @@ import dataclasses
 import pytest
 
 from tests.reports.courses import HELD_TWICE, LOST, leads
-from zabcheck.checker.counterexample.lifecycle import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 from zabcheck.reports.text.lifecycle import format_lifecycle
 
 

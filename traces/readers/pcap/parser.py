@@ -41,6 +41,8 @@ PeerProtocol: TypeAlias = Literal["quorum", "election"]
 PACKETS_WITHOUT_ZXID = frozenset({"REQUEST", "REVALIDATE", "SYNC", "UPTODATE"})
 # Bytes buffered from the accepting side while a connection's protocol is unknown.
 MAX_UNIDENTIFIED_BYTES = 1 << 16
+# Protocols that cannot be decoded but may carry traffic between servers.
+OPAQUE_PROTOCOLS = ("TLS", "SASL")
 
 
 def read_capture(
@@ -63,7 +65,7 @@ def is_opaque_connection(event: Unrecognised) -> bool:
 
     The event schema stores only the text, so this must match the reasons in `_CaptureParser._detect_protocol`.
     """
-    return "TLS" in event.what or "SASL" in event.what
+    return any(protocol in event.what for protocol in OPAQUE_PROTOCOLS)
 
 
 @dataclass(eq=False)
