@@ -15,6 +15,6 @@ Terms:
 - *journal*: the list of table updates, from which a new core can rebuild the tables.
 - *phase*: one call into the core, during which Python does not run.
 
-May import `errors`, `result`, `dsl`, `evaluation`, `counterexample` and `exploration` from the checker, the compiled
-`_core`, and lazily mpi4py and platformdirs.
+May import `errors`, `diagnostics`, `result`, `dsl`, `evaluation`, `counterexample` and `exploration` from the checker,
+the compiled `_core`, `zabcheck.atomic_write`, and lazily mpi4py and platformdirs.
 """

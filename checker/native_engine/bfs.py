@@ -10,7 +10,16 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.diagnostics import (
+    INTERRUPTED,
+    NoteKind,
+    Remedy,
+    RemedyKind,
+    SearchNote,
+    StopCause,
+    StopReason,
+)
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.errors import CheckpointError, StaleCheckpointError, UsageError
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group
 from zabcheck.checker.exploration.liveness import check_liveness
@@ -43,6 +52,7 @@ if TYPE_CHECKING:
 CHECKPOINT_INTERVAL, MAX_CHECKPOINT_OVERHEAD = 180.0, 0.02
 # A search that stops with fewer states had a tight limit, so advice on scaling would not help.
 MIN_STATES_FOR_ADVICE = 100_000
+RESOURCE_LIMITS = (StopCause.MEMORY_LIMIT, StopCause.TIME_LIMIT)
 
 
 class FallBackToInterpreter(Exception):  # noqa: N818 - a request, not an error
@@ -60,7 +70,7 @@ class NativeSearch:
         options = problem.options
         self._may_fall_back = may_fall_back and not (options.symmetry or options.checkpoint or options.resume)
         self._use_session(NativeSession(problem))
-        self.reason = ""
+        self.stop_reason: StopReason | None = None
         # Names the work outside the search proper in progress reports, such as "building the graph".
         self.phase = ""
         self.peak_allocated = 0
@@ -71,7 +81,7 @@ class NativeSearch:
         # The checkpoint in the cache, from which the same command resumes after the process is killed.
         self._autosave_path: Path | None = None
         self._progress_notes: tuple[str, ...] = ()
-        self._checkpoint_notes: list[str] = []
+        self._checkpoint_notes: list[SearchNote] = []
         # A checkpoint that could not be resumed and must not be overwritten.
         self._stale_checkpoint: Path | None = None
 
@@ -97,31 +107,28 @@ class NativeSearch:
                 self.builder.recheck_samples()
                 raise
             except StopSearch as stop:
-                self.reason = stop.reason
+                self.stop_reason = stop.stop_reason
                 self._collect_hits(len(self.level_sizes))
             stats = self._build_stats()
             check_liveness(self.problem, stats, lambda: NativeGraph(self))
-            if self.reason and self.problem.options.checkpoint and self.level_sizes:
-                self._write_checkpoint(self.problem.options.checkpoint)
-                stats.notes = (*stats.notes, f"checkpoint written to {self.problem.options.checkpoint}")
-            elif (
-                self.reason == StopSearch().reason
-                and self._autosave_path
-                and self._autosave_path.exists()
-                and self._autosave()
-            ):
-                stats.notes = (
-                    *stats.notes,
-                    "the same command goes on from here (--no-cache: from the start)",
-                )
-            elif StopSearch().reason not in stats.undecided.values():
-                self._delete_autosave()
-            stats.notes = (*self._checkpoint_notes, *stats.notes)
+            self._save_or_discard_progress(stats)
+            stats.search_notes[:0] = self._checkpoint_notes
             with suppress(StopSearch):
                 self.builder.recheck_samples()
         if self.level_sizes:
             self.session.save_cache(sum(self.level_sizes))
         return stats
+
+    def _save_or_discard_progress(self, stats: SearchStats) -> None:
+        """Checkpoint a stopped search if requested. Otherwise keep the automatic checkpoint only after an interrupt."""
+        checkpoint = self.problem.options.checkpoint
+        if self.stop_reason and checkpoint and self.level_sizes:
+            self._write_checkpoint(checkpoint)
+            stats.search_notes.append(SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(checkpoint)))
+        elif self.stop_reason == INTERRUPTED and self._has_autosave() and self._autosave():
+            stats.search_notes.append(SearchNote(NoteKind.RESUMABLE))
+        elif INTERRUPTED not in stats.undecided_reasons.values():
+            self._delete_autosave()
 
     def _resume_or_start(self) -> None:
         """Resume the given or the automatic checkpoint; otherwise start afresh, with any cached tables."""
@@ -138,12 +145,11 @@ class NativeSearch:
             try:
                 self._resume(options.resume)
                 return
-            except StaleCheckpointError as reason:
+            except StaleCheckpointError as error:
                 self._stale_checkpoint = options.resume
                 self._use_session(NativeSession(self.problem))  # the attempt may have reordered the instances
                 self._checkpoint_notes.append(
-                    f"the checkpoint {options.resume} cannot be resumed: {reason}. "
-                    "The file is kept, and the search runs from the start"
+                    SearchNote(NoteKind.CHECKPOINT_STALE, path=str(options.resume), detail=str(error))
                 )
         elif self._autosave_path and self._autosave_path.exists():
             with suppress(CheckpointError):
@@ -167,7 +173,8 @@ class NativeSearch:
         self._use_session(session)
         self.level_sizes, self.hits = progress["levels"], progress["hits"]
         if path != self._autosave_path:
-            self._checkpoint_notes.append(f"resumed {path} at {self.core.statistics()['states']:,} states")
+            detail = f"resumed {path} at {self.core.statistics()['states']:,} states"
+            self._checkpoint_notes.append(SearchNote(NoteKind.OTHER, detail=detail))
         self._deactivate_decided()
         self._resumed_mid_level = True
         session.resolve_misses(self.core.next_miss)
@@ -185,7 +192,7 @@ class NativeSearch:
         while self._resumed_mid_level or not self.problem.should_stop(self.hits):
             self._resumed_mid_level = False
             if depth is not None and len(self.level_sizes) >= depth:
-                raise StopSearch(f"the depth limit of {depth} was reached")
+                raise StopSearch(StopReason(StopCause.DEPTH_LIMIT, depth))
             self._expand_level()
             if self.builder.required_layout(sum(self.level_sizes)):
                 return True
@@ -215,10 +222,9 @@ class NativeSearch:
         states = NO_LIMIT if limits.states is None else min(limits.states, NO_LIMIT)
         while (reason := self.core.run(POLL_INTERVAL, states, self.session.memory_limit)) != _core.STOP_NONE:
             if reason == _core.STOP_STATES:
-                raise StopSearch(f"the limit of {limits.states:,} states was reached")
+                raise StopSearch(StopReason(StopCause.STATE_LIMIT, limits.states))
             if reason == _core.STOP_MEMORY:
-                limit = f"limit of {limits.memory:,} bytes of memory was reached" if limits.memory else ""
-                raise StopSearch(f"the {limit or 'memory of this machine is used up'}")
+                raise StopSearch(StopReason(StopCause.MEMORY_LIMIT, limits.memory or None))
             if reason == _core.STOP_MISSES:
                 self.session.resolve_misses(self.core.next_miss)
                 if (
@@ -286,6 +292,9 @@ class NativeSearch:
             raise ReplayError("the state that decides a property was not found again; please report this")
         return session.decode_path(*core.read_path(level_starts, position))
 
+    def _has_autosave(self) -> bool:
+        return self._autosave_path is not None and self._autosave_path.exists()
+
     def _autosave(self) -> bool:
         """Write a checkpoint into the cache; return false if that fails, which does not end the search."""
         if self._autosave_path and SEARCHES.reserve(self._autosave_path, self.core.statistics()["allocated"]):
@@ -311,7 +320,8 @@ class NativeSearch:
             and self._stale_checkpoint.exists()
             and self._stale_checkpoint.resolve() == path.resolve()
         ):
-            self._checkpoint_notes.append(f"the earlier checkpoint was renamed to {rename_to_backup(path)}")
+            detail = f"the earlier checkpoint was renamed to {rename_to_backup(path)}"
+            self._checkpoint_notes.append(SearchNote(NoteKind.OTHER, detail=detail))
             self._stale_checkpoint = None
         save_search(self.session, path, {"levels": self.level_sizes, "hits": self.hits})
         self._last_checkpoint_time = time.monotonic()
@@ -335,7 +345,7 @@ class NativeSearch:
             phase=self.phase,
             remarks=(
                 *self._progress_notes,
-                *self._checkpoint_notes,
+                *map(str, self._checkpoint_notes),
                 *(f"{name} {reason}" for name, reason in self.fallback_monitor.advice.items()),
             ),
         )
@@ -343,7 +353,7 @@ class NativeSearch:
     def _build_stats(self) -> SearchStats:
         """Summarize the finished or stopped search: counts, hits, the collision bound and notes."""
         statistics, options = self.core.statistics(), self.problem.options
-        states, partial = statistics["states"], statistics["next_level_states"] if self.reason else 0
+        states, partial = statistics["states"], statistics["next_level_states"] if self.stop_reason else 0
         self.peak_allocated = max(self.peak_allocated, statistics["allocated"])
         stats = SearchStats(
             engine="native",
@@ -351,7 +361,7 @@ class NativeSearch:
             store=options.store,
             states_by_depth=[*self.level_sizes, partial] if partial else self.level_sizes,
             hits={name: self._build_hit(name) for name in self.hits},
-            reason=self.reason,
+            stop_reason=self.stop_reason,
             bytes_per_state=self.peak_allocated / max(1, states),
             collision_bound=0.0 if options.store == "exact" else self._bound_collision_probability(states),
             evaluations=self.builder.evaluations,
@@ -360,27 +370,28 @@ class NativeSearch:
             checked_assertions=self.builder.checked_assertions,
         )
         self.session.copy_counters(stats)
-        if states > MIN_STATES_FOR_ADVICE and any(limit in self.reason for limit in ("memory", "seconds")):
-            stats.notes = (f"what would help: {'; '.join(self._suggest_remedies())}",)
+        if states > MIN_STATES_FOR_ADVICE and self.stop_reason and self.stop_reason.cause in RESOURCE_LIMITS:
+            stats.search_notes.append(SearchNote(NoteKind.REMEDIES, remedies=tuple(self._suggest_remedies())))
         if distributed := self.session.distributed:
-            peak_mib = max(distributed.call_all("peak_memory")) >> 20
-            stats.notes += (f"{distributed.ranks} ranks shared the states, in at most {peak_mib:,} MiB each",)
+            peak = max(distributed.call_all("peak_memory"))
+            note = SearchNote(NoteKind.DISTRIBUTED, ranks=distributed.ranks, peak_memory_bytes=peak)
+            stats.search_notes.append(note)
             stats.workers *= distributed.ranks
         stats.advice = self.fallback_monitor.advice
         return stats
 
-    def _suggest_remedies(self) -> Iterator[str]:
-        """Yield options that would let the search get further in the same time and memory, each with its gain."""
+    def _suggest_remedies(self) -> Iterator[Remedy]:
+        """Yield options that would let the search get further in the same time and memory."""
         problem, options = self.problem, self.problem.options
         if options.store == "exact":
-            yield "--store fingerprint takes half the memory or less"
+            yield Remedy(RemedyKind.FINGERPRINT_STORE)
         with suppress(UsageError):
             if (
                 not options.symmetry
                 and (group_order := len(build_symmetry_group(problem.evaluator, symmetry=True))) > 1
             ):
-                yield f"--symmetry leaves up to {group_order} times fewer states"
-        yield "N machines hold N times as many (mpirun -n N zabcheck check)"
+                yield Remedy(RemedyKind.SYMMETRY, group_order)
+        yield Remedy(RemedyKind.MORE_MACHINES)
 
     def _find_changing_fields(self) -> set[int]:
         """Return the indexes of the fields that took several values, closed under the symmetry group."""

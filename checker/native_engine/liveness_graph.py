@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.diagnostics import StopCause, StopReason
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
 from zabcheck.checker.native_engine.bound_trie import encode_trie
 
@@ -59,8 +60,7 @@ class NativeGraph:
     def _too_large_stop(self) -> StopSearch:
         """The exception to raise when the graph exceeds the memory limit or the 32-bit state numbers."""
         limit = self._search.problem.options.limits.memory
-        capacity = f"the limit of {limit:,} bytes of memory" if limit else "32-bit numbers"
-        return StopSearch(f"the graph that liveness is decided on does not fit into {capacity}")
+        return StopSearch(StopReason(StopCause.GRAPH_TOO_LARGE, limit or None))
 
     def _run_phase(self, advance: Callable[[float, int], int], phase: str) -> None:
         """Call ``advance`` until it reports completion, resolving misses and polling the limits in between."""

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
 from zabcheck.checker.counterexample.builder import ReplayError
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group, require_symmetric_initial_states

@@ -43,7 +43,7 @@ class NativeSimulation(RandomSimulation):
             self._collect_hits(session)
             session.builder.recheck_samples()
         except StopSearch as stop:
-            self.stats.reason = stop.reason
+            self.stats.stop_reason = stop.stop_reason
         self.walk_count = core.current_walk()[0]
         session.copy_counters(self.stats)
         session.save_cache(states)

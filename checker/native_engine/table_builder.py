@@ -48,7 +48,7 @@ from zabcheck.checker.evaluation.symmetry import (
 
 if TYPE_CHECKING:
     from zabcheck.checker._core import Core
-    from zabcheck.checker.dsl.model import Declaration, Instance
+    from zabcheck.checker.dsl.declarations import Declaration, Instance
     from zabcheck.checker.dsl.values import Exact, Id
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import Operation, StateIds

@@ -63,7 +63,7 @@ def _matches_name(obligation: Obligation, name: str) -> bool:
 def prove(
     theory: Theory,
     names: tuple[str, ...] = (),
-    effort: SolverLimits | None = None,
+    limits: SolverLimits | None = None,
     listener: Callable[[ObligationResult], None] = lambda _: None,
     name_individuals: Callable[[Structure], Domain] = name_by_index,
 ) -> ProofResult:
@@ -72,9 +72,9 @@ def prove(
     If the listener raises `StopSearch`, the remaining obligations are reported as unknown.
     """
     started = time.monotonic()
-    effort = effort or SolverLimits()
+    limits = limits or SolverLimits()
     selected = select_obligations(theory, names)
-    prover = _Prover(theory, effort, name_individuals)
+    prover = _Prover(theory, limits, name_individuals)
     results: list[ObligationResult] = []
     with suppress(StopSearch):
         for obligation in selected:
@@ -90,7 +90,7 @@ def prove(
         tuple(results),
         len(list(generate_obligations(theory))),
         time.monotonic() - started,
-        effort.servers,
+        limits.servers,
         refutation=prover.refutation,
     )
 
@@ -99,13 +99,13 @@ class _Prover:
     """Discharges obligations and keeps the counterexample to the first refuted one."""
 
     def __init__(
-        self, theory: Theory, effort: SolverLimits, name_individuals: Callable[[Structure], Domain]
+        self, theory: Theory, limits: SolverLimits, name_individuals: Callable[[Structure], Domain]
     ) -> None:
         self._encoder = Z3Encoder(theory)
-        self._seed = effort.seed
-        self._budget = Budget(effort.rlimit, effort.seconds)
+        self._seed = limits.seed
+        self._budget = Budget(limits.rlimit, limits.seconds)
         self._name_individuals = name_individuals
-        self._bounds: dict[Sort, int] = {} if effort.servers is None else {theory.sorts[0]: effort.servers}
+        self._bounds: dict[Sort, int] = {} if limits.servers is None else {theory.sorts[0]: limits.servers}
         self.refutation: Refutation | None = None
 
     def discharge(self, obligation: Obligation) -> ObligationResult:

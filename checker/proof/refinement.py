@@ -29,7 +29,7 @@ from zabcheck.checker.result import Progress
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
-    from zabcheck.checker.dsl.model import Instance
+    from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.exploration.problem import Problem

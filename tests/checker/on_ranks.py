@@ -16,6 +16,7 @@ from hypothesis import HealthCheck, given, settings
 from tests.checker.agreement import STORES, TWO_PHASE_COMMIT, bounded, facts, first_goal, native
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Model
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.errors import CheckpointError
 from zabcheck.checker.native_engine import block_selection
 from zabcheck.checker.native_engine.mpi import MpiWorld, detect_rank, run_distributed
@@ -34,7 +35,7 @@ def assert_ranks_agree(model: Model[Any], scope: Any, states: int = 0, **options
         limits = bounded(model, scope, states) if states else Limits()
         single = native(model, scope, limits=limits, **options)
     distributed = native(model, scope, limits=limits, **options)
-    assert "ranks shared the states" in distributed.notes[-1]
+    assert distributed.search_notes[-1].kind is NoteKind.DISTRIBUTED
     # With symmetry, an orbit's representative varies, and so do the counts per instance, but not their sums.
     assert (facts(distributed), distributed.symmetric_states) == (facts(single), single.symmetric_states), (
         model.name

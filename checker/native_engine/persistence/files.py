@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 import pickle
 import sys
-import tempfile
 from contextlib import suppress
 from enum import Enum
-from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any
 
+from zabcheck.atomic_write import open_replacement
 from zabcheck.checker.dsl.class_names import find_stable_name, is_shipped_module
 from zabcheck.checker.dsl.dict_of import Kept
 from zabcheck.checker.dsl.process import Answer, Task
@@ -22,6 +20,7 @@ from zabcheck.checker.native_engine.state_layout import Layout
 if TYPE_CHECKING:
     import io
     from collections.abc import Callable
+    from pathlib import Path
 
     from zabcheck.checker.dsl.model import Model
 
@@ -38,18 +37,9 @@ CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer)
 
 
 def write_atomically(path: Path, write: Callable[[io.BufferedRandom], object]) -> None:
-    """Write a temporary file, fsync it and rename it to ``path``."""
-    handle, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
-    try:
-        with os.fdopen(handle, "w+b") as file:
-            write(file)
-            file.flush()
-            os.fsync(file.fileno())
-        Path(name).replace(path)
-    except BaseException:
-        with suppress(OSError):
-            Path(name).unlink()
-        raise
+    """Call ``write`` on a temporary file, then fsync the file and rename it to ``path``."""
+    with open_replacement(path) as file:
+        write(file)
 
 
 class ValueUnpickler(pickle.Unpickler):

@@ -7,7 +7,7 @@ import hashlib
 import secrets
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import LIVENESS_KINDS
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import explain_invalid_value, render
 from zabcheck.checker.errors import CheckpointError, OtherQueryError, StaleCheckpointError, TableMismatchError
 from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint

@@ -16,7 +16,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
-from zabcheck.checker.dsl.model import LIVENESS_KINDS
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import CheckerError, StaleCheckpointError, TableMismatchError
 

@@ -18,6 +18,7 @@ from tests.checker.agreement import (
     needs_core,
 )
 from zabcheck.checker import CheckpointError, Limits, Model, Options, UsageError, check, option, require
+from zabcheck.checker.diagnostics import INTERRUPTED, NoteKind, SearchNote
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.model import models
 
@@ -117,7 +118,7 @@ def run_with_interruptions(
     native(model, scope, checkpoint=path, limits=limits[0], **options)
     for limit in limits[1:]:
         result = native(model, scope, checkpoint=path, resume=path, limits=limit, **options)
-        assert result.reason
+        assert result.stop_reason
     result = native(model, scope, resume=path, witness="ten", **options)
     assert result.notes[0].startswith("resumed")
     return result
@@ -198,10 +199,10 @@ def test_resumes_after_a_stop_by_the_progress_listener(
         first = native(TWO_PHASE_COMMIT, scope, checkpoint=path, on_progress=listener, **options)
         if first.verdict == "holds":
             break
-        assert (first.verdict, first.reason) == ("incomplete", "interrupted")
+        assert (first.verdict, first.stop_reason) == ("incomplete", INTERRUPTED)
         if not first.distinct_states:  # stopped before the search began
             continue
-        assert first.notes == (f"checkpoint written to {path}",)
+        assert first.search_notes == (SearchNote(NoteKind.CHECKPOINT_WRITTEN, path=str(path)),)
         again = native(TWO_PHASE_COMMIT, scope, resume=path, witness="all_committed", **options)
         assert facts(again) == facts(whole), report
         stops += 1

@@ -10,7 +10,7 @@ import pytest
 from tests.checker import protocols
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from zabcheck.checker import Limits, Model, Options, SetOf, check, choose, option, require
-from zabcheck.checker.run import TOO_NEW
+from zabcheck.checker.diagnostics import NoteKind, SearchNote
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -84,7 +84,7 @@ def test_names_the_function_and_falls_back(with_lamps: bool, name: str, reason: 
     reports: list[Progress] = []
     model = make_unmemoizable_model(with_lamps=with_lamps)
     result = check(model, Scope(), Options(on_progress=reports.append, cache=False))
-    assert (result.engine, result.notes) == ("interpreted", (TOO_NEW,))
+    assert (result.engine, result.search_notes) == ("interpreted", (SearchNote(NoteKind.FELL_BACK),))
     assert result.distinct_states == 4_096
     assert facts(result) == facts(native(model, Scope()))
     (remark,) = next(progress.remarks for progress in reports if progress.remarks)

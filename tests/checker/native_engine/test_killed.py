@@ -12,6 +12,7 @@ import pytest
 
 from tests.checker.agreement import facts, native, needs_core
 from zabcheck.checker import Limits, Options, check
+from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.model import shipped
 
@@ -70,7 +71,7 @@ def test_killed_search_is_completed_by_the_same_command(cache: Path) -> None:
     assert list_autosaves(cache) == []
 
 
-def interrupt_search(states: int) -> list[str]:
+def interrupt_search(states: int) -> list[SearchNote]:
     """Interrupt a search once it has found ``states`` states, and return its notes."""
 
     def listen(progress: Progress) -> None:
@@ -79,11 +80,11 @@ def interrupt_search(states: int) -> list[str]:
 
     part = check(TWO_PHASE_COMMIT, SCOPE, Options(on_progress=listen))
     assert part.verdict == "incomplete"
-    return list(part.notes)
+    return list(part.search_notes)
 
 
 def test_interrupted_search_resumes_from_the_cache(cache: Path) -> None:
-    assert interrupt_search(3_000) == ["the same command goes on from here (--no-cache: from the start)"]
+    assert interrupt_search(3_000) == [SearchNote(NoteKind.RESUMABLE)]
     remarks: set[str] = set()
     again = check(TWO_PHASE_COMMIT, SCOPE, Options(on_progress=lambda p: remarks.update(p.remarks)))
     assert [remark for remark in remarks if remark.startswith("going on from ")]

@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from tests.checker.agreement import native, needs_core
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits
-from zabcheck.checker.dsl.model import PropertyKind
+from zabcheck.checker.dsl.declarations import PropertyKind
 
 EXAMPLES = 400
 

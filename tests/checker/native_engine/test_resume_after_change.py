@@ -11,6 +11,7 @@ import pytest
 
 from tests.checker.agreement import facts, interpreted, needs_core
 from zabcheck.checker import Cell, Limits, Model, Options, check, choose, require
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
@@ -44,13 +45,16 @@ def test_an_edited_and_moved_model_gives_the_result_of_a_new_search(tmp_path, ol
     saved = path.read_bytes()
     model = load_source(tmp_path / "b", SOURCE.replace(old, new))
     result = check(model, None, Options(resume=path))
-    assert ("resumed " if resumes else "cannot be resumed: ") in result.notes[0]
+    if resumes:
+        assert result.notes[0].startswith("resumed ")
+    else:
+        assert result.search_notes[0].kind is NoteKind.CHECKPOINT_STALE
     assert facts(result) == facts(interpreted(model, None))
     assert path.read_bytes() == saved
 
 
+# External data that the model below reads, like a data file or an environment variable.
 RULES = {}
-"""External data that the model below reads, like a data file or an environment variable."""
 
 
 @dataclass(frozen=True)
