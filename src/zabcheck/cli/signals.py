@@ -49,6 +49,7 @@ class InterruptHandler:
             signal.signal(signum, handler)
 
     def _on_signal(self, signum: int, _frame: object) -> None:
+        """Escalate with each signal: stop the search, abort the command, then exit without cleanup."""
         self.signal_count += 1
         if not self._searching:
             raise KeyboardInterrupt

@@ -105,18 +105,17 @@ def run(arguments: Sequence[str]) -> int:
     ):
         if getattr(args, option) is not None and not is_supported:
             raise UsageError(f"--{option}: only {supported_by} servers that take it, not {model.name}")
-    asked = prepare_query(model, stored.scope, variant=stored.variants)
-    require_known_steps(Stepper(model, asked.varied_scope).evaluator, recorded, args.file)
+    query = prepare_query(model, stored.scope, variant=stored.variants)
+    require_known_steps(Stepper(model, query.varied_scope).evaluator, recorded, args.file)
     if args.release is not None:
-        asked = prepare_query(model, stored.scope | {"release": args.release})
-        print_remarks(asked, args)
-    asked = replace(
-        asked, given=frozenset(collect_explicit_values(model, asked.scope))
-    )  # a result stores every bound
+        query = prepare_query(model, stored.scope | {"release": args.release})
+        print_remarks(query, args)
+    # A result stores every bound, so infer which ones the user had set.
+    query = replace(query, given=frozenset(collect_explicit_values(model, query.scope)))
     can_run_in_process = (
-        is_zookeeper and not (args.on or args.jars) and _can_replay_in_process(asked.varied_scope, args)
+        is_zookeeper and not (args.on or args.jars) and _can_replay_in_process(query.varied_scope, args)
     )
-    replayed = _replay_or_search(asked, stored, recorded, args)
+    replayed = _replay_or_search(query, stored, recorded, args)
     server_result: ServerReplayResult | None = None
     outcome: Outcome | None = None
     if recipe and replayed.result.trace and not replayed.result.is_witness:
@@ -131,7 +130,7 @@ def run(arguments: Sequence[str]) -> int:
             outcome = validate(folder)
     from zabcheck.reports.commands.replay import print_replay, serialize_replay, summarize_replay
 
-    subject, server_details = asked.subject, (server_result, outcome, args.data)
+    subject, server_details = query.subject, (server_result, outcome, args.data)
     summary = summarize_replay(replayed.result, subject, server_result, outcome)
     writer.write_and_show(
         serialize_replay(replayed.result, *server_details),

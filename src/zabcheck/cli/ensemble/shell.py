@@ -115,6 +115,7 @@ class EnsembleShell:
             return await asyncio.to_thread(function, *args, **kwargs)
 
     async def _poll_until_stopped(self) -> None:
+        """Poll the servers every `POLL_INTERVAL` until the shell stops."""
         while not self._stopping.is_set():
             await self._poll_servers()
             with suppress(TimeoutError):

@@ -160,6 +160,7 @@ class DebuggedEnsemble:
             self.servers[sid].await_startup()
 
     def _start_processes(self, *sids: int) -> None:
+        """Launch the JVMs, raising `ServerError` if one exits immediately."""
         self._processes.start(*sids)
         if ended := self._processes.ended():
             raise ServerError(

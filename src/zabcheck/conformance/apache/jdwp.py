@@ -209,12 +209,9 @@ class JdwpClient:
             classes.read("B")
             self._install_breakpoint(point, classes.read("Q"))
         else:
-            request = struct.pack(
-                ">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, CLASS_MATCH
-            ) + _encode_string(name)
-            self._deferred_breakpoints[self._request(JdwpCommand.SET_EVENT_REQUEST, request).read("i")] = (
-                point
-            )
+            request = struct.pack(">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, CLASS_MATCH)
+            reply = self._request(JdwpCommand.SET_EVENT_REQUEST, request + _encode_string(name))
+            self._deferred_breakpoints[reply.read("i")] = point
 
     def start(self) -> None:
         """Wait for the VM_START event, then resume the JVM."""
@@ -246,7 +243,7 @@ class JdwpClient:
         classes.read("B")
         class_id = classes.read("Q")
         constructor = self._find_member(class_id, JdwpCommand.METHODS, "<init>", "()V")
-        assert constructor is not None  # noqa: S101 - every exception has it
+        assert constructor is not None  # noqa: S101 - IOException has a default constructor
         error = self._request(
             JdwpCommand.NEW_INSTANCE, struct.pack(">QQQii", class_id, hit.thread, constructor[0], 0, 1)
         ).read_tagged_value()
@@ -381,6 +378,7 @@ class JdwpClient:
         return frames.read("Q"), frames.read_location()
 
     def _read_direct_field(self, object_id: int, name: str) -> Any:
+        """Read one instance field, declared by the object's class or a superclass."""
         for class_id in self._walk_class_hierarchy(object_id):
             if member := self._find_member(class_id, JdwpCommand.FIELDS, name):
                 values = self._request(

@@ -213,20 +213,25 @@ class StepExecutor(ElectionSteps):
         )
 
     def leader_process_followerinfo(self, leader: int, learner: int) -> None:
+        """Resume the leader's handler that holds the learner's FOLLOWERINFO or OBSERVERINFO."""
         self._servers[leader].resume_at("received", learner)
 
     def learner_process_leaderinfo(self, learner: int, leader: int) -> None:
+        """Resume the leader's handler so that it flushes LEADERINFO to the learner."""
         self._servers[leader].resume_at("written", learner, "LEADERINFO")
 
     def leader_process_ackepoch(self, leader: int, learner: int) -> None:
+        """Resume the leader's handler that holds the learner's ACKEPOCH."""
         self._servers[leader].resume_at("received", learner, "ACKEPOCH")
 
     # -- synchronization --
 
     def learner_process_diff(self, learner: int, leader: int) -> None:
+        """Deliver the leader's DIFF packet to the learner."""
         self._deliver_packet(leader, learner, "DIFF")
 
     def learner_process_trunc(self, learner: int, leader: int) -> None:
+        """Deliver the leader's TRUNC packet to the learner."""
         self._deliver_packet(leader, learner, "TRUNC")
 
     def learner_process_snap(self, learner: int, _leader: int) -> None:
@@ -277,9 +282,11 @@ class StepExecutor(ElectionSteps):
         return True
 
     def learner_process_newleader(self, learner: int, leader: int) -> None:
+        """Deliver the leader's NEWLEADER packet to the learner."""
         self._servers[leader].resume_at("send", learner, "NEWLEADER")
 
     def learner_process_uptodate(self, learner: int, leader: int) -> None:
+        """Deliver the leader's UPTODATE packet to the learner."""
         self._servers[leader].resume_at("send", learner, "UPTODATE")
 
     def learner_continue_sync(self, learner: int) -> None:
@@ -319,18 +326,23 @@ class StepExecutor(ElectionSteps):
         self._servers[leader].await_hit("log", None, "queued")
 
     def learner_process_proposal(self, learner: int, leader: int) -> None:
+        """Deliver the leader's next PROPOSAL packet to the learner."""
         self._deliver_packet(leader, learner, "PROPOSAL")
 
     def learner_process_commit(self, learner: int, leader: int) -> None:
+        """Deliver the leader's next COMMIT packet to the learner."""
         self._deliver_packet(leader, learner, "COMMIT")
 
     def observer_process_inform(self, learner: int, leader: int) -> None:
+        """Deliver the leader's next INFORM packet to an observer."""
         self._deliver_packet(leader, learner, "INFORM")
 
     def leader_process_ack(self, leader: int, learner: int) -> None:
+        """Resume the leader's handler that holds the learner's next ACK."""
         self._servers[leader].resume_at("received", learner, "ACK")
 
     def log_thread_write(self, server: int) -> None:
+        """Resume the server's log thread so that it appends its next queued record."""
         self._servers[server].resume_at("log", None, "queued")
 
     def orphaned_log_thread_write(self, server: int) -> None:
@@ -398,6 +410,7 @@ class StepExecutor(ElectionSteps):
     # -- faults and disconnections --
 
     def crash(self, server: int) -> None:
+        """Kill the server, after the votes that it has in flight have arrived."""
         self._await_votes_in_flight(server)
         self._ensemble.kill(server)
         self._early_newleader = {pair for pair in self._early_newleader if pair[0] != server}
@@ -410,6 +423,7 @@ class StepExecutor(ElectionSteps):
         """Do nothing: a real leader notices a closed connection immediately."""
 
     def learner_notice_end(self, learner: int, _leader: int) -> None:
+        """Resume a learner whose leader connection has closed, until it has left its role."""
         self._leave_role(self._servers[learner])
 
     def learner_find_no_leader(self, learner: int, leader: int) -> None:
@@ -431,6 +445,7 @@ class StepExecutor(ElectionSteps):
         self._leave_role(server)
 
     def learner_time_out(self, learner: int, leader: int) -> None:
+        """Simulate the learner's timeout by breaking its connection to the leader."""
         self.learner_find_no_leader(learner, leader)
 
     def leader_time_out(self, leader: int, learner: int) -> None:
@@ -439,11 +454,11 @@ class StepExecutor(ElectionSteps):
 
     def epoch_write_fail(self, learner: int, leader: int) -> None:
         """Fail the write of ``acceptedEpoch`` with a directory at its temporary path (``AtomicFileWritingIdiom``)."""
-        obstacle = get_data_dir(self._ensemble.folder, learner) / "acceptedEpoch.tmp"
-        obstacle.mkdir()
+        blocker = get_data_dir(self._ensemble.folder, learner) / "acceptedEpoch.tmp"
+        blocker.mkdir()
         self.learner_process_leaderinfo(learner, leader)
         self._leave_role(self._servers[learner])
-        obstacle.rmdir()
+        blocker.rmdir()
 
     def log_write_fail(self, server: int) -> None:
         """Make the log thread throw. A learner notices with its next packet or, as here, when its connection closes."""

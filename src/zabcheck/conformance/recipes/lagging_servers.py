@@ -89,6 +89,7 @@ class LaggingServers:
 
     @contextmanager
     def _unblock_links(self, sids: Sequence[int]) -> Iterator[None]:
+        """Restore the leader's links to ``sids`` while the context is active, then block them again."""
         for sid in sids:
             self._ensemble.heal(self._leader, sid)
         yield
@@ -106,6 +107,7 @@ class LaggingServers:
         return f"{HOST}:{self._ensemble.layout.port(sid)}"
 
     def _read_zxid(self, sid: int) -> int:
+        """Return the last zxid that a running server reports."""
         return int(self._ensemble.state(sid).zxid or "0", 16)
 
 

@@ -153,6 +153,7 @@ class RecipeWorkload:
         return self.result
 
     def _run_rounds(self) -> None:
+        """Run rounds, each below a fresh znode that is deleted afterwards, until the workload stops."""
         with suppress(KazooException):  # the admin client was stopped
             while not self.stopping.is_set():
                 root = f"{self.root}/{self.result.rounds}"
