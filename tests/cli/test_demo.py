@@ -71,7 +71,7 @@ def test_recording_demo_identifies_the_bug(
 def test_bug_demo_finds_its_violation(zabcheck: Callable[..., Any], name: str) -> None:
     outcome = zabcheck("demo", name)
     assert outcome.status == 0
-    assert outcome.out.startswith(BUG_DEMOS[name].description[:50])
+    assert outcome.out.startswith(BUG_DEMOS[name].sentence[:50])
 
 
 def test_fails_on_unexpected_verdict(

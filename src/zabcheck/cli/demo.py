@@ -42,6 +42,7 @@ exit status: 0 all is as the list says, 1 something is not, 2 wrong usage, 3 not
 class CommandDemo:
     """A demo that runs another zabcheck command."""
 
+    # The description shown in the listing; named like `Script.sentence`, since scenarios are listed too.
     sentence: str
     command: str
     # (label, command) suggested afterwards, for applying the same feature to the user's own system.

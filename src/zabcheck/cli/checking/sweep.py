@@ -6,6 +6,7 @@ import re
 from itertools import product
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import INTERRUPTED
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import format_command, get_scope_overrides
 from zabcheck.cli.checking.search_runner import show_progress
@@ -137,7 +138,7 @@ def _run_queries(queries: Sequence[tuple[Query, argparse.Namespace]]) -> list[Ch
         for query, args in queries:
             with show_progress(query, quiet=args.quiet) as listener:
                 results.append(run_and_explain(query.with_progress_listener(listener), args.engine))
-            if results[-1] and results[-1].reason == "interrupted":
+            if results[-1] and results[-1].stop_reason == INTERRUPTED:
                 break
     except KeyboardInterrupt:
         pass
