@@ -32,7 +32,7 @@ class StopCause(Enum):
     CONSTRAINT = auto()  # constraints cut off runs before the liveness goal in properties became true
     VACUOUS = auto()  # the property in properties declares `idle` and was never exercised; detail
     SYMMETRY = auto()  # symmetry reduction cannot decide the liveness properties in properties
-    OTHER = auto()  # detail
+    OTHER = auto()  # detail: free text from a listener that raised StopSearch
 
 
 @dataclass(frozen=True)
@@ -120,11 +120,12 @@ class NoteKind(Enum):
     NO_NATIVE_CORE = auto()  # the interpreter ran because the C extension is missing
     FELL_BACK = auto()  # the interpreter ran because memoization did not pay off
     CHECKPOINT_WRITTEN = auto()  # path
+    CHECKPOINT_RESUMED = auto()  # path, and the number of states that it held
+    CHECKPOINT_RENAMED = auto()  # path: the backup of a stale checkpoint that would have been overwritten
     CHECKPOINT_STALE = auto()  # path, and the reason in detail
     RESUMABLE = auto()  # the interrupted search is cached, and the same command resumes it
     REMEDIES = auto()  # remedies
     DISTRIBUTED = auto()  # ranks, and the largest peak_memory_bytes of any rank
-    OTHER = auto()  # detail
 
 
 @dataclass(frozen=True)
@@ -135,6 +136,7 @@ class SearchNote:
     path: str = ""
     detail: str = ""
     remedies: tuple[Remedy, ...] = ()
+    states: int = 0
     ranks: int = 1
     peak_memory_bytes: int = 0
 
@@ -149,6 +151,10 @@ class SearchNote:
                 return "plain Python did the search, since the native engine could learn too little of this model"
             case NoteKind.CHECKPOINT_WRITTEN:
                 return f"checkpoint written to {self.path}"
+            case NoteKind.CHECKPOINT_RESUMED:
+                return f"resumed {self.path} at {self.states:,} states"
+            case NoteKind.CHECKPOINT_RENAMED:
+                return f"the earlier checkpoint was renamed to {self.path}"
             case NoteKind.CHECKPOINT_STALE:
                 return (
                     f"the checkpoint {self.path} cannot be resumed: {self.detail}. "
@@ -160,5 +166,3 @@ class SearchNote:
                 return f"what would help: {'; '.join(map(str, self.remedies))}"
             case NoteKind.DISTRIBUTED:
                 return f"{self.ranks} ranks shared the states, in at most {self.peak_memory_bytes >> 20:,} MiB each"
-            case NoteKind.OTHER:
-                return self.detail

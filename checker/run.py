@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.diagnostics import NoteKind, SearchNote, StopCause, StopReason
+from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.errors import OtherQueryError, UsageError
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 from zabcheck.checker.exploration.problem import Problem
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.simulation import Simulation
     from zabcheck.checker.result import CheckResult
 
+# Importable since release 0.1.0; new code tests NoteKind instead.
 NO_CORE = str(SearchNote(NoteKind.NO_NATIVE_CORE))
 TOO_NEW = str(SearchNote(NoteKind.FELL_BACK))
 
@@ -146,11 +147,7 @@ def run_search(
             return NativeSimulation(problem, simulation).run()
         native = NativeSearch(problem, may_fall_back=engine is None)
         with suppress(FallBackToInterpreter):
-            stats = native.run()
-            if stats.reason:
-                stats.stop_reason = StopReason(StopCause.OTHER, detail=stats.reason)
-            stats.search_notes += [SearchNote(NoteKind.OTHER, detail=note) for note in stats.notes]
-            return stats
+            return native.run()
         advice = native.fallback_monitor.advice
         del native  # frees its tables before the second search
         stats = InterpretedSearch(problem).run()

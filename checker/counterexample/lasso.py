@@ -131,6 +131,7 @@ def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Las
         return graph.get_fair_component(state) == component
 
     def make_witness_test(starved: set[int]) -> Callable[[int, int], bool]:
+        """Return a test for a step that takes a starved instance, or disables a weakly fair one."""
         weak = starved - fairness.strong
         return lambda instance, state: instance in starved or not weak <= list_enabled(state)
 

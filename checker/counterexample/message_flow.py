@@ -145,6 +145,7 @@ class _MessageTracker:
         return tuple(key for key in path if key in self._actors)[-2:]
 
     def _get_root_field(self, message: _TrackedMessage) -> Any:
+        """Return the name of the top-level state field that contains the message's channel."""
         return self._evaluator.schema.fields[message.field].path[0]
 
     def _find_sender_first_fields(self) -> set[Any]:
@@ -157,6 +158,7 @@ class _MessageTracker:
         return {root_field for root_field, votes in balance.items() if votes > 0}
 
     def _build_message(self, message: _TrackedMessage, *, swapped: bool) -> Message:
+        """Return the result form of a message. Endpoints missing from the channel's path are the steps' actors."""
         endpoints = self._find_endpoints(message)
         if len(endpoints) < 2:
             receiver = endpoints[0] if endpoints else message.ended_by if message.received else None

@@ -38,14 +38,17 @@ def _get_record_class_name(items: Items, key: Any) -> str | None:
 
 
 def _get(items: Items, key: Any) -> Any:
+    """Return the value at ``key``, or ``None``."""
     return next((value for item_key, value in items if item_key == key), None)
 
 
 def _remove(items: Items, key: Any) -> Items:
+    """Return ``items`` without ``key``."""
     return frozenset(item for item in items if item[0] != key)
 
 
 def _put(items: Items, key: Any, value: Any) -> Items:
+    """Return ``items`` with ``key`` mapped to ``value``."""
     return _remove(items, key) | {(key, value)}
 
 

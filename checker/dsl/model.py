@@ -204,6 +204,8 @@ class Model(Generic[C]):
     def _declare_property(
         self, kind: PropertyKind, when: Callable[..., Any] | None = None, **about: Unpack[PropertyOptions[C]]
     ) -> Callable[[F], F]:
+        """Return a decorator that registers a predicate as a property of this kind."""
+
         def register(function: F) -> F:
             name = about.get("name") or function.__name__
             text, source = self.glossary.entries.get(name, NO_ENTRY)[:2]

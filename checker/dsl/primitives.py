@@ -327,10 +327,12 @@ def _head_class_name(items: tuple[Any, ...]) -> str | None:
 
 
 def append(items: tuple[T, ...], item: T) -> tuple[T, ...]:
+    """Return ``items`` with ``item`` added at the end."""
     return (*items, item)
 
 
 def _clear(_items: tuple[T, ...]) -> tuple[T, ...]:
+    """Return an empty channel value."""
     return ()
 
 

@@ -113,6 +113,7 @@ class DirectAccessor:
         self.write(index, self._schema.call_operation(function, self.values[index], args))
 
     def snapshot(self) -> DirectAccessor:
+        """Return a copy that later writes do not affect."""
         frozen = copy(self)
         frozen.values = list(self.values)
         return frozen

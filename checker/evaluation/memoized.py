@@ -178,6 +178,7 @@ class MemoizedEvaluator(ValueInterner):
         return path, InstanceEffects(Footprint(reads, writes), tuple(branches))
 
     def _build_branch(self, choices: tuple[int, ...]) -> Branch:
+        """Return the buffered writes of the latest run as a `Branch`."""
         accessor = self._accessor
         return Branch(
             choices,

@@ -57,6 +57,7 @@ class ValueInterner:
         return self._add_value(slot, value) if value_id is None else value_id
 
     def _add_value(self, slot: int, value: Any) -> int:
+        """Assign the next id of a slot to a new value. The table builder extends the ``_add_*`` methods."""
         value_id = self._value_ids[slot][Exact((value,))] = len(self.values[slot])
         self.values[slot].append(value)
         return value_id
@@ -78,12 +79,14 @@ class ValueInterner:
         return slot, result_id
 
     def _add_view(self, index: int, function: str, args: Exact) -> int:
+        """Allocate the slot of a new projection of field ``index``."""
         slot = self._projection_slots[index, function, args] = len(self.values)
         self.values.append([])
         self._value_ids.append({})
         return slot
 
     def _add_result(self, slot: int, value_id: int, result: Any) -> int:
+        """Memoize a projection's result for one value of its field, and return the result's id."""
         result_id = self._projection_results[slot, value_id] = self.intern(slot, result)
         return result_id
 

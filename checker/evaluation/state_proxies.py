@@ -49,7 +49,7 @@ class SchemaNode:
 
     def bind(self, proxy: Any, accessor: StateAccessor) -> None:
         """Make ``proxy`` read and write its fields through ``accessor``."""
-        object.__setattr__(proxy, "_tree_", accessor)
+        object.__setattr__(proxy, "_accessor_", accessor)
 
     def require_same_shape(self, value: Any) -> None:
         """Raise `ContractError` unless ``value`` has the structure of this node."""
@@ -70,7 +70,7 @@ class SchemaNode:
         """Yield ``(accessor, field index, new value)`` for each write that assigning ``value`` requires."""
         self.require_same_shape(value)
         for name, index in self.fields.items():
-            yield proxy._tree_, index, self.get_member(value, name)
+            yield proxy._accessor_, index, self.get_member(value, name)
         for name, child in self.children.items():
             old, new = self.get_member(proxy, name), self.get_member(value, name)
             if new is not old:
@@ -138,14 +138,14 @@ class RecordNode(SchemaNode):
             if index is None:
                 assign(proxy, name, value)
             else:
-                proxy._tree_.write(index, value)
+                proxy._accessor_.write(index, value)
 
         return set_attribute
 
     def _assign_non_field(self, proxy: Any, name: str, value: Any) -> None:
         """Assign to a child node or a property. Reject any other name: no data may be kept outside the state."""
         if name in self.children:
-            child = self.children[name].assign(getattr(proxy, name), value, proxy._tree_)
+            child = self.children[name].assign(getattr(proxy, name), value, proxy._accessor_)
             object.__setattr__(proxy, name, child)
         elif hasattr(getattr(self._cls, name, None), "__set__"):
             object.__setattr__(proxy, name, value)  # calls the property's setter
@@ -179,8 +179,8 @@ class CellNode(SchemaNode):
         namespace = {
             "value": _make_field_property(index),
             "_value": _make_field_property(index),
-            "view": lambda proxy, function, /, *args: proxy._tree_.project(index, function, args),
-            "apply": lambda proxy, function, /, *args: proxy._tree_.apply(index, function, args),
+            "view": lambda proxy, function, /, *args: proxy._accessor_.project(index, function, args),
+            "apply": lambda proxy, function, /, *args: proxy._accessor_.apply(index, function, args),
         }
         self._proxy_class = _make_proxy_class(cls, ("_value",), _set_cell_attribute, namespace)
 
@@ -229,8 +229,9 @@ class FixedMapNode(SchemaNode):
 
 
 def _make_field_property(index: int) -> property:
+    """Return a property that reads and writes field ``index`` through the proxy's accessor."""
     return property(
-        lambda proxy: proxy._tree_.read(index), lambda proxy, value: proxy._tree_.write(index, value)
+        lambda proxy: proxy._accessor_.read(index), lambda proxy, value: proxy._accessor_.write(index, value)
     )
 
 
@@ -246,7 +247,7 @@ def _make_proxy_class(
         cls.__name__,
         (cls,),
         {
-            "__slots__": ("_tree_",),
+            "__slots__": ("_accessor_",),
             "__class__": property(lambda _proxy: cls),
             "__setattr__": assign,
             "__delattr__": _reject_deletion,
@@ -310,9 +311,9 @@ class Family(dict[Any, Any]):
     Calling the class, as `dataclasses.asdict` does, creates an ordinary dict. Error messages show the class's name.
     """
 
-    __slots__ = ("_place", "_tree_")
-    _place: SchemaNode
-    _tree_: StateAccessor
+    __slots__ = ("_accessor_", "_node")
+    _node: SchemaNode
+    _accessor_: StateAccessor
 
     def __new__(cls, *args: Any) -> Any:
         return dict(*args)
@@ -322,13 +323,13 @@ class Family(dict[Any, Any]):
         """Create the proxy of ``node`` from the proxies of its members."""
         family: Family = dict.__new__(Family)
         dict.update(family, members)
-        family._place, family._tree_ = node, accessor
+        family._node, family._accessor_ = node, accessor
         return family
 
     def __setitem__(self, key: Any, value: Any) -> None:
         if key not in self:
             _reject_key_change()
-        dict.__setitem__(self, key, self._place.children[key].assign(self[key], value, self._tree_))
+        dict.__setitem__(self, key, self._node.children[key].assign(self[key], value, self._accessor_))
 
     def __ior__(self, other: Any) -> Any:  # type: ignore[misc]
         self.update(other)
@@ -345,11 +346,11 @@ class Family(dict[Any, Any]):
 class FieldFamily(MutableMapping[Any, Any]):
     """The proxy of a fixed-key map whose values are plain fields. Error messages show the class's name."""
 
-    __slots__ = ("_fields", "_tree_")
+    __slots__ = ("_accessor_", "_fields")
 
     def __init__(self, fields: dict[Any, int], accessor: StateAccessor) -> None:
         self._fields = fields
-        self._tree_ = accessor
+        self._accessor_ = accessor
 
     def __iter__(self) -> Iterator[Any]:
         return iter(self._fields)
@@ -364,12 +365,12 @@ class FieldFamily(MutableMapping[Any, Any]):
         return repr(dict(self))
 
     def __getitem__(self, key: Any) -> Any:
-        return self._tree_.read(self._fields[key])
+        return self._accessor_.read(self._fields[key])
 
     def __setitem__(self, key: Any, value: Any) -> None:
         if key not in self._fields:
             _reject_key_change()
-        self._tree_.write(self._fields[key], value)
+        self._accessor_.write(self._fields[key], value)
 
     def __or__(self, other: Mapping[Any, Any]) -> dict[Any, Any]:
         return dict(self) | dict(other)

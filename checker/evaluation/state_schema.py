@@ -62,6 +62,7 @@ class StateField:
 
 
 def _is_record(value: object) -> bool:
+    """Return whether ``value`` is an instance of a mutable dataclass."""
     parameters = getattr(type(value), "__dataclass_params__", None)
     return parameters is not None and not parameters.frozen
 

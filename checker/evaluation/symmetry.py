@@ -84,7 +84,7 @@ def make_asymmetry_error(name: str) -> UsageError:
 def select_test_permutations(mappings: list[dict[Id, Id]]) -> list[dict[Id, Id]]:
     """Return the permutations under which model functions are tested for symmetry, without the identity.
 
-    Each permutes a single set of ids. Together they generate permutations that move any id to any position of its set.
+    Each permutes a single set of ids, and together they move any id to any position of its set.
     """
     identity = mappings[0]
     orbits = {source: {mapping[source] for mapping in mappings} for source in identity}

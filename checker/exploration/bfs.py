@@ -60,6 +60,7 @@ class InterpretedSearch:
         return InterpretedGraph(self)
 
     def _explore(self) -> None:
+        """Expand the frontier level by level; raise `StopSearch` at a limit."""
         limits = self.problem.options.limits
         frontier: list[State] = []
         self.level_sizes.append(0)

@@ -33,7 +33,7 @@ def check_liveness(problem: Problem, stats: SearchStats, build_graph: Callable[[
     Do nothing if a limit or a violation ended the search early, since the graph would be incomplete.
     """
     pending = list(problem.selection.liveness_instances)
-    if not pending or stats.stop_reason or stats.reason or problem.should_stop(stats.hits):
+    if not pending or stats.stop_reason or problem.should_stop(stats.hits):
         return
     undecided: dict[str, StopReason] = {}
     try:

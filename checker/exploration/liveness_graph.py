@@ -42,6 +42,7 @@ class InterpretedGraph:
         self.get_fair_component: Callable[[int], int | None] = lambda _: None
 
     def _expand(self, state: State, numbers: dict[State, int]) -> list[tuple[int, int]]:
+        """Return the outgoing edges of a state, without faults and self-loops."""
         self._search.poll()
         return [
             (number, numbers[after])
@@ -87,6 +88,7 @@ class InterpretedGraph:
 
     @cached_property
     def _states_at_bound(self) -> list[int]:
+        """The states in which `require_bound` disables a step."""
         is_at_bound = self._problem.evaluator.is_at_bound
         return [number for number, state in enumerate(self._states) if is_at_bound(state)]
 

@@ -279,14 +279,12 @@ class SearchStats:
     # Properties that an exhaustive search could not decide.
     undecided_reasons: dict[str, StopReason] = field(default_factory=dict)
     search_notes: list[SearchNote] = field(default_factory=list)
-    reason: str = ""  # untyped form of stop_reason, still set by the native engine
     bytes_per_state: float = 0.0
     collision_bound: float = 0.0
     evaluations: dict[str, int] = field(default_factory=dict)
     # Transition or property name -> why memoizing it is ineffective.
     advice: dict[str, str] = field(default_factory=dict)
     symmetric_states: int | None = None
-    notes: tuple[str, ...] = ()  # untyped form of search_notes, still set by the native engine
     # Indices of the fields that do not have the same value in all states.
     varying_fields: set[int] = field(default_factory=set)
     # Assertions that some step evaluated.
@@ -295,11 +293,6 @@ class SearchStats:
     triggered: set[str] = field(default_factory=set)
     # Liveness properties that some runs fail to satisfy only because they reach a bound.
     bounded: set[str] = field(default_factory=set)
-
-    @property
-    def undecided(self) -> dict[str, str]:
-        """The text of `undecided_reasons`."""
-        return {name: str(reason) for name, reason in self.undecided_reasons.items()}
 
     def record_hit(self, name: str, hit: PropertyHit) -> None:
         """Keep ``hit`` if it precedes the property's current hit, by level and then by fingerprint."""

@@ -183,6 +183,7 @@ class _Need(NamedTuple):
 
 
 def _list_variant_needs(model: Model[Any], variants: tuple[str, ...]) -> list[_Need]:
+    """List the scope options with which each variant is known to show its effect."""
     return [
         _Need(
             variant.needs,
@@ -207,6 +208,7 @@ def _list_property_needs(model: Model[Any], options: Options, variants: tuple[st
 
 
 def _list_coverage_needs(model: Model[Any], options: Options) -> Iterator[_Need]:
+    """Yield the scope options that reach the coverage goal of each selected property."""
     for name in options.properties:
         if goal := model.find_coverage_goal(name):
             yield _Need(

@@ -80,8 +80,6 @@ class RandomSimulation:
             except StopSearch as stop:
                 stats.stop_reason = stop.stop_reason
         steps = stats.generated - sum(self.problem.count_constraint_hits(stats.fired).values())
-        if stats.reason:
-            stats.stop_reason, stats.reason = StopReason(StopCause.OTHER, detail=stats.reason), ""
         reason = stats.stop_reason or StopReason(StopCause.WALKS_FINISHED)
         stats.stop_reason = replace(reason, walks=self.walk_count, steps=steps)
         return stats
@@ -92,6 +90,7 @@ class RandomSimulation:
             self._walk_once(SplitMix64(self.simulation.seed, self.walk_count))
 
     def _walk_once(self, random: SplitMix64) -> None:
+        """Take random steps from a random initial state, up to the length limit, a violation or a dead end."""
         problem, stats, evaluator = self.problem, self.stats, self.problem.evaluator
         root = state = evaluator.initial[random.draw_below(len(evaluator.initial))]
         path: list[PathStep] = []

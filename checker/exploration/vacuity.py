@@ -25,7 +25,7 @@ def find_vacuous(problem: Problem, stats: SearchStats) -> dict[str, str]:
     """
     selection = problem.selection
     instances: dict[str, list[Instance]] = {}
-    liveness = [(each.prop, each.instance) for each in selection.liveness_instances]
+    liveness = [(item.prop, item.instance) for item in selection.liveness_instances]
     others = [(prop, instance) for prop, instance in selection.predicates if prop.kind not in LIVENESS_KINDS]
     for prop, instance in (*others, *selection.step_properties, *liveness):
         instances.setdefault(prop.name, []).append(instance)
@@ -58,7 +58,7 @@ def find_vacuous(problem: Problem, stats: SearchStats) -> dict[str, str]:
             return "vacuous (no step changes the fields that it reads)"
         return ""
 
-    not_holding = stats.hits.keys() | stats.undecided.keys()
+    not_holding = stats.hits.keys() | stats.undecided_reasons.keys()
     holding = [
         p
         for p in selection.checked

@@ -239,5 +239,6 @@ def _describe_starvation(hits: Iterable[PropertyHit]) -> tuple[str, ...]:
 
 
 def _build_hit_trace(problem: Problem, prop: Property, hit: PropertyHit) -> Trace:
+    """Replay the path to a hit and return it as a counterexample or witness."""
     root, path = hit.build_path()
     return build_counterexample(problem.evaluator, prop, root, path, hit.liveness_violation)

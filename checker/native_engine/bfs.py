@@ -173,8 +173,8 @@ class NativeSearch:
         self._use_session(session)
         self.level_sizes, self.hits = progress["levels"], progress["hits"]
         if path != self._autosave_path:
-            detail = f"resumed {path} at {self.core.statistics()['states']:,} states"
-            self._checkpoint_notes.append(SearchNote(NoteKind.OTHER, detail=detail))
+            states = self.core.statistics()["states"]
+            self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_RESUMED, str(path), states=states))
         self._deactivate_decided()
         self._resumed_mid_level = True
         session.resolve_misses(self.core.next_miss)
@@ -320,8 +320,8 @@ class NativeSearch:
             and self._stale_checkpoint.exists()
             and self._stale_checkpoint.resolve() == path.resolve()
         ):
-            detail = f"the earlier checkpoint was renamed to {rename_to_backup(path)}"
-            self._checkpoint_notes.append(SearchNote(NoteKind.OTHER, detail=detail))
+            backup = rename_to_backup(path)
+            self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_RENAMED, str(backup)))
             self._stale_checkpoint = None
         save_search(self.session, path, {"levels": self.level_sizes, "hits": self.hits})
         self._last_checkpoint_time = time.monotonic()

@@ -144,6 +144,7 @@ class Stepper:
         return tuple(self._evaluate_property(state, prop) for prop in self.evaluator.selection.checked)
 
     def _evaluate_property(self, state: State, prop: Property) -> PropertyStatus:
+        """Evaluate a property's instances until one is false or, for a goal, true."""
         if prop.kind in (PropertyKind.STEP, PropertyKind.ASSERTION):
             return PropertyStatus(prop, prop.name not in state[self.evaluator.schema.failed_index], {}, "")
         if prop.kind is PropertyKind.FINAL and self.list_successors(state):

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
+from zabcheck.checker.result import NoteKind
 from zabcheck.reports.commands.guarantees import (
     describe_bounds,
     describe_guarantees,
@@ -133,7 +134,7 @@ def _add_undecided_remarks(result: CheckResult, remarks: tuple[str, ...]) -> tup
 def _estimate_state_space(result: CheckResult) -> tuple[str, ...]:
     """Extrapolate the total state count from the level sizes, if the result suggests ways around a limit."""
     levels = result.states_by_depth[:-1]
-    if len(levels) < 2 or not any(note.startswith("what would help") for note in result.notes):
+    if len(levels) < 2 or not any(note.kind is NoteKind.REMEDIES for note in result.search_notes):
         return ()
     if (remaining := estimate_remaining_states(levels, SLOW_GROWTH)) is not None:
         factor = max(1, (sum(levels) + remaining) / result.distinct_states)

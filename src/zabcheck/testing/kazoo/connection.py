@@ -206,6 +206,7 @@ def encode_data(node: Node) -> bytes:
 
 
 def _to_model_path(path: str) -> str:
+    """Convert a kazoo path to the model's form, in which the root is the empty string."""
     return "" if path == "/" else path
 
 

@@ -67,9 +67,8 @@ def build_kazoo_model(
         """Return the state in which every client is connected and at its first request."""
         s = State(scope, Leader(tree), {}, scope.losses, scope.expiries, scope.resets, process)
         for c in clients(scope):
-            run_in_isolation(
-                process, c, tree
-            )  # rejects non-terminating code before it causes a state explosion
+            # Rejects non-terminating code before it causes a state explosion.
+            run_in_isolation(process, c, tree)
             s.clients[c] = client = Client(process.begin(c), Session(c), Server(Replica(tree.nodes)), c)
             set_task(client, client.task)
         if all(client.ended == "returned" for client in s.clients.values()):

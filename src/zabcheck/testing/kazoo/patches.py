@@ -73,6 +73,7 @@ def _is_thread_alive(thread: Any) -> bool:
 
 
 def _sleep(_seconds: float) -> None:
+    """Replace `time.sleep`: yield to the other threads, whatever the duration."""
     get_scheduler().yield_control()
 
 

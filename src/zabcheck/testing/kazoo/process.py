@@ -83,9 +83,8 @@ class Idle:
 class Running(Task):
     """The task of a suspended kazoo client."""
 
-    beliefs: frozenset[tuple[str, int]] = (
-        frozenset()
-    )  # (resource, is shared) for each open exclusive() section
+    # (resource, is shared) for each open exclusive() section
+    beliefs: frozenset[tuple[str, int]] = frozenset()
     under_way: tuple[Any, ...] = ()  # the outstanding requests, in order
 
 
@@ -187,6 +186,7 @@ class _ClientRun(StateHashable):
         )
 
     def _make_error(self, message: str, remedy: str) -> Refused:
+        """Return an error located at the line where the client's main thread is blocked."""
         return Refused(f"{self._function.__name__} {message}", remedy, self._main.greenlet.gr_frame)
 
     def _run_main_thread(self, client: Any, me: str) -> None:

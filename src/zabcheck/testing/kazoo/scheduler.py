@@ -176,9 +176,8 @@ class Scheduler(StateHashable):
         """Raise `Over` if the replay is finished."""
         if self._shutdown_count:
             self._shutdown_count += 1
-            if self._shutdown_count > 100 * len(
-                self.threads
-            ):  # the thread catches everything and retries forever
+            # The thread catches every exception and retries forever, so abandon it.
+            if self._shutdown_count > 100 * len(self.threads):
                 self._hub.switch()
             raise Over
 
